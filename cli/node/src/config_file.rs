@@ -84,7 +84,10 @@ fn lines(path: &Path, bytes: Vec<u8>) -> CommandResult<Vec<Line>> {
     let table: BTreeMap<Spanned<String>, Value> = toml::from_str(&text).map_err(|error| {
         let advice =
             text.lines().position(|line| line.contains(['\u{a0}', '\u{202f}'])).map(|index| {
-                format!("Line {} has a non-breaking space: type a normal one.\n", index + 1)
+                format!(
+                    "Line {} has a non-breaking space: replace it with a normal space.\n",
+                    index + 1
+                )
             });
         CommandError::usage(format!(
             "{}: The configuration file is not TOML.\n{}{error}",
@@ -113,7 +116,7 @@ pub fn combination_error(path: &Path, error: &clap::Error) -> CommandError {
     let text = error.to_string();
     let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
     CommandError::usage(format!(
-        "{}: Its options need others or exclude them: {reason}",
+        "{}: The file lacks a required option, or contains options that conflict: {reason}",
         path.display()
     ))
 }
@@ -143,7 +146,7 @@ fn unknown_key(command: &Command, key: &str, value: &Value) -> String {
     let closest = settings(command).min_by_key(|setting| names(setting).map(distance).min());
     format!(
         "The file contains {key:?}, which is not an option. The closest one is {:?}. `archipel node --print-config` \
-         shows all.",
+         lists all options.",
         closest.and_then(Arg::get_long).expect("a node has options")
     )
 }

@@ -180,8 +180,8 @@ impl Joiner {
 
     fn removed_message(&self) -> String {
         format!(
-            "{} was removed from its cluster, and stays out. To add this machine as a new member, stop the node, move \
-             its data folder {} away, and start it again.",
+            "{} was removed from its cluster, and will not rejoin it. To add this machine as a new member, stop the \
+             node, move its data folder {} away, and start it again.",
             self.name,
             self.folder.display()
         )
@@ -189,9 +189,9 @@ impl Joiner {
 
     fn wrong_cluster_message(&self) -> String {
         format!(
-            "{} has joined the wrong cluster: the nodes in --join have another cluster id than the one that it has \
-             stored, so it gets no data. Stop the node, move its data folder {} away, and start it again. If `archipel \
-             member list` shows it as a learner, first remove that member.",
+            "{} has joined the wrong cluster: the nodes in --join have a different cluster id from the one that this \
+             node has stored, so it receives no data. Stop the node, move its data folder {} away, and start it \
+             again. If `archipel member list` shows it as a learner, first remove that member.",
             self.name,
             self.folder.display()
         )
@@ -365,7 +365,7 @@ async fn post(cluster: &Cluster, path: &str, body: &str) -> CommandResult<()> {
 
 fn parse_cluster_id(response: &Members) -> CommandResult<ClusterId> {
     let id = u128::from_str_radix(&response.cluster, 16).map_err(|_| {
-        CommandError::usage("The server at the address to join is not a node of archipel.")
+        CommandError::usage("The server at the address to join is not an archipel node.")
     })?;
     Ok(ClusterId(id))
 }

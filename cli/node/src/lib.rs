@@ -90,7 +90,7 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
     }
     if framework::process_usage::resident_bytes().is_none() {
         tracing::warn!(
-            "/proc cannot be read, so this node reports no memory and no processor time."
+            "/proc cannot be read, so this node does not report its memory and CPU usage."
         );
     }
     // The first use of a transparent huge page stops its thread for milliseconds. A node also works if this fails.

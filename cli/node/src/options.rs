@@ -126,12 +126,12 @@ pub struct NodeOptions {
     pub(crate) no_bootstrap: bool,
 
     /// With an empty data folder, wait until all initial members have responded, instead of a majority. Nodes that
-    /// have lost their folders then cannot form a new cluster while one that has its data is down.
+    /// have lost their folders then cannot form a new cluster while a node that still has its data is down.
     #[arg(long, env = "ARCHIPEL_BOOTSTRAP_WITH_ALL", help_heading = "Identity")]
     pub(crate) bootstrap_with_all: bool,
 
-    /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All initial members need the
-    /// same, and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
+    /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All initial members need the same
+    /// value, and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
     #[arg(long, value_name = "COUNT", value_parser = replicas_parser(), help_heading = "Identity")]
     pub(crate) replicas: Option<u8>,
 
@@ -165,8 +165,8 @@ pub struct NodeOptions {
     #[arg(long, value_name = "COUNT", value_parser = super::restore::bump_parser(), help_heading = "Identity")]
     pub restore_bump: Option<u64>,
 
-    /// With --restore or --import: keep authentication on if it was on in a snapshot of etcd. Other backups always keep
-    /// it.
+    /// With --restore or --import: keep authentication on if it was on in an etcd snapshot. Other backups always keep
+    /// this setting.
     #[arg(long, help_heading = "Identity")]
     pub keep_auth: bool,
 
@@ -182,17 +182,17 @@ pub struct NodeOptions {
     )]
     pub(crate) port: u16,
 
-    /// With --system queue: the address to listen on for clients of beanstalkd. They share the tasks with clients over
-    /// HTTP. Default: none.
+    /// With --system queue: the address to listen on for beanstalkd clients. They see the same tasks as HTTP clients.
+    /// Default: none.
     #[arg(long, value_name = "ADDRESS:PORT", help_heading = "Addresses")]
     pub(crate) beanstalkd_address: Option<SocketAddr>,
 
-    /// With --system redis: the address to listen on for clients of Redis. They share the keys with clients over HTTP.
+    /// With --system redis: the address to listen on for Redis clients. They see the same keys as HTTP clients.
     /// Default: none.
     #[arg(long, value_name = "ADDRESS:PORT", help_heading = "Addresses")]
     pub(crate) redis_address: Option<SocketAddr>,
 
-    /// With --redis-address: the address at which clients of Redis reach that port. Set it if ports are forwarded, as
+    /// With --redis-address: the address at which Redis clients reach that port. Set it if ports are forwarded, as
     /// by Docker. Default: the host of the node's address for clients, with the port of --redis-address.
     #[arg(
         long,
@@ -203,8 +203,8 @@ pub struct NodeOptions {
     )]
     pub(crate) redis_advertised: Option<String>,
 
-    /// With --system chat: the address to listen on for clients of IRC. They share the rooms with clients in a
-    /// browser. Default: none.
+    /// With --system chat: the address to listen on for IRC clients. They see the same rooms as users in a browser.
+    /// Default: none.
     #[arg(long, value_name = "ADDRESS:PORT", help_heading = "Addresses")]
     pub(crate) irc_address: Option<SocketAddr>,
 
@@ -294,8 +294,8 @@ pub struct NodeOptions {
     )]
     pub(crate) quota_mib: Option<u64>,
 
-    /// How long earlier revisions of keys can be read and watched, at least. Then the leader compacts them to free
-    /// space. With 0 they stay until a client compacts them, as in etcd.
+    /// The minimum time for which earlier revisions of keys can be read and watched. After that, the leader compacts
+    /// them to free space. With 0 they stay until a client compacts them, as in etcd.
     #[arg(
         long,
         value_name = "DURATION",
@@ -349,7 +349,7 @@ pub struct NodeOptions {
     )]
     pub(crate) simulated_latency: Duration,
 
-    /// The timeout of a request. After that it is refused, or its outcome is reported as unknown.
+    /// The timeout of a request. When it expires, the request is refused, or its outcome is reported as unknown.
     #[arg(
         long,
         alias = "request-timeout-ms",
@@ -484,10 +484,10 @@ Examples:
     export ARCHIPEL_NAME=node1 ARCHIPEL_PEERS=node2:3000,node3:3000
     archipel node --trust-network
 
-  A node of a work queue, for clients over HTTP and clients of beanstalkd:
+  A node of a work queue, for HTTP and beanstalkd clients:
     archipel node --system queue --beanstalkd-address 127.0.0.1:11300
 
-  A node of a chat, for browsers and clients of IRC:
+  A node of a chat, for browsers and IRC clients:
     archipel node --system chat --irc-address 127.0.0.1:6667
 
   A fourth node that joins the cluster:

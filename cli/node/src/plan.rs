@@ -117,7 +117,7 @@ pub fn check(options: &NodeOptions) -> CommandResult<()> {
     }
     if options.heartbeat_interval >= options.min_election_timeout {
         return Err(CommandError::usage(
-            "--heartbeat-interval must be below --min-election-timeout, at best a third of it or less. Otherwise \
+            "--heartbeat-interval must be below --min-election-timeout, ideally a third of it or less. Otherwise \
              followers start elections although the leader is healthy.",
         ));
     }
@@ -151,7 +151,7 @@ fn check_names(options: &NodeOptions) -> CommandResult<()> {
     if let Some(name) = duplicate.or_else(|| other_node.map(|own| own.name.as_str())) {
         return Err(CommandError::usage(format!(
             "Two members are called {name:?}. Give each member a unique name: name=host:port. If --peers contains the \
-             node itself, it must be with the node's own port."
+             node itself, that entry must use the node's own port."
         )));
     }
     let advertised =
@@ -162,7 +162,7 @@ fn check_names(options: &NodeOptions) -> CommandResult<()> {
         .unwrap_or_else(|| options.port.saturating_add(PEER_PORT_OFFSET));
     if own_entry(options).is_some_and(|own| own.peer_port != peer_port) {
         return Err(CommandError::usage(format!(
-            "--peers contains the node itself, but with another port for other nodes than {peer_port}. Add \
+            "--peers contains the node itself, but with a peer port other than {peer_port}. Add \
              /{peer_port} after its port, or change the port with --peer-port."
         )));
     }

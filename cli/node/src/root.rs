@@ -23,7 +23,9 @@ pub fn root_password(file: Option<&Path>, is_required: bool) -> CommandResult<Op
     let error = |what: &str| CommandError::usage(format!("{source}: {what}"));
     match text.map_err(|what| error(&what))?.lines().next() {
         Some(line) if (4..=72).contains(&line.len()) => Ok(Some(line.to_owned())),
-        _ => Err(error("Its first line is no password. Write one of 4 to 72 bytes there.")),
+        _ => Err(error(
+            "Its first line is not a valid password. Write a password of 4 to 72 bytes there.",
+        )),
     }
 }
 

@@ -338,7 +338,7 @@ pub(crate) fn fatal_error(error: &FatalError) -> CommandError {
     }
     let message = format!(
         "The node stopped itself: {error}. The other nodes continue without it. Start it again. If its data is \
-         damaged, it will say so, and what to do."
+         damaged, the node will report the damage and explain what to do."
     );
     CommandError::new(Exit::InternalError, message)
 }

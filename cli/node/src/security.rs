@@ -34,7 +34,7 @@ pub(crate) struct SecurityOptions {
     #[arg(long, value_name = "FILE", requires = "cacert", help_heading = "Security")]
     pub(crate) cert: Option<PathBuf>,
 
-    /// The key of --cert. Default: the file of the same name that ends with .key.
+    /// The private key for --cert. Default: the file of the same name that ends with .key.
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = "Security")]
     pub(crate) cert_key: Option<PathBuf>,
 
@@ -54,8 +54,8 @@ pub(crate) struct SecurityOptions {
     pub(crate) root_password_file: Option<PathBuf>,
 
     /// With --system chat, shop or shop+bank: let only root administer the cluster, from the first request on. The node
-    /// creates root with the password in --root-password-file or ARCHIPEL_ROOT_PASSWORD. Until there is one, nobody can
-    /// administer the cluster.
+    /// creates root with the password in --root-password-file or ARCHIPEL_ROOT_PASSWORD. Until root has a password,
+    /// nobody can administer the cluster.
     #[arg(long, help_heading = "Security")]
     pub(crate) require_root: bool,
 

@@ -54,7 +54,7 @@ async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
         let membership = node.membership();
         let name = |node: &NodeId| framework::members::member_name(&membership, *node);
         for node in new.iter().filter(|node| !old.contains(*node)) {
-            tracing::warn!("{} does not respond. Other nodes stand in for it.", name(node));
+            tracing::warn!("{} does not respond. Fallback nodes take its place.", name(node));
         }
         for node in old.iter().filter(|node| !new.contains(*node)) {
             tracing::info!("{} responds again.", name(node));

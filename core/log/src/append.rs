@@ -304,7 +304,7 @@ impl Log {
                 assert!(entries.iter().all(Entry::is_intact), "an entry matches its checksum");
             }
             if let Err(conflict) = self.batch_index.apply(record, location) {
-                panic!("a record contradicts those before it: {}", conflict.0);
+                panic!("a record contradicts those before it: expected {}", conflict.0);
             }
         }
     }

@@ -41,7 +41,7 @@ struct TermRun {
     term: Term,
 }
 
-/// A record that contradicts earlier ones: the rule that it breaks.
+/// A record that contradicts earlier ones. The text says what should have been there, and follows "expected".
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RecordConflict(pub(crate) &'static str);
 
@@ -66,7 +66,7 @@ impl BatchIndex {
 
     /// The current state, including the last entry.
     pub(crate) fn full_state(&self) -> Result<LogState, RecordConflict> {
-        let last = self.last().ok_or(RecordConflict("the term of the last entry is not known"))?;
+        let last = self.last().ok_or(RecordConflict("a last entry whose term is known"))?;
         Ok(LogState { last, ..self.state.clone() })
     }
 
@@ -103,7 +103,7 @@ impl BatchIndex {
         };
         if *state != expected || self.last().is_some_and(|last| last != state.last) {
             return Err(RecordConflict(
-                "an incarnation starts from the state in which the previous one ended",
+                "an incarnation that starts from the state in which the previous one ended",
             ));
         }
         if self.last().is_none() {
@@ -146,7 +146,7 @@ impl BatchIndex {
             }
             Record::Snapshot { meta, generation } => {
                 if *generation <= self.state.generation {
-                    return Err(RecordConflict("a snapshot starts a new generation"));
+                    return Err(RecordConflict("a snapshot that starts a new generation"));
                 }
                 self.state.generation = *generation;
                 self.apply_snapshot(meta)
@@ -161,10 +161,10 @@ impl BatchIndex {
     ) -> Result<(), RecordConflict> {
         let EntryId { term, index } = entry.id();
         if index != self.last.next() {
-            return Err(RecordConflict("entries have consecutive indexes"));
+            return Err(RecordConflict("entries with consecutive indexes"));
         }
         if self.last().is_some_and(|last| term < last.term) {
-            return Err(RecordConflict("terms do not decrease along the log"));
+            return Err(RecordConflict("entries whose terms do not decrease"));
         }
         if self.term_runs.back().is_none_or(|run| run.term != term) {
             self.term_runs.push_back(TermRun { first: index, term });
@@ -185,10 +185,12 @@ impl BatchIndex {
     fn set_hard_state(&mut self, hard_state: HardState) -> Result<(), RecordConflict> {
         let old = self.state.hard_state;
         if hard_state.term < old.term {
-            return Err(RecordConflict("the term of a replica does not decrease"));
+            return Err(RecordConflict(
+                "a term that is not lower than the replica's previous term",
+            ));
         }
         if hard_state.term == old.term && old.vote.is_some() && hard_state.vote != old.vote {
-            return Err(RecordConflict("a replica votes only once in a term"));
+            return Err(RecordConflict("at most one vote in a term"));
         }
         self.state.hard_state = hard_state;
         Ok(())
@@ -196,7 +198,7 @@ impl BatchIndex {
 
     fn truncate(&mut self, from: Index) -> Result<(), RecordConflict> {
         if from <= self.state.base.index || from > self.last.next() {
-            return Err(RecordConflict("only existing entries are truncated"));
+            return Err(RecordConflict("a truncation of entries that are in the log"));
         }
         self.last = from.previous();
         self.indexed_from = self.indexed_from.min(from);
@@ -214,11 +216,11 @@ impl BatchIndex {
 
     fn compact(&mut self, through: EntryId) -> Result<(), RecordConflict> {
         if through.index < self.state.base.index || through.index > self.last {
-            return Err(RecordConflict("only existing entries are compacted"));
+            return Err(RecordConflict("a compaction of entries that are in the log"));
         }
         if self.term_of(through.index).is_some_and(|term| term != through.term) {
             return Err(RecordConflict(
-                "the last compacted entry has the term that it has in the log",
+                "a compaction whose last entry has the same term as in the log",
             ));
         }
         self.state.base = through;
@@ -236,7 +238,7 @@ impl BatchIndex {
 
     fn apply_snapshot(&mut self, meta: &SnapshotMeta) -> Result<(), RecordConflict> {
         if meta.last.index < self.state.base.index {
-            return Err(RecordConflict("a snapshot does not end before the base of the log"));
+            return Err(RecordConflict("a snapshot that does not end before the base of the log"));
         }
         self.state.base = meta.last;
         self.state.base_cluster_time = meta.cluster_time;

@@ -78,12 +78,14 @@ impl Replay {
         for record in records {
             self.apply_record(record, &location)?;
         }
-        let batch_index =
-            self.batch_index.as_ref().ok_or(RecordConflict("a log begins with a start record"))?;
+        let batch_index = self
+            .batch_index
+            .as_ref()
+            .ok_or(RecordConflict("a start record at the beginning of the log"))?;
         if batch_index.state().hard_state != head.hard_state
             || batch_index.last_index() != head.last.index
         {
-            return Err(RecordConflict("the head of a batch contains the state after its body"));
+            return Err(RecordConflict("a batch head that matches the state after the batch"));
         }
         self.link = after;
         self.tail.offset += head.bytes_len();
@@ -115,10 +117,10 @@ impl Replay {
                 }
             }
             BatchRecord::Group(group, record) => {
-                let missing_start = RecordConflict("a log begins with a start record");
+                let missing_start = RecordConflict("a start record at the beginning of the log");
                 let batch_index = self.batch_index.as_mut().ok_or(missing_start)?;
                 if batch_index.state().group != group {
-                    return Err(RecordConflict("a log contains only one group"));
+                    return Err(RecordConflict("records of only one group"));
                 }
                 batch_index.apply(&record, location)?;
                 self.update_entries(record);

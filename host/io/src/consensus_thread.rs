@@ -145,7 +145,9 @@ impl<N: Hosted> ConsensusThread<N> {
             if let Err(error) = busy_poll.wait(&mut self.poll, &mut events, wait, self.shared.clock)
                 && error.kind() != io::ErrorKind::Interrupted
             {
-                return End::Failed(FatalError::Storage(format!("waiting for sockets: {error}")));
+                return End::Failed(FatalError::Storage(format!(
+                    "cannot poll the sockets: {error}"
+                )));
             }
             let turn = Turn::begin(self.shared.clock);
             let now = turn.start;

@@ -113,13 +113,15 @@ pub(crate) fn encode_peers(peers: &Disks) -> String {
 type ParsedLine<K, V> = Result<(K, V), &'static str>;
 
 fn parse_founder(words: &[&str]) -> ParsedLine<NodeId, FounderDisk> {
-    let ["founder", node, disk, created_ms] = words else { return Err("a line is not a founder") };
+    let ["founder", node, disk, created_ms] = words else {
+        return Err("a line does not describe a founder");
+    };
     let disk = FounderDisk { id: DiskId(hexadecimal(disk)?), created_ms: number(created_ms)? };
     Ok((NodeId(number(node)?), disk))
 }
 
 fn parse_peer(words: &[&str]) -> ParsedLine<NodeId, DiskId> {
-    let ["peer", node, disk] = words else { return Err("a line is not a peer") };
+    let ["peer", node, disk] = words else { return Err("a line does not describe a peer") };
     Ok((NodeId(number(node)?), DiskId(hexadecimal(disk)?)))
 }
 
@@ -138,7 +140,7 @@ pub(crate) fn read_file<K: Ord, V>(
         let text = str::from_utf8(&bytes).map_err(|_| "it is not text")?;
         let mut lines = check_checksum(text)?.lines();
         if lines.next() != Some(header) {
-            return Err("its first line is unknown");
+            return Err("its first line is not a known header");
         }
         lines.map(|line| parse_line(&Vec::from_iter(line.split(' ')))).collect()
     };

@@ -147,7 +147,7 @@ fn entry_line(id: EntryId) -> String {
 
 fn parse_entry_line(line: &str) -> Result<EntryId, &'static str> {
     let numbers = line.strip_prefix("entry ").and_then(|numbers| numbers.split_once(' '));
-    let (term, index) = numbers.ok_or("a line is not an entry")?;
+    let (term, index) = numbers.ok_or("a line does not identify a log entry")?;
     Ok(EntryId::new(Term(number(term)?), Index(number(index)?)))
 }
 

@@ -340,7 +340,7 @@ fn check_is_unused(root: &Path, begin: &StartMode) -> Result<(), StartError> {
     let layout = Layout::of(root);
     let has_log = layout.segments().is_ok_and(|found| !found.is_empty());
     if has_log || layout.generations().is_ok_and(|found| !found.is_empty()) {
-        let what = String::from("the file is missing, but there is data of a node");
+        let what = String::from("the file is missing, although the folder contains a node's data");
         return Err(StartError::DamagedFolder { path: root.join(IDENTITY), what });
     }
     let entries = match fs::read_dir(root) {

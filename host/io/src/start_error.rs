@@ -277,7 +277,7 @@ impl StartError {
                 "Check the path. To use this folder for a new node, bootstrap a cluster or join one."
             }
             Self::NotEmpty { .. } => {
-                "Choose an empty folder, or restore the missing file identity."
+                "Choose an empty folder, or restore the missing file named `identity`."
             }
             Self::ReadOnly { .. } => {
                 "Give this user write permission, or choose another data folder."

@@ -63,13 +63,13 @@ fn describe_certificate_error(reason: &CertificateError) -> String {
         }
         // Two authorities with the same name have different keys.
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "its certificate is of an authority that is not trusted here".to_owned()
+            "its certificate was issued by an authority that is not trusted here".to_owned()
         }
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
             "its certificate is not valid for its address".to_owned()
         }
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-            "its certificate is not that of a node".to_owned()
+            "its certificate is not a node certificate".to_owned()
         }
         other => format!("its certificate is not accepted: {other}"),
     }
@@ -82,10 +82,11 @@ fn describe_alert(alert: AlertDescription) -> String {
             "it refuses our certificate, which has expired".to_owned()
         }
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            "it refuses our certificate, which is of an authority that it does not trust".to_owned()
+            "it refuses our certificate, which was issued by an authority that it does not trust"
+                .to_owned()
         }
         AlertDescription::UnsupportedCertificate => {
-            "it refuses our certificate, which is not that of a node".to_owned()
+            "it refuses our certificate, which is not a node certificate".to_owned()
         }
         AlertDescription::CertificateRequired => {
             "it requires a certificate, and we have none".to_owned()

@@ -112,13 +112,13 @@ fn foreign_expired_and_client_certificates_are_refused_among_nodes() {
     files.authority.clone_from(&authority.1);
     let foreign = Credentials::open(files, false).unwrap();
     let (client, server) = handshake(foreign.for_dialing(), node.for_nodes());
-    assert!(server.contains("of an authority that is not trusted here"), "{server}");
+    assert!(server.contains("issued by an authority that is not trusted here"), "{server}");
     assert!(client.contains("does not trust"), "{client}");
     let (certificate, key) = folder.write("ann", &authority.0.for_user("ann", 1).unwrap());
     let ann = client_config(&authority.1, Some((&certificate, &key))).unwrap();
     let (client, server) = handshake(Arc::clone(&ann), node.for_nodes());
-    assert!(server.contains("not that of a node"), "{server}");
-    assert!(client.contains("not that of a node"), "{client}");
+    assert!(server.contains("not a node certificate"), "{server}");
+    assert!(client.contains("not a node certificate"), "{client}");
     assert_eq!(handshake(ann, node.for_clients()), Default::default());
 }
 

@@ -169,7 +169,7 @@ impl<W: Workload> Clients<W> {
 }
 
 fn malformed_history(error: HistoryError) -> Finding {
-    Finding::Simulator(format!("the recorded history makes no sense: {error}"))
+    Finding::Simulator(format!("the recorded history is malformed: {error}"))
 }
 
 impl<C: SimulatedSystem> Simulation<C> {
@@ -383,7 +383,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let response =
             self.system.decode_response(&in_flight.call, response).map_err(|reason| {
                 Finding::safety(format!(
-                    "the response to {:?} makes no sense: {reason}",
+                    "the response to {:?} is invalid: {reason}",
                     in_flight.call
                 ))
             })?;

@@ -153,7 +153,9 @@ impl<C: SimulatedSystem> Simulation<C> {
                 return Ok(());
             }
             Err(unreadable) => {
-                return Err(Finding::safety(alloc::format!("{node} reads back: {unreadable}")));
+                return Err(Finding::safety(alloc::format!(
+                    "{node} cannot read its log back: {unreadable}"
+                )));
             }
         };
         self.running_process(node).fetches.remove(&id);

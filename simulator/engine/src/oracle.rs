@@ -273,7 +273,7 @@ impl Oracle {
             }
             if position > self.committed.len() {
                 return violation(format!(
-                    "{node} applies {id}, and no node has applied the entry before it"
+                    "{node} applies {id}, but no node has applied the entry before it"
                 ));
             }
             self.committed.push((id, term));

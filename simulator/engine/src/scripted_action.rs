@@ -227,7 +227,7 @@ impl fmt::Display for UnknownAction {
             "`{}` is not an action: try `2500:kill:1`, `2500:cut:1-2`, `2500:write:0@2`; ",
             self.0
         )?;
-        formatter.write_str("there are:")?;
+        formatter.write_str("the actions are:")?;
         let names = NodeAction::ALL
             .map(NodeAction::name)
             .into_iter()

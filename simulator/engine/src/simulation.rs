@@ -157,7 +157,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// A [`Finding`] if it violates something.
     pub fn step(&mut self) -> Result<(), Finding> {
         let (at_ns, event) = self.events.next().ok_or_else(|| {
-            Finding::liveness("nothing is planned any more, not even a heartbeat".into())
+            Finding::liveness("no more events are scheduled, not even a heartbeat".into())
         })?;
         assert!(at_ns >= self.now_ns, "time does not go back");
         self.trace_fault_ends_by(at_ns);

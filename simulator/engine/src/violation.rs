@@ -172,17 +172,18 @@ impl fmt::Display for Stall {
             Self::LeaderReplaced => "a leader without faults was replaced",
             Self::TransfersFail => "leadership cannot be transferred",
             Self::Unstable => {
-                "nobody leads, a member does not follow, a change does not end or a loss stays"
+                "there is no leader, a member does not follow the leader, a membership change does not finish, or a \
+                 lost replica is not replaced"
             }
             Self::MemberBehind => "a member never catches up",
             Self::OpenCalls => "some calls do not end",
             Self::NoAgreement => "some calls do not end, or members do not agree",
             Self::MessageFlood => "messages multiply: more and more are in flight, without end",
-            Self::FullLeaderStays => "a leader without room stays, although a majority has room",
+            Self::FullLeaderStays => "a leader without disk space keeps leading, although a majority has free space",
             Self::OpenLargeCommand => "a command with a large result does not end",
             Self::NoSuccessor => "there is no leader, or no voter catches up",
             Self::OpenTransfer => "a transfer of leadership does not end",
-            Self::TransferLost => "leadership was transferred and never arrived",
+            Self::TransferLost => "leadership was transferred, but the target never became the leader",
         })
     }
 }

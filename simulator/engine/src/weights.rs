@@ -188,7 +188,7 @@ pub struct UnknownFault(String);
 
 impl fmt::Display for UnknownFault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "`{}` is not a kind of fault; there are:", self.0)?;
+        write!(formatter, "`{}` is not a kind of fault; choose from:", self.0)?;
         Fault::ALL.into_iter().try_for_each(|fault| write!(formatter, " {fault}"))
     }
 }
@@ -231,7 +231,7 @@ mod tests {
         assert!(
             unknown
                 .to_string()
-                .starts_with("`earthquake` is not a kind of fault; there are: crash power-cut")
+                .starts_with("`earthquake` is not a kind of fault; choose from: crash power-cut")
         );
     }
 

@@ -66,7 +66,7 @@ reasons! {
         /// The password is wrong.
         Password = 9, "the password is wrong";
         /// Only nicknames with a password can do this.
-        NoAccount = 10, "that needs a nickname with a password";
+        NoAccount = 10, "this action requires a nickname with a password";
         /// The limit on rooms or nicknames is reached.
         Full = 11, "the limit on rooms or nicknames is reached";
         /// A direct room has no operators and no settings.
@@ -78,7 +78,7 @@ reasons! {
         /// The room has too many bans.
         ManyBans = 15, "the room has 256 bans already; lift one of them first";
         /// The room has a key, and the user has not given it.
-        Key = 16, "that room has a key, and this is not it";
+        Key = 16, "the key for that room is missing or wrong";
         /// As many users are in the room as may be there.
         RoomFull = 17, "that room is full";
         /// Only operators and users with voice can post messages.
@@ -94,18 +94,20 @@ reasons! {
         /// The bytes cannot be decoded.
         Malformed = 1, "the request cannot be decoded";
         /// The name of a room is invalid.
-        Room = 2, "a room name is 1 to 64 bytes of lower-case letters, digits and -_.+[]{}|^`\\";
+        Room = 2, "a room name must be 1 to 64 bytes of lower-case letters, digits and -_.+[]{}|^`\\";
         /// A nickname is invalid.
-        User = 3, "a nickname is 1 to 32 bytes of letters, digits and -_.+[]{}|^`\\, and begins with no digit or -+.";
+        User = 3, "a nickname must be 1 to 32 bytes of letters, digits and -_.+[]{}|^`\\, and must not begin with a \
+            digit or any of -+.";
         /// The text of a message is empty, too long or not valid.
-        Text = 4, "a message is a text of 1 to 4096 bytes, without carriage returns and null characters";
+        Text = 4, "a message must be 1 to 4096 bytes of text, without carriage returns or null characters";
         /// A topic, or the reason of a kick, is too long or not valid.
-        Topic = 5, "a topic or a reason is a text of at most 390 bytes, without line breaks";
+        Topic = 5, "a topic or a reason may be at most 390 bytes of text, without line breaks";
         /// A message has too many extra fields, or one that is too long.
-        Fields = 6, "a message has at most 16 extra fields, each with a name and a value of at most 256 bytes";
+        Fields = 6, "a message may carry at most 16 extra fields, each with a name and a value of at most 256 bytes";
         /// A report contains too many changes.
-        TooMany = 7, "a report has at most 256 changes";
+        TooMany = 7, "a report may contain at most 256 changes";
         /// A change of modes is empty, or has a key or a mask that is not valid.
-        Modes = 8, "a change has 1 to 16 modes, a key 1 to 32 and a mask 1 to 128 bytes, without spaces or commas";
+        Modes = 8, "a change must contain 1 to 16 modes; a key must be 1 to 32 bytes long and a mask 1 to 128, \
+            without spaces or commas";
     }
 }

@@ -40,8 +40,9 @@ impl StateMachine for DynamoMachine {
     }
 
     fn query(view: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
-        let query = Query::from_bytes(query)
-            .map_err(|error| FatalError::StateMachine(format!("a query of this node: {error}")))?;
+        let query = Query::from_bytes(query).map_err(|error| {
+            FatalError::StateMachine(format!("a local query cannot be decoded: {error}"))
+        })?;
         Ok(query.respond(view)?.to_bytes())
     }
 
@@ -58,7 +59,10 @@ impl StateMachine for DynamoMachine {
 fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(), FatalError> {
     store::reserve_objects(tables, command.len())?;
     let command = Command::from_bytes(command).map_err(|error| {
-        FatalError::StateMachine(format!("entry {} of this node's log: {error}", entry.id()))
+        FatalError::StateMachine(format!(
+            "entry {} of this node's log cannot be decoded: {error}",
+            entry.id()
+        ))
     })?;
     match command {
         Command::Change { key, change, seen, actor, rules, object_bytes_max } => {

@@ -53,7 +53,9 @@ impl Row {
         let mut read = || -> Result<Self, DecodeError> {
             Ok(Self { actor: reader.take_option()?, object: Object::decode(&mut reader)? })
         };
-        read().map_err(|error| FatalError::Corrupt(alloc::format!("an object: {error}")))
+        read().map_err(|error| {
+            FatalError::Corrupt(alloc::format!("a stored object cannot be decoded: {error}"))
+        })
     }
 }
 
@@ -69,7 +71,9 @@ pub(crate) fn place_of(key: &Key) -> (Partition, Leaf, Bytes) {
 /// The key of a row of [`OBJECTS`].
 pub(crate) fn key_at(place: &Bytes) -> Result<Key, FatalError> {
     let key = place.slice(2.min(place.len())..);
-    Key::from_bytes(key).map_err(|error| FatalError::Corrupt(alloc::format!("a key: {error}")))
+    Key::from_bytes(key).map_err(|error| {
+        FatalError::Corrupt(alloc::format!("a stored key cannot be decoded: {error}"))
+    })
 }
 
 /// The hash of an object with its key. It is equal on all replicas that have the same updates.
@@ -153,7 +157,7 @@ fn add_to_hash(tables: &mut Tables, at: &[u8], difference: u128) -> Result<(), F
 }
 
 fn read_hash(row: Option<&[u8]>) -> Result<u128, FatalError> {
-    let malformed = |_| FatalError::Corrupt("a hash has 16 bytes".into());
+    let malformed = |_| FatalError::Corrupt("a stored hash is not 16 bytes long".into());
     row.map_or(Ok(0), |row| row.try_into().map(u128::from_le_bytes).map_err(malformed))
 }
 
@@ -305,7 +309,7 @@ pub(crate) fn is_refused(view: &impl ReadTables, change: RowNumber) -> Result<bo
 }
 
 fn read_count(row: Option<&[u8]>) -> Result<u64, FatalError> {
-    let malformed = |_| FatalError::Corrupt("a count has 8 bytes".into());
+    let malformed = |_| FatalError::Corrupt("a stored count is not 8 bytes long".into());
     row.map_or(Ok(0), |row| row.try_into().map(u64::from_le_bytes).map_err(malformed))
 }
 

@@ -218,7 +218,7 @@ impl Command {
             kind if change::KINDS.contains(&kind) => {
                 Ok(Self::Auth(AuthChange::decode(kind, reader)?))
             }
-            _ => Err(DecodeError("a command of kind 1 to 25, of which 9 stands only in front")),
+            _ => Err(DecodeError("a command of kind 1 to 25, in which 9 can only come first")),
         }
     }
 }

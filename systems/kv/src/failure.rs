@@ -84,7 +84,7 @@ impl fmt::Display for Failure {
             Self::KeyNotFound => "the key does not exist",
             Self::LeaseNotFound => "there is no such lease",
             Self::LeaseExists => "the lease exists already",
-            Self::LeaseTooLong => "the lease is too long",
+            Self::LeaseTooLong => "the lease's time to live is too long",
             Self::Compacted => "the revision has been compacted",
             Self::FutureRevision => "the revision is in the future",
             Self::DuplicateKey => "the transaction changes a key twice",
@@ -94,7 +94,7 @@ impl fmt::Display for Failure {
                     "the transaction has more than {OPERATIONS_MAX} operations, or reads the same keys too often"
                 );
             }
-            Self::KeyEmpty => "the key is empty; a key has at least one byte",
+            Self::KeyEmpty => "the key is empty; a key must be at least one byte long",
             Self::NoSpace => "a member has no space left for its tables",
             Self::Corrupt => "a member is corrupt",
             Self::Auth(failure) => return failure.fmt(formatter),

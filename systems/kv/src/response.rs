@@ -177,7 +177,9 @@ pub enum Invalid {
 impl fmt::Display for Invalid {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::KeyEmpty => formatter.write_str("the key is empty; a key has at least one byte"),
+            Self::KeyEmpty => {
+                formatter.write_str("the key is empty; a key must be at least one byte long")
+            }
             Self::KeyTooLong => {
                 write!(formatter, "the key is longer than the limit of {KEY_BYTES_MAX} bytes")
             }

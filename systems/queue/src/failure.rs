@@ -105,7 +105,7 @@ impl fmt::Display for Failure {
             Self::NotLeaseOwner => "the lease has expired, or somebody else has the task",
             Self::QueueFull => "the queue is full",
             Self::Reserved => "the task is reserved",
-            Self::WrongState => "this is not possible in the task's state",
+            Self::WrongState => "the task's current state does not allow this operation",
         })
     }
 }
@@ -114,13 +114,15 @@ impl fmt::Display for Invalid {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Malformed => "the request is malformed",
-            Self::QueueName => "a queue's name is 1 to 200 bytes",
-            Self::Kind => "a type is at most 200 bytes",
-            Self::Key => "a key is 1 to 200 bytes",
-            Self::Payload => "a payload is at most 1 MiB",
-            Self::Result => "a result is at most 1 MiB",
-            Self::Error => "an error is at most 16 KiB",
-            Self::TooMany => "there are too many queues, types or tasks, or none",
+            Self::QueueName => "a queue's name must be 1 to 200 bytes long",
+            Self::Kind => "a type may be at most 200 bytes long",
+            Self::Key => "a key must be 1 to 200 bytes long",
+            Self::Payload => "a payload may be at most 1 MiB",
+            Self::Result => "a result may be at most 1 MiB",
+            Self::Error => "an error message may be at most 16 KiB long",
+            Self::TooMany => {
+                "the number of queues, types or tasks in the request is zero or too large"
+            }
         })
     }
 }

@@ -35,8 +35,11 @@ impl Import {
             return Ok(None);
         };
         let mut reader = Reader::new(row);
-        let until = ClusterTime::decode(&mut reader)
-            .map_err(|error| FatalError::Corrupt(alloc::format!("the import: {error}")))?;
+        let until = ClusterTime::decode(&mut reader).map_err(|error| {
+            FatalError::Corrupt(alloc::format!(
+                "the state of the import cannot be decoded: {error}"
+            ))
+        })?;
         Ok((until.0 > now.0).then(|| Self { until, position: reader.take_rest() }))
     }
 

@@ -434,8 +434,9 @@ pub(crate) fn position_of(row_key: &[u8]) -> u64 {
 }
 
 pub(crate) fn decode_row(row: Bytes) -> Result<StoredValue, FatalError> {
-    StoredValue::from_bytes(row)
-        .map_err(|error| FatalError::Corrupt(alloc::format!("the row of a key: {error}")))
+    StoredValue::from_bytes(row).map_err(|error| {
+        FatalError::Corrupt(alloc::format!("the row of a key cannot be decoded: {error}"))
+    })
 }
 
 #[cfg(test)]

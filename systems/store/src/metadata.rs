@@ -142,8 +142,9 @@ impl StoreMetadata {
         let Some(row) = view.get(METADATA, &[])? else {
             return Ok(Self::default());
         };
-        Self::from_bytes(row)
-            .map_err(|error| FatalError::Corrupt(alloc::format!("the store's metadata: {error}")))
+        Self::from_bytes(row).map_err(|error| {
+            FatalError::Corrupt(alloc::format!("the store's metadata cannot be decoded: {error}"))
+        })
     }
 }
 

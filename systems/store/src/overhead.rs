@@ -76,7 +76,11 @@ impl Overhead {
     /// `None` before the first entry of [`SEPARATES_OVERHEAD`].
     pub(crate) fn of(view: &impl ReadTables) -> Result<Option<Self>, FatalError> {
         let decoded = view.get(METADATA, ROW)?.map(Self::from_bytes).transpose();
-        decoded.map_err(|error| FatalError::Corrupt(alloc::format!("the overhead: {error}")))
+        decoded.map_err(|error| {
+            FatalError::Corrupt(alloc::format!(
+                "the stored size of the overhead cannot be decoded: {error}"
+            ))
+        })
     }
 
     pub(crate) fn store(&self, tables: &mut StoreTables<'_>) -> Result<(), FatalError> {

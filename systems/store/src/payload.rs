@@ -47,8 +47,9 @@ impl<E: Into<TreeError>> From<E> for PayloadError {
 }
 
 /// A name that occurs twice, or a collection without items.
-const MALFORMED: PayloadError =
-    PayloadError::Invalid(rdb::Error::Malformed("a collection has items with different names"));
+const MALFORMED: PayloadError = PayloadError::Invalid(rdb::Error::Malformed(
+    "a collection is empty or contains the same name twice",
+));
 
 /// The payload for a value, without its footer. `None` if it is longer than a value may be.
 pub(crate) fn encode(

@@ -179,7 +179,7 @@ impl StateMachine for StoreMachine {
 
     fn query(view: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
         let Ok(batch) = Batch::from_bytes(query) else {
-            return Err(FatalError::StateMachine("a query that cannot be read".into()));
+            return Err(FatalError::StateMachine("a query cannot be decoded".into()));
         };
         let mut reply = Reply::new(batch.version);
         run_read_only(view, batch.database, &batch.commands, 0, &mut reply)?;

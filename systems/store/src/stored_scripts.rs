@@ -70,7 +70,9 @@ impl ScriptClass {
 impl ScriptUse {
     fn find(tables: &StoreTables<'_>, digest: &Digest) -> Result<Option<Self>, FatalError> {
         let decoded = tables.get(SCRIPT_USES, &use_key(digest))?.map(Self::from_bytes).transpose();
-        decoded.map_err(|error| FatalError::Corrupt(format!("the use of a script: {error}")))
+        decoded.map_err(|error| {
+            FatalError::Corrupt(format!("the usage record of a script cannot be decoded: {error}"))
+        })
     }
 
     fn insert(self, tables: &mut StoreTables<'_>, digest: &Digest) -> Result<(), FatalError> {

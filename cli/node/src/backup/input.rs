@@ -190,7 +190,7 @@ fn describe_other(start: &[u8]) -> String {
     } else if start.starts_with(b"REDIS") || start.starts_with(b"VALKEY") {
         "is an RDB file of Redis. Use `archipel import` for it."
     } else {
-        "is damaged or is no backup: it does not begin like a file of `archipel backup`."
+        "is damaged or is not a backup: it does not begin like a file written by `archipel backup`."
     })
 }
 

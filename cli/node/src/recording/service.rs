@@ -104,7 +104,8 @@ impl ClusterReplay {
         // All recordings must end at about the same time. Under load they cover only seconds, so one that is taken
         // after the others have arrived shares few events with them.
         let (mut collected, bytes) = tokio::join!(request_others, server.node.last_inputs());
-        let bytes = bytes.map_err(|_| "This node stops, so it has no recording.".to_owned())?;
+        let bytes = bytes
+            .map_err(|_| "This node is stopping, so it cannot provide a recording.".to_owned())?;
         let name = server.name.clone();
         let address = String::new();
         let own = own.into_iter().next().unwrap_or(MemberAddress { id: me, name, address });
@@ -139,7 +140,7 @@ impl ReplayService for ClusterReplay {
             Ok(match self.responder_of(viewer) {
                 Some(responder) => responder.respond(text).await,
                 None => PageError::json(
-                    "this replay has ended, because a node has one viewer at a time; reload the page to \
+                    "this replay has ended, because a node serves only one viewer at a time; reload the page to \
                      see the latest events",
                 ),
             })

@@ -24,8 +24,8 @@ use marker::{ENABLE_AUTH, UNFINISHED};
 pub(crate) use protection::{enable_auth, must_enable_auth};
 
 /// What to do about a folder for which [`unfinished_problem`] returns something.
-pub const UNFINISHED_ADVICE: &str = "Unless it is still running, repeat that command: it begins again. To start \
-                                     without its data, empty the folder.";
+pub const UNFINISHED_ADVICE: &str = "If that command is no longer running, repeat it: it starts over. To start the \
+    node without that data, empty the folder.";
 
 /// Precedes the warning of a restore in a node's log.
 const WARNING_PREFIX: &str = "The restored node may be unprotected. ";

@@ -66,7 +66,7 @@ fn options_warning(node: &NodeOptions) -> Option<String> {
     (!missing.is_empty()).then(|| {
         format!(
             "The node's options lack {}. If the old cluster was protected in this way, that protection is lost: a \
-             backup does not contain it. Then start all nodes with the old cluster's security options.",
+             backup does not contain it. In that case, start all nodes with the old cluster's security options.",
             enumerate(&missing)
         )
     })

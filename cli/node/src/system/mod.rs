@@ -253,7 +253,7 @@ impl FromStr for System {
             .find(|system| display_name(system.name()) == display_name(name));
         found.ok_or_else(|| {
             let names = ALL.map(|spec| display_name(spec.api.system)).join(", ");
-            format!("this build has no system {name:?}, only {names}")
+            format!("this build has no system {name:?}; the available systems are {names}")
         })
     }
 }

@@ -124,13 +124,13 @@ fn a_batch_beyond_the_limit_is_refused() {
 }
 
 #[test]
-#[should_panic(expected = "entries have consecutive indexes")]
+#[should_panic(expected = "entries with consecutive indexes")]
 fn a_gap_is_refused() {
     TestLog::new().write(&[entries(1, 2..=2, 10)]);
 }
 
 #[test]
-#[should_panic(expected = "a replica votes only once in a term")]
+#[should_panic(expected = "at most one vote in a term")]
 fn a_second_vote_in_a_term_is_refused() {
     let mut test_log = TestLog::new();
     test_log.write(&[crate::sample::hard(3, Some(1))]);

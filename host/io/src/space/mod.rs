@@ -195,8 +195,8 @@ impl<N: Node> Shared<N> {
             .revoke_below(unused_bytes.saturating_sub(self.space.reserve_bytes / 8))
         {
             self.notices.send(
-                "A backup was ended, because it kept old data on a disk that is nearly full. Add space, or back up \
-                 while there are fewer writes.",
+                "A backup was aborted, because it kept old data from being freed on a disk that is nearly full. Add \
+                 space, or back up while there are fewer writes.",
             );
         }
     }

@@ -80,7 +80,7 @@ impl Handshake {
             );
         }
         if bytes[..known_bytes] != MAGIC[..known_bytes] {
-            return Err("something that is not a handshake of a node");
+            return Err("data that is not a node's handshake");
         }
         let Some((head, rest)) = bytes.split_at_checked(HEAD_BYTES) else {
             return Ok(None);

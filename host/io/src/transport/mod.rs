@@ -455,7 +455,7 @@ impl Transport {
             };
             if self.incoming.len() >= self.limits.incoming_max {
                 self.report_once(String::from(
-                    "A connection was refused: too many others are open at the address for nodes.",
+                    "A connection was refused: too many connections are open on the peer port.",
                 ));
                 continue;
             }

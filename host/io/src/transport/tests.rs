@@ -310,6 +310,6 @@ fn a_connection_without_a_handshake_is_refused() {
     for _ in 0..10 {
         one.step();
     }
-    assert_eq!(one.notice_count("not a handshake"), 1);
+    assert_eq!(one.notice_count("not a node's handshake"), 1);
     assert!(one.transport.incoming.is_empty());
 }

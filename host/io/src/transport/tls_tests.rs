@@ -111,7 +111,7 @@ fn a_foreign_certificate_is_refused_with_a_reason_on_both_sides() {
     assert_refused(
         &authority,
         foreign,
-        "of an authority that is not trusted here",
+        "issued by an authority that is not trusted here",
         "does not trust",
     );
 }

@@ -121,9 +121,9 @@ impl ClosedRoom {
             {
                 Some("strangers can read a message of a room that no operator has opened")
             } else if misses(&self.public, &of_stranger) {
-                Some("a public message is not public after a lapse")
+                Some("a public message is hidden after the room's modes have lapsed")
             } else if misses(&self.secret, &of_member) {
-                Some("an account has lost a message by a lapse")
+                Some("an account can no longer read a message after the room's modes have lapsed")
             } else if self.secret.values().any(|message| age_ms(view, message) < REVIEW_MS) {
                 Some("the modes of a room have lapsed while it was used")
             } else {

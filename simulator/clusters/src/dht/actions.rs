@@ -27,7 +27,7 @@ pub(crate) fn rejection(action: ScriptedAction) -> Option<String> {
     let names = SUPPORTED.join(" ");
     (!SUPPORTED.contains(&name)).then(|| {
         format!(
-            "the DHT does not support `{name}`, because its nodes have no disk and no leader; there are: {names}"
+            "the DHT does not support `{name}`, because its nodes have no disk and no leader; choose from: {names}"
         )
     })
 }

@@ -111,11 +111,11 @@ impl Trial {
                     Err(Finding::safety("a value that is republished is lost".into()))
                 }
                 Verdict::Earlier(found_sequence) => Err(Finding::safety(format!(
-                    "value {found_sequence} of a key is found, and {expected_sequence} was expected"
+                    "value {found_sequence} of a key was found, but {expected_sequence} was expected"
                 ))),
                 Verdict::Last | Verdict::NeverStored => Ok(()),
             };
         }
-        Err(Finding::liveness("a get without faults never ends".to_owned()))
+        Err(Finding::liveness("a get never completes, although there are no faults".to_owned()))
     }
 }

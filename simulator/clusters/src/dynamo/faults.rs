@@ -28,7 +28,7 @@ pub(crate) fn rejection(action: ScriptedAction) -> Option<String> {
     let name = action_name(action);
     let names = SUPPORTED.join(" ");
     (!SUPPORTED.contains(&name))
-        .then(|| format!("the leaderless store does not support `{name}`; there are: {names}"))
+        .then(|| format!("the leaderless store does not support `{name}`; choose from: {names}"))
 }
 
 /// The faults of a run.

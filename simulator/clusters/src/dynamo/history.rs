@@ -159,7 +159,8 @@ impl History {
             let is_later =
                 !has_absurd_clocks && won.is_some_and(|won| won.at_ns + SECOND < change.sent_ns);
             if !has_deletion && (shown.is_empty() || is_later) {
-                let text = format!("write {id} of {key:?} was the last one, and {shown:?} has won");
+                let text =
+                    format!("write {id} of {key:?} was the last write, but {shown:?} has won");
                 return Err(Finding::safety(text));
             }
         }
@@ -209,21 +210,21 @@ impl History {
         }
         if let Some(id) = shown.intersection(&self.refused).next() {
             return Err(Finding::safety(format!(
-                "change {id} of {key:?} was refused, and is there"
+                "change {id} of {key:?} was refused, but has taken effect"
             )));
         }
         let changes = self.changes.iter().filter(|(_, change)| change.key == *key);
         for (id, change) in changes {
             let is_acknowledged = change.binding(lost).is_some();
             if is_acknowledged && change.adds && !shown.contains(id) && !self.is_replaced(*id) {
-                let text = format!("change {id} of {key:?} was acknowledged, and is lost");
+                let text = format!("change {id} of {key:?} was acknowledged, but is lost");
                 return Err(Finding::safety(text));
             }
             if let Some(returned) = change.replaced.iter().find(|old| shown.contains(old))
                 && is_acknowledged
             {
                 return Err(Finding::safety(format!(
-                    "change {returned} of {key:?} was replaced by change {id}, and has returned"
+                    "change {returned} of {key:?} was replaced by change {id}, but has reappeared"
                 )));
             }
         }
@@ -245,7 +246,7 @@ impl History {
         if (least..=most).contains(&sum) {
             return Ok(());
         }
-        Err(Finding::safety(format!("{key:?} is {sum}, and must be between {least} and {most}")))
+        Err(Finding::safety(format!("{key:?} is {sum}, but must be between {least} and {most}")))
     }
 
     fn is_replaced(&self, id: ChangeId) -> bool {
@@ -284,7 +285,7 @@ mod tests {
         let mut object = Object::new(KEY.kind);
         let actor = Actor { node: NodeId(1), row: RowNumber(1) };
         for (change, now_ms) in changes {
-            object.change(&change, Some(&Context::default()), (actor, now_ms), rules);
+            object.change(&change, Some(&Context::default()), actor, now_ms, rules);
         }
         history.check_session(&KEY, Some(object), &BTreeSet::new()).is_ok()
     }

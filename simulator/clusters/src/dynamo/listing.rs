@@ -66,7 +66,7 @@ impl Trial {
         }
         let is_deleted = |key: &&Key| self.clients.keys.contains(key) && !stored.contains_key(key);
         if let Some(key) = listed.keys().find(is_deleted) {
-            return Err(Finding::safety(format!("{key:?} is listed, and does not exist")));
+            return Err(Finding::safety(format!("{key:?} is listed, but does not exist")));
         }
         // In a bucket in which the last write wins, a listing hides the others, as a read does.
         let is_listed = |key: &Key, object: &Object| match listed.get(key) {

@@ -145,7 +145,7 @@ impl Trial {
         match keys.iter().zip(found).find(|(_, is_found)| *is_found == Some(true)) {
             None => Ok(()),
             Some((key, _)) => Err(Finding::safety(format!(
-                "a strict removal without a context was acknowledged, and the value remains\n{key:?} during {outage:?}"
+                "a strict removal without a context was acknowledged, but the value remains\n{key:?} during {outage:?}"
             ))),
         }
     }

@@ -233,7 +233,7 @@ impl Trial {
             let is_present = |member: &MemberStatus| self.nodes.contains(&member.node);
             if status.is_none_or(|status| status.is_ready && status.members.iter().any(is_present))
             {
-                return Err(format!("node {node} was removed, and serves clients"));
+                return Err(format!("node {node} was removed, but still serves clients"));
             }
         }
         let ring = self.ring();
@@ -384,7 +384,8 @@ impl Trial {
         let counted = self.discarded();
         let crashes = self.network.counters().crashes;
         if crashes == 0 && counted < missing {
-            let text = format!("{missing} writes were discarded, and {counted} of them counted");
+            let text =
+                format!("{missing} writes were discarded, but {counted} were counted as discarded");
             return Err(Finding::safety(text));
         }
         Ok(())

@@ -30,18 +30,18 @@ pub(super) fn caption_call(call: &QueueCall) -> Caption {
             about(["gives task {0} back", "rend la tâche {0}"], &delivery.task)
         }
         QueueInput::Bury(delivery) => {
-            about(["gives up task {0}", "abandonne la tâche {0}"], &delivery.task)
+            about(["gives up on task {0}", "abandonne la tâche {0}"], &delivery.task)
         }
         QueueInput::Delete(task) => about(["deletes task {0}", "supprime la tâche {0}"], task),
-        QueueInput::KickOne(task) => about(["has task {0} retried", "relance la tâche {0}"], task),
+        QueueInput::KickOne(task) => about(["retries task {0}", "relance la tâche {0}"], task),
         QueueInput::Kick(queue) => {
-            about(["has tasks of {0} retried", "relance des tâches de {0}"], queue)
+            about(["retries tasks of {0}", "relance des tâches de {0}"], queue)
         }
         QueueInput::ReleaseConnection(_) | QueueInput::ReleaseConnectionsBefore { .. } => {
             Caption::new(["ends old connections", "ferme d'anciennes connexions"], &[])
         }
         QueueInput::Pause { queue, .. } => about(["pauses {0}", "met {0} en pause"], queue),
-        QueueInput::Resume(queue) => about(["resumes {0}", "fait reprendre {0}"], queue),
+        QueueInput::Resume(queue) => about(["resumes {0}", "remet {0} en marche"], queue),
         QueueInput::Configure(queue) => about(["configures {0}", "configure {0}"], queue),
         QueueInput::ListDeadLetters(queue) => {
             about(["reads dead letters of {0}", "lit les lettres mortes de {0}"], queue)

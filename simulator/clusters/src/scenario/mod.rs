@@ -108,7 +108,8 @@ impl Scenario {
         if self.erases_disks()
             && (self.system != SystemKind::Kv || self.uses_services() || !is_plain)
         {
-            let message = "--erase-disks works without --system, --services, --mutant, --actions and --no-faults";
+            let message = "--erase-disks cannot be combined with --system, --services, --mutant, --actions or \
+                --no-faults";
             return Err(ScenarioError::new(message));
         }
         if self.system == SystemKind::Dht && settings.clients.are_idle {

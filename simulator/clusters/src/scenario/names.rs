@@ -43,7 +43,7 @@ pub(super) fn parse_fault(name: &str) -> Result<Fault, ScenarioError> {
         "cut" => "`one-way`, which cuts random links",
         _ => {
             let names = Fault::ALL.map(fault_name).join(" ");
-            let message = format!("`{name}` is not a kind of fault; there are: {names}");
+            let message = format!("`{name}` is not a kind of fault; choose from: {names}");
             return Err(ScenarioError::new(message));
         }
     };
@@ -113,7 +113,7 @@ fn unknown_action(text: &str) -> ScenarioError {
     ];
     ScenarioError::new(format!(
         "`{text}` is not an action: try `2500:power-cut:1`, `2500:partition:1+2-3+4+5`, `2500:isolate:1`, \
-         `2500:cut:1-2`, `2500:one-way:1to2` or `2500:write:0@2`; there are: {}",
+         `2500:cut:1-2`, `2500:one-way:1to2` or `2500:write:0@2`; the actions are: {}",
         names.concat().join(" ")
     ))
 }

@@ -104,7 +104,7 @@ overrides! {
     "failed-read-one-in": Count >= 1, disk.failed_read_one_in,
         "One in N reads of the log fails once";
     "memory-flips-one-in": Count >= 0, memory_flips_one_in,
-        "In one in N entries, a bit flips in memory before it is applied; 0: in none";
+        "In one in N entries, a bit flips in memory before it is applied; 0: never";
     "snapshot-chunk-bytes": Count >= 1, snapshot_chunk_bytes,
         "The approximate size of a snapshot chunk, in bytes";
     "low-work-limit-one-in" | "small-bounds-one-in": Count >= 0, small_bounds_one_in,
@@ -116,9 +116,9 @@ overrides! {
     "max-scheduling-lag" | "thread-lag-us-max": Microseconds >= 0, thread_lag_ns_max,
         "The longest delay before a node handles an input";
     "max-apply-batch" | "apply-at-once-max": Count >= 1, apply_at_once_max,
-        "The most entries that are applied in one batch";
+        "The maximum number of entries that are applied in one batch";
     "flush-bytes": Count >= 1, flush_bytes,
-        "The bytes of writes after which the tables are flushed";
+        "The number of written bytes after which the tables are flushed";
     "max-drift-ppm" | "drift-ppm-max": Count >= 0, drift_ppm_max,
         "The largest clock drift, in parts per million";
     "absurd-clocks": Switch >= 0, has_absurd_clocks,

@@ -70,7 +70,7 @@ impl FromStr for SystemKind {
         let found = Self::ALL.into_iter().find(is_named);
         found.ok_or_else(|| {
             let names = Self::ALL.map(Self::option_value).join(", ");
-            ScenarioError::new(format!("`{name}` is not a system; there are: {names}"))
+            ScenarioError::new(format!("`{name}` is not a system; choose from: {names}"))
         })
     }
 }

@@ -174,7 +174,7 @@ impl FromStr for Scenario {
             has_seed |= name == "seed";
         }
         if !has_seed {
-            return Err(ScenarioError("there is no --seed".into()));
+            return Err(ScenarioError("--seed is missing".into()));
         }
         scenario.check()?;
         scenario.check_action_targets().map(|()| scenario)
@@ -283,7 +283,7 @@ mod tests {
     #[test]
     fn an_error_says_what_is_wrong() {
         let error_of = |text: &str| text.parse::<Scenario>().expect_err("an error").to_string();
-        assert_eq!(error_of("--nodes 3"), "there is no --seed");
+        assert_eq!(error_of("--nodes 3"), "--seed is missing");
         assert_eq!(error_of("--seed 1 --nodes 0"), "--nodes must be at least 1");
         assert_eq!(error_of("--seed 1 --nodes"), "--nodes needs a value");
         assert_eq!(error_of("--seed 1 --knots 3"), "there is no option --knots");
@@ -298,7 +298,7 @@ mod tests {
         assert!(error_of("--seed 1 --actions 5:jump:1").starts_with("`5:jump:1` is not an action"));
         assert_eq!(
             error_of("--seed 1 --system dns"),
-            "`dns` is not a system; there are: kv, queue, redis, chat, dht, shop+bank, dynamo"
+            "`dns` is not a system; choose from: kv, queue, redis, chat, dht, shop+bank, dynamo"
         );
         assert_eq!(
             error_of("--seed 1 --system queue --mutant q00"),
@@ -318,7 +318,7 @@ mod tests {
         );
         assert!(
             error_of("--seed 1 --without quake")
-                .starts_with("`quake` is not a kind of fault; there are:")
+                .starts_with("`quake` is not a kind of fault; choose from:")
         );
     }
 

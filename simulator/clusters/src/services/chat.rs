@@ -80,7 +80,7 @@ impl ServiceClients for Clients {
         for (node, user) in lock(&self.departed).iter() {
             if cluster.processes.contains(node) && !nodes_of_user(&cluster.view, user)?.is_empty() {
                 return Ok(Some(format!(
-                    "{} has left {node}, and stays online",
+                    "{} has left {node}, but is still shown as online",
                     user.escape_ascii()
                 )));
             }
@@ -179,7 +179,7 @@ impl AtNode {
             );
             client.require(
                 last >= number,
-                "a message is confirmed, and another node shows its room without it",
+                "a message is confirmed, but another node shows its room without it",
             );
         }
         Some(())

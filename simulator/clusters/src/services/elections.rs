@@ -55,7 +55,7 @@ impl Clients {
         };
         if let Some((node, _)) = self.candidates.all().find(|(_, lease)| *lease == holder.lease) {
             return Ok(Some(format!(
-                "a client of {node} waits for a lock although it is the first"
+                "a client of {node} waits for a lock although it is first in line"
             )));
         }
         let behind = self.observers.all().find(|(_, seen)| seen.as_ref() != Some(holder));
@@ -71,8 +71,10 @@ impl AtNode {
         let Some(key) = self.wait_for_lock(id).await? else {
             let is_expired =
                 !has_lease(&client.node.read_view(REQUEST_TIMEOUT.into()).await.ok()?, id);
-            client
-                .require(is_expired, "a waiting candidate loses its key although its lease lasts");
+            client.require(
+                is_expired,
+                "a waiting candidate loses its key although its lease has not expired",
+            );
             return None;
         };
         client.record("held_locks", format_args!("holds the lock with revision {}", key.created));
@@ -83,7 +85,7 @@ impl AtNode {
                 .is_some_and(|item| item.create_revision.cast_signed() == key.created);
             client.require(
                 is_first || !has_lease(&view, id),
-                "a holder loses its lock although its lease lasts",
+                "a holder loses its lock although its lease has not expired",
             );
             if client.one_in(8) {
                 return caller.write(Command::Txn(key.delete())).await.ok().map(drop);

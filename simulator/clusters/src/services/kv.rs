@@ -225,7 +225,9 @@ impl WatchClient for Watcher<'_> {
                 let is_complete = watches.values().all(|next| *next > revision);
                 client.require(
                     is_complete,
-                    format_args!("progress is {revision}, and a watch lacks changes up to it"),
+                    format_args!(
+                        "progress is {revision}, but a watch lacks changes up to that revision"
+                    ),
                 );
                 let moves_back = watches.iter().any(|(id, next)| {
                     let is_told = watch.is_none_or(|watch| watch == *id) && *next != COMPACTED;

@@ -157,8 +157,13 @@ impl AtNode {
     fn check_task(&self, payload: &Bytes, task: TaskId) {
         let mut tasks = lock(&self.all.tasks);
         let is_unique = tasks.iter().all(|(put, other)| (put == payload) == (*other == task));
-        self.client
-            .require(is_unique, format_args!("task {} repeats a put, or stands for two", task.0));
+        self.client.require(
+            is_unique,
+            format_args!(
+                "task {} duplicates a put, or was returned for two different puts",
+                task.0
+            ),
+        );
         tasks.insert(payload.clone(), task);
     }
 

@@ -87,7 +87,7 @@ impl ServiceClients for Clients {
         }
         let missing = lock(&self.pushed).difference(&lock(&self.popped)).count() as u64;
         if cluster.is_undisturbed && missing > length(LISTS[1])? {
-            return Ok(Some("an item has left its list, and no client has got it".into()));
+            return Ok(Some("an item has left its list, but no client has received it".into()));
         }
         for (node, seen) in self.readers.all() {
             if key_status(view, 0, &Bytes::from("stream"))?.1 > seen {
@@ -218,7 +218,7 @@ impl AtNode {
         self.call(format!("rpush {list} 1")).await?;
         let second = self.attempt(second).await?;
         let is_blocked = matches!(second, PopOutcome::Blocked(_));
-        self.client.require(is_blocked, "a pop takes the item of an earlier one");
+        self.client.require(is_blocked, "a pop takes the item that an earlier pop was waiting for");
         let first = self.attempt(first).await?;
         let is_served = matches!(first, PopOutcome::Reply(_));
         self.client.require(is_served, "the item for the first pop is gone");
@@ -304,7 +304,7 @@ impl AtNode {
             );
             client.require(
                 counts == [1],
-                "a subscription is confirmed, and another node does not count it",
+                "a subscription is confirmed, but another node does not count it",
             );
         }
         Some(())

@@ -63,13 +63,13 @@ impl fmt::Display for Rule {
             Self::TwoNumbers => "one message has two numbers",
             Self::DuplicateNumber => "two messages have the same number",
             Self::MissingMessage => "a message is missing from a page",
-            Self::LostMessage => "a message was lost that a response had reported",
+            Self::LostMessage => "a message that a response had reported was lost",
             Self::DroppedEarly => "messages were dropped earlier than guaranteed",
             Self::ReplyFirst => "a reply comes before the message that it replies to",
             Self::TimeGoesBack => "a later message has an earlier time",
             Self::OldText => "a message was shown with the text that it had before an edit",
             Self::ForeignEdit => "a user has edited the message of another user",
-            Self::WrongPresence => "the users shown as present are not those who are",
+            Self::WrongPresence => "the list of users does not match who is actually present",
         })
     }
 }

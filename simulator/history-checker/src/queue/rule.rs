@@ -104,7 +104,7 @@ impl fmt::Display for Rule {
             Self::WrongBackoff => "its wait for the next attempt does not match its retry settings",
             Self::DeliveredEarly => "it was delivered before its delay had passed",
             Self::DeliveredExpired => "it was delivered after its time to live",
-            Self::OutOfOrder => "it was ready while a task was delivered that comes after it",
+            Self::OutOfOrder => "it was ready, but a task that comes after it was delivered first",
             Self::TookTooFew => "it was ready while a take got fewer tasks than it requested",
             Self::PauseIgnored => "it was delivered while its queue was paused",
             Self::KeyNotBlocked => {

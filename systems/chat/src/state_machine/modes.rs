@@ -159,7 +159,7 @@ pub(super) fn enter_room(
         }
         let shown_key = modes.key_changes + 1;
         modes::change_privileges(tables, room, &name, |privileges| {
-            privileges.shown_key = shown_key
+            privileges.shown_key = shown_key;
         })?;
     }
     if takes_operator

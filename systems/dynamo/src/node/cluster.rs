@@ -191,7 +191,7 @@ impl Dynamo {
             None => Err(format!("node {node} is not a member")),
             Some(MemberState::Removed) => Ok(None),
             Some(_) if !self.members.is_silent(now, node) => Err(format!(
-                "{} responds. Let it leave, so that nothing is lost, or stop it before you remove it",
+                "{} still responds. Let it leave, so that nothing is lost, or stop it before you remove it",
                 self.name_of(node)
             )),
             Some(_) => Ok(Some(self.next_row(node, MemberState::Removed, None))),
@@ -203,7 +203,7 @@ impl Dynamo {
         if active.any(|other| other != node) {
             return Ok(());
         }
-        Err(format!("{} is the last one: add another before it goes", self.name_of(node)))
+        Err(format!("{} is the last member: add another node first", self.name_of(node)))
     }
 
     /// What people call a member.
@@ -216,7 +216,7 @@ impl Dynamo {
     fn set_bucket(&self, bucket: Bytes, is_last_write_wins: bool) -> Result<ClusterState, String> {
         let buckets = &self.members.state().buckets;
         if bucket.contains(&b'/') || bucket.len() > BUCKET_BYTES_MAX {
-            let text = "the name of a bucket has no slash and at most";
+            let text = "the bucket name is invalid: it must not contain a slash or be longer than";
             return Err(format!("{text} {BUCKET_BYTES_MAX} bytes"));
         }
         let known = buckets.get(&bucket);

@@ -320,7 +320,9 @@ impl Dynamo {
         let result = match QueryResult::from_bytes(result) {
             Ok(result) => result,
             Err(error) => {
-                let text = format!("the tables responded to {question:?}: {error}");
+                let text = format!(
+                    "the response of the tables to {question:?} cannot be decoded: {error}"
+                );
                 effects.push(Effect::Stop(FatalError::StateMachine(text)));
                 return;
             }
@@ -389,7 +391,7 @@ impl Dynamo {
                 self.raise_common_format();
             }
             Err(error) => {
-                let text = format!("what is stored about the cluster: {error}");
+                let text = format!("the stored cluster state cannot be decoded: {error}");
                 effects.push(Effect::Stop(FatalError::Corrupt(text)));
                 return;
             }

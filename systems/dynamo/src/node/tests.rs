@@ -114,7 +114,7 @@ fn only_a_silent_node_is_removed_and_its_id_is_never_used_again() {
     let refused = single.administrate(join).unwrap_err();
     assert!(refused.starts_with("node 2 was removed"), "{refused}");
     let refused = single.administrate(AdminRequest::Leave { node: NodeId(1) }).unwrap_err();
-    assert!(refused.starts_with("node 1 is the last one"), "{refused}");
+    assert!(refused.starts_with("node 1 is the last member"), "{refused}");
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn a_decision_is_confirmed_once_it_is_on_the_disk() {
     assert_eq!(single.node.status().last_write_wins, ["sessions"]);
     let bucket = Bytes::from_static(b"sessions/42");
     let wrong = AdminRequest::SetBucket { bucket, is_last_write_wins: true };
-    assert!(single.administrate(wrong).unwrap_err().contains("no slash"));
+    assert!(single.administrate(wrong).unwrap_err().contains("must not contain a slash"));
 }
 
 #[test]

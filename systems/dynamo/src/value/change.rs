@@ -74,10 +74,10 @@ pub enum ChangeError {
 impl fmt::Display for ChangeError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::WrongKind { kind } => write!(formatter, "a {kind} cannot be changed like that"),
-            Self::TooDeep => write!(formatter, "maps can be nested {DEPTH_MAX} times"),
+            Self::WrongKind { kind } => write!(formatter, "this change cannot be applied to a {kind}"),
+            Self::TooDeep => write!(formatter, "maps may be nested at most {DEPTH_MAX} levels deep"),
             Self::PathsTooLong => formatter.write_str(
-                "the changed fields may have 4 MiB of names, where the name of a map counts for each field in it",
+                "the names of the changed fields exceed 4 MiB; the name of a map counts once for each field in it",
             ),
         }
     }

@@ -84,7 +84,9 @@ impl fmt::Display for AuthFailure {
             Self::PermissionDenied => "permission denied",
             Self::RootMissing => "there is no user root",
             Self::RootWithoutRole => "the user root does not have the role root",
-            Self::InvalidManagement => "root must keep its rights, or the range of keys is empty",
+            Self::InvalidManagement => {
+                "the change would take rights away from root, or its range of keys is empty"
+            }
             Self::OldRevision => "users or roles have changed since the user was authenticated",
         })
     }

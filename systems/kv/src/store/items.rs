@@ -72,7 +72,7 @@ pub(crate) fn decode(row: &[u8]) -> Result<ItemMeta, FatalError> {
                 .into(),
         ));
     }
-    read(&row[1..]).ok_or_else(|| corrupt(DecodeError("an item's numbers, 36 bytes of them")))
+    read(&row[1..]).ok_or_else(|| corrupt(DecodeError("36 bytes of item metadata")))
 }
 
 fn read(row: &[u8]) -> Option<ItemMeta> {

@@ -7,7 +7,8 @@ use crate::Error;
 /// A reference of three bytes can stand for this many.
 const REFERENCE_BYTES_MAX: usize = 264;
 
-const WRONG: Error = Error::Malformed("compressed strings have the length that they announce");
+const WRONG: Error =
+    Error::Malformed("a compressed string does not decompress to its declared length");
 
 /// Decompresses a string. The announced length is checked before memory is allocated for it.
 pub(crate) fn decompress(packed: &[u8], length: usize) -> Result<Vec<u8>, Error> {

@@ -69,14 +69,16 @@ impl<'b> Cursor<'b> {
             (2, 0) => Length::Plain(u32::from_be_bytes(self.array()?).into()),
             (2, 1) => Length::Plain(u64::from_be_bytes(self.array()?)),
             (3, kind) => Length::Special(kind),
-            _ => return Err(Error::Malformed("lengths have a known form")),
+            _ => return Err(Error::Malformed("a length has an unknown encoding")),
         })
     }
 
     pub(crate) fn length(&mut self) -> Result<u64, Error> {
         match self.any_length()? {
             Length::Plain(length) => Ok(length),
-            Length::Special(_) => Err(Error::Malformed("a length is a number")),
+            Length::Special(_) => {
+                Err(Error::Malformed("a string encoding was found where a length was expected"))
+            }
         }
     }
 
@@ -96,7 +98,7 @@ impl<'b> Cursor<'b> {
                 let length = usize::try_from(length).map_err(|_| Error::TooLarge)?;
                 StoredString::Compressed { packed: self.take(packed)?, length }
             }
-            Length::Special(_) => return Err(Error::Malformed("strings have a known form")),
+            Length::Special(_) => return Err(Error::Malformed("a string has an unknown encoding")),
         })
     }
 }

@@ -49,7 +49,7 @@ const ITEM_OVERHEAD_BYTES: usize = size_of::<Bytes>();
 
 pub(crate) const MODULES: Error = Error::Unsupported("values of modules");
 const EXPIRING_FIELDS: Error = Error::Unsupported("hashes whose fields expire (Redis 7.4)");
-const ODD: Error = Error::Malformed("each name has a value");
+const ODD: Error = Error::Malformed("a field or member lacks its value or score");
 
 /// Reads an object and counts the memory of what it decodes.
 pub(crate) struct Decoder<'b> {
@@ -85,7 +85,7 @@ pub fn decode(object: &Bytes, dialect: Dialect, bytes_max: usize) -> Result<Valu
         _ => decoder.object(kind)?,
     };
     if decoder.cursor.remaining() > 0 {
-        return Err(Error::Malformed("nothing follows the value"));
+        return Err(Error::Malformed("unexpected bytes follow the value"));
     }
     Ok(value)
 }
@@ -100,7 +100,9 @@ pub fn decode_libraries(content: &Bytes, bytes_max: usize) -> Result<Vec<Bytes>,
     let mut sources = Vec::new();
     while decoder.cursor.remaining() > 0 {
         if decoder.cursor.byte()? != FUNCTION {
-            return Err(Error::Malformed("only functions are in a payload of functions"));
+            return Err(Error::Malformed(
+                "a function payload contains something other than functions",
+            ));
         }
         sources.push(decoder.string()?);
     }
@@ -126,7 +128,7 @@ impl Decoder<'_> {
             LIST_ZIPLISTS | LIST_LISTPACKS => Value::List(self.quicklist(kind)?),
             STREAM_1 | STREAM_2 | STREAM_3 => Value::Stream(stream::decode(self, kind)?),
             6 | 7 => return Err(MODULES),
-            _ => return Err(Error::Malformed("the type of the value is known")),
+            _ => return Err(Error::Malformed("the value has an unknown type")),
         })
     }
 
@@ -216,16 +218,16 @@ impl Decoder<'_> {
                 0 => items.append(&mut self.packed(packed::ziplist)?),
                 1 => items.push(self.string()?),
                 2 => items.append(&mut self.packed(packed::listpack)?),
-                _ => return Err(Error::Malformed("a part of a list is plain or packed")),
+                _ => return Err(Error::Malformed("a list node is neither plain nor packed")),
             }
         }
         Ok(items)
     }
 }
 
-/// A score is a number.
+/// Rejects a score that is NaN.
 fn checked(score: f64) -> Result<f64, Error> {
-    if score.is_nan() { Err(Error::Malformed("a score is a number")) } else { Ok(score) }
+    if score.is_nan() { Err(Error::Malformed("a score is not a number")) } else { Ok(score) }
 }
 
 fn parse_score(text: &[u8]) -> Result<f64, Error> {

@@ -22,7 +22,7 @@ use crate::{
     packed,
 };
 
-const WRONG: Error = Error::Malformed("each field of the hash has a valid deadline or none");
+const WRONG: Error = Error::Malformed("the expiry time of a hash field is missing or invalid");
 
 /// A field of a hash.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

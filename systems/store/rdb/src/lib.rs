@@ -50,7 +50,7 @@ pub use version::{Dialect, Versions, seal, unseal};
 pub enum Error {
     /// More bytes are needed.
     Incomplete,
-    /// The bytes contradict each other. The text says which rule is broken.
+    /// The bytes contradict each other. The text describes the fault.
     Malformed(&'static str),
     /// Something valid that this build does not support.
     Unsupported(&'static str),
@@ -62,7 +62,7 @@ impl fmt::Display for Error {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Incomplete => formatter.write_str("it ends too early"),
-            Self::Malformed(rule) => write!(formatter, "it is malformed: {rule}"),
+            Self::Malformed(fault) => write!(formatter, "it is malformed: {fault}"),
             Self::Unsupported(what) => write!(formatter, "{what} are not supported"),
             Self::TooLarge => formatter.write_str("the value is too large"),
         }

@@ -19,9 +19,10 @@ pub(crate) type Visit<'v> = &'v mut dyn FnMut(Bytes) -> Result<(), Error>;
 
 const END: u8 = 0xff;
 
-const WRONG_COUNT: Error = Error::Malformed("a packed collection has as many items as it says");
-const WRONG_SIZE: Error = Error::Malformed("a packed collection is as long as it says");
-const UNKNOWN: Error = Error::Malformed("packed items have a known encoding");
+const WRONG_COUNT: Error =
+    Error::Malformed("the number of items in a packed collection does not match its header");
+const WRONG_SIZE: Error = Error::Malformed("a packed collection does not have its declared size");
+const UNKNOWN: Error = Error::Malformed("a packed item has an unknown encoding");
 
 /// An item: a range of the bytes, or a number.
 enum Item {

@@ -352,7 +352,7 @@ fn skip_array(cursor: &mut Cursor<'_>) -> Result<(), Error> {
         match cursor.length()? {
             0 | 3 => cursor.string().map(drop)?,
             1 | 2 => cursor.take(8).map(drop)?,
-            _ => return Err(Error::Malformed("the items of arrays have a known type")),
+            _ => return Err(Error::Malformed("an array item has an unknown type")),
         }
     }
     Ok(())
@@ -376,7 +376,7 @@ fn skip_module_values(cursor: &mut Cursor<'_>) -> Result<(), Error> {
             3 => cursor.take(4).map(drop)?,
             4 => cursor.take(8).map(drop)?,
             5 => cursor.string().map(drop)?,
-            _ => return Err(Error::Malformed("the values of modules have a known type")),
+            _ => return Err(Error::Malformed("a module value has an unknown type")),
         }
     }
 }

@@ -34,8 +34,9 @@ const SAME_NAMES: i64 = 1 << 1;
 /// How many entries a listpack has at most, and after how many bytes the next one begins.
 const LISTPACK_MAX: (usize, usize) = (100, 4096);
 
-const WRONG: Error = Error::Malformed("the entries of a stream are complete and in order");
-const WRONG_PENDING: Error = Error::Malformed("each pending entry of a group has one consumer");
+const WRONG: Error = Error::Malformed("the entries of a stream are incomplete or out of order");
+const WRONG_PENDING: Error =
+    Error::Malformed("a pending entry of a consumer group does not belong to exactly one consumer");
 
 /// The id of an entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -180,7 +181,7 @@ pub(crate) fn decode(decoder: &mut Decoder<'_>, kind: u8) -> Result<Stream, Erro
             group.entries_read = stream.entries_read(group.last_id);
         }
         if stream.groups.iter().any(|other| other.name == group.name) {
-            return Err(Error::Malformed("the groups of a stream have different names"));
+            return Err(Error::Malformed("two consumer groups of a stream have the same name"));
         }
         stream.groups.push(group);
     }
@@ -248,7 +249,7 @@ fn read_group(decoder: &mut Decoder<'_>, kind: u8) -> Result<Group, Error> {
         let active_ms = active_ms.filter(|ms| i64::try_from(*ms).is_ok());
         read_assigned(decoder, &mut pending, index)?;
         if consumers.iter().any(|other| other.name == name) {
-            return Err(Error::Malformed("the consumers of a group have different names"));
+            return Err(Error::Malformed("two consumers of a group have the same name"));
         }
         consumers.push(Consumer { name, seen_ms, active_ms });
     }

@@ -45,7 +45,7 @@ fn bytes(hex: &str) -> Bytes {
 
 fn read(payload: &Bytes) -> Result<Value, Error> {
     let (content, dialect) =
-        unseal(payload, Versions::Redis8).ok_or(Error::Malformed("the footer is right"))?;
+        unseal(payload, Versions::Redis8).ok_or(Error::Malformed("the footer is invalid"))?;
     crate::decode(&content, dialect, MEMORY_MAX)
 }
 

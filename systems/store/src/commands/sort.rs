@@ -229,10 +229,10 @@ pub(super) fn sort(context: &mut CommandContext<'_, '_>) -> CommandResult {
                 Some(&pattern),
                 options.is_alphabetic,
                 options.is_descending,
-            )?
+            )?;
         }
         None => {
-            items = sort_items(context, items, None, options.is_alphabetic, options.is_descending)?
+            items = sort_items(context, items, None, options.is_alphabetic, options.is_descending)?;
         }
     }
     let range = limited(options.limit, items.len());

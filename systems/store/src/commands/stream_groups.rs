@@ -277,7 +277,7 @@ fn change(context: &mut CommandContext<'_, '_>, subcommand: &str) -> CommandResu
             let mut pending = 0;
             if let Some(consumer) = groups.consumer(tables, &opened.group, consumer_name)? {
                 pending =
-                    groups.remove_consumer(tables, &opened.group, &consumer_name, &consumer)?;
+                    groups.remove_consumer(tables, &opened.group, consumer_name, &consumer)?;
                 opened.store(context)?;
                 context.keyspace.notify(PubSubMessage::STREAM, "xgroup-delconsumer", key)?;
             }

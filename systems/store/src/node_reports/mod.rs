@@ -341,8 +341,9 @@ fn subscription_key(kind: SubscriptionKind, name: &[u8]) -> Vec<u8> {
 }
 
 fn decode_row<T: Wire>(row: Bytes) -> Result<T, FatalError> {
-    T::from_bytes(row)
-        .map_err(|error| FatalError::Corrupt(alloc::format!("a report of a node: {error}")))
+    T::from_bytes(row).map_err(|error| {
+        FatalError::Corrupt(alloc::format!("a node's report cannot be decoded: {error}"))
+    })
 }
 
 impl Wire for SubscriptionKind {

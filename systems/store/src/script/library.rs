@@ -62,8 +62,9 @@ pub(crate) fn function_row(name: &[u8]) -> Vec<u8> {
 }
 
 fn read<T: Wire>(row: Bytes) -> Result<T, FatalError> {
-    T::from_bytes(row)
-        .map_err(|error| FatalError::Corrupt(alloc::format!("a row of functions: {error}")))
+    T::from_bytes(row).map_err(|error| {
+        FatalError::Corrupt(alloc::format!("a stored function library cannot be decoded: {error}"))
+    })
 }
 
 impl Library {

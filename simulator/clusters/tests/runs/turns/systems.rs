@@ -413,7 +413,7 @@ fn every_command_of_the_store_without_a_leader_stays_within_a_turn() {
     let entries = replica.entries(EntryKind::Command, &change(members(1)).to_bytes(), 1);
     assert_eq!(replica.turn("a small change of a large set", &entries).1.applied, 0);
     let mut object = Object::new(Kind::Set);
-    object.change(&members(12_000), None, (actor, 1), rules);
+    object.change(&members(12_000), None, actor, 1, rules);
     let join = Command::Join { objects: vec![(key.clone(), object)], is_last_write_wins: false };
     replica.check_all(&[
         change(members(12_000)),
