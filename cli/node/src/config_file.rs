@@ -61,10 +61,10 @@ pub(crate) fn parse(
         if !matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
             // A start accepts such a path, as it always has.
             let is_checking = matches!(matches.try_get_one::<bool>("check"), Ok(Some(true)));
-            let suspicious = value
-                .as_str()
-                .filter(|_| is_checking)
-                .and_then(|text| suspicious_path(setting, text));
+            let suspicious = match value.as_str() {
+                Some(text) if is_checking => suspicious_path(setting, text),
+                _ => None,
+            };
             let own = suspicious.map_or_else(|| flags_of(setting, &key, &value), Err);
             flags.extend(
                 own.map_err(|why| error(format!("The value of {key:?} is invalid: {why}.")))?,
@@ -84,7 +84,10 @@ fn lines(path: &Path, bytes: Vec<u8>) -> CommandResult<Vec<Line>> {
     let table: BTreeMap<Spanned<String>, Value> = toml::from_str(&text).map_err(|error| {
         let advice =
             text.lines().position(|line| line.contains(['\u{a0}', '\u{202f}'])).map(|index| {
-                format!("Line {} has a non-breaking space: type a normal one.\n", index + 1)
+                format!(
+                    "Line {} has a non-breaking space: replace it with a normal space.\n",
+                    index + 1
+                )
             });
         CommandError::usage(format!(
             "{}: The configuration file is not TOML.\n{}{error}",
@@ -113,7 +116,7 @@ pub fn combination_error(path: &Path, error: &clap::Error) -> CommandError {
     let text = error.to_string();
     let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
     CommandError::usage(format!(
-        "{}: Its options need others or exclude them: {reason}",
+        "{}: The file lacks a required option, or contains options that conflict: {reason}",
         path.display()
     ))
 }
@@ -143,7 +146,7 @@ fn unknown_key(command: &Command, key: &str, value: &Value) -> String {
     let closest = settings(command).min_by_key(|setting| names(setting).map(distance).min());
     format!(
         "The file contains {key:?}, which is not an option. The closest one is {:?}. `archipel node --print-config` \
-         shows all.",
+         lists all options.",
         closest.and_then(Arg::get_long).expect("a node has options")
     )
 }
@@ -246,7 +249,9 @@ pub(crate) fn print(command: &Command, matches: &ArgMatches) -> String {
 }
 
 fn settings(command: &Command) -> impl Iterator<Item = &Arg> {
-    command.get_arguments().filter(|it| !COMMAND_LINE_ONLY.contains(&it.get_id().as_str()))
+    command
+        .get_arguments()
+        .filter(|argument| !COMMAND_LINE_ONLY.contains(&argument.get_id().as_str()))
 }
 
 fn help_comment(setting: &Arg) -> String {

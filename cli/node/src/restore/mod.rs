@@ -24,8 +24,8 @@ use marker::{ENABLE_AUTH, UNFINISHED};
 pub(crate) use protection::{enable_auth, must_enable_auth};
 
 /// What to do about a folder for which [`unfinished_problem`] returns something.
-pub const UNFINISHED_ADVICE: &str = "Unless it is still running, repeat that command: it begins again. To start \
-                                     without its data, empty the folder.";
+pub const UNFINISHED_ADVICE: &str = "If that command is no longer running, repeat it: it starts over. To start the \
+    node without that data, empty the folder.";
 
 /// Precedes the warning of a restore in a node's log.
 const WARNING_PREFIX: &str = "The restored node may be unprotected. ";
@@ -51,7 +51,10 @@ pub fn unfinished_problem(folder: &Path) -> Option<String> {
 /// Refuses to start an empty cluster in a folder that was meant to get data.
 pub(crate) fn check_finished(node: &NodeOptions) -> CommandResult<()> {
     let gets_data = node.restore.is_some() || node.import.is_some() || !node.join.is_empty();
-    match unfinished_problem(&plan::folder(node)).filter(|_| !gets_data) {
+    if gets_data {
+        return Ok(());
+    }
+    match unfinished_problem(&plan::folder(node)) {
         Some(problem) => Err(CommandError::usage(format!("{problem} {UNFINISHED_ADVICE}"))),
         None => Ok(()),
     }

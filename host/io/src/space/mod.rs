@@ -146,8 +146,9 @@ impl<N: Node> Shared<N> {
         let before = self.space.gauge().level();
         let changed = lock(&self.space.gauge).update(disk);
         self.metrics.disk_room_bytes.set(self.space.gauge().room_bytes());
-        let sizes = (disk.available_bytes, disk_bytes(self.layout.root()).unwrap_or(u64::MAX));
-        let limits = lock(&self.space.gauge).update_limits(sizes, applied);
+        let capacity_bytes = disk_bytes(self.layout.root()).unwrap_or(u64::MAX);
+        let limits =
+            lock(&self.space.gauge).update_limits(disk.available_bytes, capacity_bytes, applied);
         if let Some(limits) = limits {
             self.inbox.push(Event::Storage(LogDiskStatus::Limits(limits), String::new()));
         }
@@ -194,8 +195,8 @@ impl<N: Node> Shared<N> {
             .revoke_below(unused_bytes.saturating_sub(self.space.reserve_bytes / 8))
         {
             self.notices.send(
-                "A backup was ended, because it kept old data on a disk that is nearly full. Add space, or back up \
-                 while there are fewer writes.",
+                "A backup was aborted, because it kept old data from being freed on a disk that is nearly full. Add \
+                 space, or back up while there are fewer writes.",
             );
         }
     }

@@ -65,7 +65,9 @@ impl TestNode {
             identity,
             AdmissionState::new(rules, RollbackDetector::default(), String::new(), 0),
             limits,
-            (Arc::default(), notices, 1),
+            Arc::default(),
+            notices,
+            1,
         )
         .unwrap();
         let clock = Clock::start();
@@ -308,6 +310,6 @@ fn a_connection_without_a_handshake_is_refused() {
     for _ in 0..10 {
         one.step();
     }
-    assert_eq!(one.notice_count("not a handshake"), 1);
+    assert_eq!(one.notice_count("not a node's handshake"), 1);
     assert!(one.transport.incoming.is_empty());
 }

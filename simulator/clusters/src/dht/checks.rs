@@ -101,20 +101,21 @@ impl Trial {
         let end_ns = self.now_ns() + self.settings.progress_ns_max;
         while let Some(end) = self.population.run_until(end_ns) {
             let is_this = end.ticket == ticket;
-            let Some(verdict) = self.check_result(end)?.filter(|_| is_this) else {
+            let Some(verdict) = self.check_result(end)? else { continue };
+            if !is_this {
                 continue;
-            };
+            }
             let expected_sequence = self.expected.values()[index].sequence;
             return match verdict {
                 Verdict::Earlier(0) => {
                     Err(Finding::safety("a value that is republished is lost".into()))
                 }
                 Verdict::Earlier(found_sequence) => Err(Finding::safety(format!(
-                    "value {found_sequence} of a key is found, and {expected_sequence} was expected"
+                    "value {found_sequence} of a key was found, but {expected_sequence} was expected"
                 ))),
                 Verdict::Last | Verdict::NeverStored => Ok(()),
             };
         }
-        Err(Finding::liveness("a get without faults never ends".to_owned()))
+        Err(Finding::liveness("a get never completes, although there are no faults".to_owned()))
     }
 }

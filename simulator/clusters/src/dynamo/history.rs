@@ -42,8 +42,9 @@ pub(super) struct Acknowledgement {
 impl SentChange {
     /// The acknowledgement, unless W of the nodes have lost their disks.
     fn binding<'a>(&'a self, lost: &BTreeSet<NodeId>) -> Option<&'a Acknowledgement> {
-        let is_binding = |it: &&Acknowledgement| {
-            it.nodes.iter().filter(|node| lost.contains(node)).count() < it.needed
+        let is_binding = |acknowledgement: &&Acknowledgement| {
+            acknowledgement.nodes.iter().filter(|node| lost.contains(node)).count()
+                < acknowledgement.needed
         };
         self.acknowledged.as_ref().filter(is_binding)
     }
@@ -118,7 +119,7 @@ impl History {
         lost: &BTreeSet<NodeId>,
     ) -> Result<(), Finding> {
         let expected = self.changes.iter().filter(|(_, change)| {
-            let is_earlier = |it: &Acknowledgement| it.is_strict && it.at_ns < began_ns;
+            let is_earlier = |ack: &Acknowledgement| ack.is_strict && ack.at_ns < began_ns;
             change.key == *key && change.adds && change.binding(lost).is_some_and(is_earlier)
         });
         for (id, _) in expected {
@@ -158,7 +159,8 @@ impl History {
             let is_later =
                 !has_absurd_clocks && won.is_some_and(|won| won.at_ns + SECOND < change.sent_ns);
             if !has_deletion && (shown.is_empty() || is_later) {
-                let text = format!("write {id} of {key:?} was the last one, and {shown:?} has won");
+                let text =
+                    format!("write {id} of {key:?} was the last write, but {shown:?} has won");
                 return Err(Finding::safety(text));
             }
         }
@@ -189,7 +191,8 @@ impl History {
         else {
             return false;
         };
-        let is_concurrent = login.acknowledged.as_ref().is_none_or(|it| it.at_ns > logout.sent_ns);
+        let is_concurrent =
+            login.acknowledged.as_ref().is_none_or(|ack| ack.at_ns > logout.sent_ns);
         // The time of the object is that at which the later request, the logout, was received.
         is_concurrent && writes.keys().any(|write| write.counter > object.changed_ms)
     }
@@ -207,21 +210,21 @@ impl History {
         }
         if let Some(id) = shown.intersection(&self.refused).next() {
             return Err(Finding::safety(format!(
-                "change {id} of {key:?} was refused, and is there"
+                "change {id} of {key:?} was refused, but has taken effect"
             )));
         }
         let changes = self.changes.iter().filter(|(_, change)| change.key == *key);
         for (id, change) in changes {
             let is_acknowledged = change.binding(lost).is_some();
             if is_acknowledged && change.adds && !shown.contains(id) && !self.is_replaced(*id) {
-                let text = format!("change {id} of {key:?} was acknowledged, and is lost");
+                let text = format!("change {id} of {key:?} was acknowledged, but is lost");
                 return Err(Finding::safety(text));
             }
             if let Some(returned) = change.replaced.iter().find(|old| shown.contains(old))
                 && is_acknowledged
             {
                 return Err(Finding::safety(format!(
-                    "change {returned} of {key:?} was replaced by change {id}, and has returned"
+                    "change {returned} of {key:?} was replaced by change {id}, but has reappeared"
                 )));
             }
         }
@@ -238,12 +241,12 @@ impl History {
         let sum = object.map_or(0, |object| object.value.sum().cast_unsigned());
         let changes = || self.changes.iter().filter(|(_, change)| change.key == *key);
         let least: u64 =
-            changes().filter(|(_, it)| it.binding(lost).is_some()).map(|(id, _)| *id).sum();
+            changes().filter(|(_, change)| change.binding(lost).is_some()).map(|(id, _)| *id).sum();
         let most: u64 = changes().map(|(id, _)| *id).sum();
         if (least..=most).contains(&sum) {
             return Ok(());
         }
-        Err(Finding::safety(format!("{key:?} is {sum}, and must be between {least} and {most}")))
+        Err(Finding::safety(format!("{key:?} is {sum}, but must be between {least} and {most}")))
     }
 
     fn is_replaced(&self, id: ChangeId) -> bool {
@@ -282,7 +285,7 @@ mod tests {
         let mut object = Object::new(KEY.kind);
         let actor = Actor { node: NodeId(1), row: RowNumber(1) };
         for (change, now_ms) in changes {
-            object.change(&change, Some(&Context::default()), (actor, now_ms), rules);
+            object.change(&change, Some(&Context::default()), actor, now_ms, rules);
         }
         history.check_session(&KEY, Some(object), &BTreeSet::new()).is_ok()
     }

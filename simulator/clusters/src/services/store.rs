@@ -87,7 +87,7 @@ impl ServiceClients for Clients {
         }
         let missing = lock(&self.pushed).difference(&lock(&self.popped)).count() as u64;
         if cluster.is_undisturbed && missing > length(LISTS[1])? {
-            return Ok(Some("an item has left its list, and no client has got it".into()));
+            return Ok(Some("an item has left its list, but no client has received it".into()));
         }
         for (node, seen) in self.readers.all() {
             if key_status(view, 0, &Bytes::from("stream"))?.1 > seen {
@@ -98,7 +98,7 @@ impl ServiceClients for Clients {
         }
         for (node, (since, received)) in self.subscribers.all() {
             if let Some(message) =
-                lock(&self.published).range(since..).find(|it| !received.contains(it))
+                lock(&self.published).range(since..).find(|number| !received.contains(number))
             {
                 return Ok(Some(format!("a subscriber of {node} does not get message {message}")));
             }
@@ -218,7 +218,7 @@ impl AtNode {
         self.call(format!("rpush {list} 1")).await?;
         let second = self.attempt(second).await?;
         let is_blocked = matches!(second, PopOutcome::Blocked(_));
-        self.client.require(is_blocked, "a pop takes the item of an earlier one");
+        self.client.require(is_blocked, "a pop takes the item that an earlier pop was waiting for");
         let first = self.attempt(first).await?;
         let is_served = matches!(first, PopOutcome::Reply(_));
         self.client.require(is_served, "the item for the first pop is gone");
@@ -287,7 +287,9 @@ impl AtNode {
         let client = &self.client;
         let start = self.client.node.now();
         let other = client.pick(lock(&self.all.services).values()).cloned()?;
-        self.service.has_reported_subscriptions().then_some(())?;
+        if !self.service.has_reported_subscriptions() {
+            return None;
+        }
         let channel = Bytes::from(format!("channel{}", client.next_number()));
         let subscription = self.service.subscribe().await.ok()?;
         subscription.add(ChannelFilter::Channel(channel.clone()));
@@ -302,7 +304,7 @@ impl AtNode {
             );
             client.require(
                 counts == [1],
-                "a subscription is confirmed, and another node does not count it",
+                "a subscription is confirmed, but another node does not count it",
             );
         }
         Some(())

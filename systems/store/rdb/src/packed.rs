@@ -19,9 +19,10 @@ pub(crate) type Visit<'v> = &'v mut dyn FnMut(Bytes) -> Result<(), Error>;
 
 const END: u8 = 0xff;
 
-const WRONG_COUNT: Error = Error::Malformed("a packed collection has as many items as it says");
-const WRONG_SIZE: Error = Error::Malformed("a packed collection is as long as it says");
-const UNKNOWN: Error = Error::Malformed("packed items have a known encoding");
+const WRONG_COUNT: Error =
+    Error::Malformed("the number of items in a packed collection does not match its header");
+const WRONG_SIZE: Error = Error::Malformed("a packed collection does not have its declared size");
+const UNKNOWN: Error = Error::Malformed("a packed item has an unknown encoding");
 
 /// An item: a range of the bytes, or a number.
 enum Item {
@@ -55,7 +56,7 @@ fn visit_item(
 }
 
 /// Compares the header of a packed list with its content. A count of 65535 means that it was too large to store.
-fn check_header(bytes: &Bytes, size: u32, (count, items): (u16, u64)) -> Result<(), Error> {
+fn check_header(bytes: &Bytes, size: u32, count: u16, items: u64) -> Result<(), Error> {
     if size as usize != bytes.len() {
         return Err(WRONG_SIZE);
     }
@@ -82,7 +83,7 @@ pub(crate) fn listpack(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
         let start = cursor.offset;
         let first = cursor.byte()?;
         let item = match first {
-            END if cursor.remaining() == 0 => return check_header(bytes, size, (count, items)),
+            END if cursor.remaining() == 0 => return check_header(bytes, size, count, items),
             0..=0x7f => Item::Number(first.into()),
             0x80..=0xbf => Item::Text(u64::from(first & 0x3f)),
             0xc0..=0xdf => {
@@ -111,7 +112,7 @@ pub(crate) fn ziplist(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
     let count = u16::from_le_bytes(cursor.array()?);
     loop {
         match cursor.byte()? {
-            END if cursor.remaining() == 0 => return check_header(bytes, size, (count, items)),
+            END if cursor.remaining() == 0 => return check_header(bytes, size, count, items),
             END => return Err(WRONG_SIZE),
             254 => {
                 cursor.take(4)?;
