@@ -1,4 +1,4 @@
-//! The contract between the lab and whatever runs the programs.
+//! The interface between the tester and the code that runs the programs.
 //!
 //! In virtual time the nodes take turns. A node gets the time and at most one message, runs until it has nothing to do,
 //! and says when it wants to run again. Computing takes no virtual time.
@@ -10,7 +10,7 @@
 use serde_json::Value;
 
 use crate::{
-    message::Message,
+    message::{Message, node_name},
     traceback::{Blocked, Traceback},
 };
 
@@ -41,41 +41,66 @@ pub struct Output {
     pub messages: Vec<Message>,
     /// The lines of standard error, without line breaks. They are not escaped.
     pub log: Vec<String>,
-    /// The `state` of its last `show` message.
+    /// The `state` field of the node's last `show` message.
     pub shown: Option<Value>,
-    /// The monotonic time of its next timer. In real time it is always `None`.
+    /// The monotonic time of the node's next timer; always `None` in real time.
     pub wake_ns: Option<u64>,
 }
 
 /// A program has broken the rules of the protocol, so that the run cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Misbehaviour {
-    /// The index of its node.
+    /// The index of the node that misbehaved.
     pub node: usize,
-    /// A short name for programs: `bad-line`, `no-flush`, `exit`, `hang`, `flood`, `memory`, `fork`, `compile`,
+    /// A machine-readable name, such as `bad-line`, `no-flush`, `exit`, `hang`, `flood`, `memory`, `fork`, `compile` or
     /// `race`.
     pub kind: &'static str,
-    /// One sentence that names the node and what it did, and perhaps another with advice. It is not escaped.
+    /// Says what went wrong, and may add advice. The text begins with the node's name unless `kind` is
+    /// [`Self::COMPILE`], and is not escaped.
     pub sentence: String,
     /// The last line that the node was given.
     pub last_input: Option<String>,
-    /// The last lines of its standard error.
+    /// The last lines of the node's standard error.
     pub log_end: Vec<String>,
-    /// Where it has crashed or hangs, if its interpreter has said so.
+    /// Where the program crashed or hangs, if its interpreter has reported the location.
     pub traceback: Option<Box<Traceback>>,
 }
 
+/// Whom the sentence of a [`Misbehaviour`] is about.
+enum Subject {
+    /// The node with this index.
+    Node(usize),
+    /// The program as a whole, before any node has run.
+    Program,
+}
+
 impl Misbehaviour {
-    /// The `kind` if the machine or the tester has failed. That ends a run too, but is no verdict on the program.
+    /// The `kind` if the machine or the tester has failed. Such a failure ends the run, but says nothing about the
+    /// program.
     pub const MACHINE: &str = "machine";
     /// The `kind` if the compiler has rejected the program, so that no node has run.
     pub const COMPILE: &str = "compile";
+
+    fn subject(&self) -> Subject {
+        if self.kind == Self::COMPILE { Subject::Program } else { Subject::Node(self.node) }
+    }
+
+    /// Changes the name by which the sentence calls the node. A runner names a process after its index, but the only
+    /// process of a scene may play any node.
+    pub(crate) fn rename_node(&mut self, name: &str) {
+        match self.subject() {
+            Subject::Node(node) => {
+                self.sentence = self.sentence.replacen(&node_name(node), name, 1);
+            }
+            Subject::Program => {}
+        }
+    }
 }
 
 /// Nodes that take turns in virtual time.
 pub trait Nodes {
-    /// Starts a node anew, with nothing in its memory. All its random numbers follow from `seed`. This must not wait
-    /// for the program, so that several nodes start side by side.
+    /// Starts a fresh process for a node, whose random numbers are all derived from `seed`. Implementations must not
+    /// wait for the program, so that several nodes can start in parallel.
     ///
     /// # Errors
     /// A [`Misbehaviour`] if the program cannot be started.
@@ -93,13 +118,13 @@ pub trait Nodes {
         message: Option<&Message>,
     ) -> Result<Output, Misbehaviour>;
 
-    /// True if the programs run by the wall clock, and a turn only collects what they have written so far.
+    /// True if the programs run in real time, where a turn only collects what they have written so far.
     fn is_real_time(&self) -> bool {
         false
     }
 
-    /// Keeps a message for the next turn of a node, which then finds it in its input together with that turn's own.
-    /// False if the node takes only one message at a time.
+    /// Queues a message, so that the node receives it together with the message of its next turn. Returns false if the
+    /// node can only take one message at a time.
     fn hold(&mut self, _node: usize, _message: &Message) -> bool {
         false
     }
@@ -114,31 +139,56 @@ pub trait Nodes {
     fn kill(&mut self, node: usize);
 }
 
-/// What a run needs to be done next.
+/// An operation on a node that a run asks its caller to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// [`Nodes::start`].
+    /// Starts a node, as [`Nodes::start`] does.
     Start {
         /// The index of the node.
         node: usize,
-        /// The seed of its random numbers.
+        /// The seed of the node's random numbers.
         seed: u64,
-        /// Its clocks.
+        /// The node's clocks at its start.
         clock: Clock,
     },
-    /// [`Nodes::turn`]. In real time, the message is written to the node, and nothing waits for its output.
+    /// Gives a node a turn, as [`Nodes::turn`] does. In real time, the caller writes the message without waiting for
+    /// output.
     Turn {
         /// The index of the node.
         node: usize,
-        /// Its clocks.
+        /// The node's clocks during the turn.
         clock: Clock,
         /// The message, or `None` if only a timer is due.
         message: Option<Message>,
     },
-    /// [`Nodes::kill`].
+    /// Kills a node, as [`Nodes::kill`] does.
     Kill(usize),
     /// The node must not run until it is resumed. In virtual time it gets no turns anyway.
     Pause(usize),
     /// The pause of the node has ended.
     Resume(usize),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Misbehaviour;
+
+    fn rename_to_n2(kind: &'static str, sentence: &str) -> String {
+        let mut misbehaviour = Misbehaviour {
+            node: 0,
+            kind,
+            sentence: sentence.to_owned(),
+            last_input: None,
+            log_end: Vec::new(),
+            traceback: None,
+        };
+        misbehaviour.rename_node("n2");
+        misbehaviour.sentence
+    }
+
+    #[test]
+    fn renaming_a_node_changes_neither_quoted_output_nor_compiler_errors() {
+        assert_eq!(rename_to_n2("bad-line", "n0 has written `n0`."), "n2 has written `n0`.");
+        assert_eq!(rename_to_n2(Misbehaviour::COMPILE, "n0 is undefined."), "n0 is undefined.");
+    }
 }

@@ -1,5 +1,5 @@
-//! Clues to a failure that no model sees: warnings, a stray or misspelt message, a distant timer, blocked
-//! goroutines, and the log.
+//! Clues about the cause of a failure that the lab's models cannot provide: warnings, a stray or misspelt message, a
+//! very long timer, blocked goroutines, and the log.
 
 use std::collections::BTreeSet;
 
@@ -16,19 +16,19 @@ use crate::{
     workloads::shared_rules::REPLY,
 };
 
-/// No scene waits this long for a message that a timer sends.
+/// A timer with at least this delay is suspicious, because no scene waits that long for a message.
 const DISTANT_NS: u64 = 10 * SECOND_NS;
 
-/// How a scene has ended.
+/// The state at the end of a failed scene, in which clues are searched.
 pub(super) struct Ending<'a> {
     pub(super) transcript: &'a [(u64, Event)],
     /// The names of the nodes.
     pub(super) names: &'a [String],
     /// The name of the node under test.
     pub(super) name: &'a str,
-    /// Its goroutines that may explain the failure; `None` unless its program is in Go.
+    /// The blocked goroutines that may explain the failure; `None` unless the program is written in Go.
     pub(super) blocked: Option<Vec<Blocked>>,
-    /// True if the script's last wait for a message was in vain.
+    /// True if the script's last wait for a message timed out.
     pub(super) has_timed_out: bool,
     /// The delay with which the node has set its next timer.
     pub(super) timer_delay_ns: Option<u64>,
@@ -38,6 +38,7 @@ pub(super) struct Ending<'a> {
 impl Ending<'_> {
     /// A paragraph for each clue.
     pub(super) fn clues(&self, rule: Rule) -> Vec<String> {
+        // A warning from the library is the most reliable clue, so guesses are only added if there is no warning.
         let mut clues = advice::explain_warnings(self.log(), self.language);
         if clues.is_empty() && [REPLY.name, ONE_REPLY.name].contains(&rule.name) {
             clues.extend(self.stray_reply());
@@ -45,21 +46,28 @@ impl Ending<'_> {
         if self.has_timed_out && clues.is_empty() {
             clues.extend(self.other_message().into_iter().chain(self.distant_timer()));
         }
+
         let blocked =
             self.blocked.as_ref().and_then(|all| Blocked::explain(all, self.name, self.language));
         blocked.into_iter().chain(clues).chain(self.log_end()).collect()
     }
 
-    /// The node's own message to which a peer has just replied. A peer repeats its mistakes, which may crash the node.
+    /// After a crash on a peer's reply, quotes the node's request. A peer copies fields from the request, so the
+    /// mistake may be there.
     pub(super) fn answered_message(&self) -> Option<String> {
         let Event::Received(reply) = self.events().next_back()? else { return None };
-        let kind = reply.kind().strip_suffix("_ok").filter(|_| self.names.contains(&reply.src))?;
+        if !self.names.contains(&reply.src) {
+            return None;
+        }
+        let kind = reply.kind().strip_suffix("_ok")?;
         let request = self.events().rev().find_map(|event| match event {
             Event::Sent(sent) if sent.dest == reply.src && sent.kind() == kind => Some(sent),
             _ => None,
         })?;
         let peer = &reply.src;
         let body = quote_line(&format_body(&request.body));
+
+        // A field that the peer could not find in the request is null in the reply.
         let repeated = reply.body.as_object()?;
         let sent = request.body.as_object()?;
         let mut missing =
@@ -76,6 +84,7 @@ impl Ending<'_> {
                  `{field}` :\n{body}\nLà où vous envoyez `{kind}`, remplacez `{field}` par `{name}`."
             ));
         }
+
         Some(translate!(
             self.language,
             "That message is a reply. Check the fields of the last `{kind}` that you sent to {peer}:\n{body}",
@@ -83,8 +92,8 @@ impl Ending<'_> {
         ))
     }
 
-    /// A message to a client that answers no request. It was probably meant as the reply to the last open one.
-    fn stray_reply(&self) -> Option<String> {
+    /// Finds an unanswered request, and a misaddressed message that was probably meant as its reply.
+    fn find_stray_reply(&self) -> Option<(&Message, &Message)> {
         let is_client = |name: &str| name.starts_with('c') && name != FIRST_CLIENT;
         let mut open = Vec::<&Message>::new();
         let mut asked = BTreeSet::new();
@@ -98,11 +107,15 @@ impl Ending<'_> {
                 Event::Sent(sent) if is_client(&sent.dest) => {
                     let msg_id = sent.in_reply_to();
                     let has_id = |request: &&Message| request.body["msg_id"].as_u64() == msg_id;
-                    if let Some(own) = open.iter().position(|it| has_id(it) && it.src == sent.dest)
-                    {
+                    let answered =
+                        open.iter().position(|request| has_id(request) && request.src == sent.dest);
+                    if let Some(own) = answered {
                         open.remove(own);
                     } else if msg_id.is_some_and(|msg_id| asked.contains(&(&sent.dest, msg_id))) {
-                        stray = open.iter().copied().rfind(has_id).map(|it| (it, sent)).or(stray);
+                        // A second reply to this client may have been meant for another client with the same `msg_id`.
+                        if let Some(request) = open.iter().copied().rfind(has_id) {
+                            stray = Some((request, sent));
+                        }
                     } else {
                         stray = open.last().map(|request| (*request, sent));
                     }
@@ -110,7 +123,12 @@ impl Ending<'_> {
                 _ => {}
             }
         }
-        let (request, sent) = stray.filter(|(request, _)| open.contains(request))?;
+        stray.filter(|(request, _)| open.contains(request))
+    }
+
+    /// Points out a reply with a wrong `dest` or `in_reply_to`.
+    fn stray_reply(&self) -> Option<String> {
+        let (request, sent) = self.find_stray_reply()?;
         let client = &request.src;
         let kind = request.kind();
         let msg_id = &request.body["msg_id"];
@@ -145,39 +163,42 @@ impl Ending<'_> {
     fn log_end(&self) -> Option<String> {
         let own = self.log().filter(|line| !advice::is_warning(line));
         let log: Vec<&String> = own.collect();
+        if log.is_empty() {
+            return None;
+        }
+
         let end =
             log[log.len().saturating_sub(LOG_END_LINES)..].iter().map(|line| quote_line(line));
         let end = end.collect::<Vec<_>>().join("\n");
-        (!log.is_empty()).then(|| {
-            translate!(
-                self.language,
-                "The end of your log:\n{end}",
-                "La fin de votre sortie d'erreur :\n{end}"
-            )
-        })
+        Some(translate!(
+            self.language,
+            "The end of your log:\n{end}",
+            "La fin de votre sortie d'erreur :\n{end}"
+        ))
     }
 
-    /// What the node has sent to its peers in place of the message that the last sentence of the story misses.
+    /// Points out a message to a peer that resembles the message that the script waited for.
     fn other_message(&self) -> Option<String> {
         let sentence = self.events().rev().find_map(|event| match event {
             Event::Told(sentence) => Some(sentence),
             _ => None,
         })?;
+
+        // The last sentence of the story names the expected message types in backticks.
         let wanted: Vec<&str> = sentence.split('`').skip(1).step_by(2).collect();
         let to_peers = self.events().rev().filter_map(|event| match event {
             Event::Sent(message) if self.names.contains(&message.dest) => Some(message),
             _ => None,
         });
         let sent: Vec<&Message> = to_peers.collect();
+
         let kinds: BTreeSet<&str> = sent.iter().map(|message| message.kind()).collect();
         let mut missing = wanted.iter().filter(|name| !kinds.contains(**name));
         let misspelt = missing.find_map(|name| {
-            Some((
-                name,
-                kinds
-                    .iter()
-                    .find(|kind| !wanted.contains(kind) && advice::is_misspelling(kind, name))?,
-            ))
+            let similar = kinds
+                .iter()
+                .find(|kind| !wanted.contains(kind) && advice::is_misspelling(kind, name))?;
+            Some((name, similar))
         });
         if let Some((name, kind)) = misspelt {
             return Some(translate!(
@@ -186,6 +207,7 @@ impl Ending<'_> {
                 "Vous avez envoyé `{kind}`. Vouliez-vous dire `{name}` ?"
             ));
         }
+
         let closest = sent.iter().find(|message| wanted.contains(&message.kind()))?;
         let dest = &closest.dest;
         let body = quote_line(&format_body(&closest.body));
@@ -196,14 +218,18 @@ impl Ending<'_> {
         ))
     }
 
+    /// Points out a timer whose delay was probably given in milliseconds instead of seconds.
     fn distant_timer(&self) -> Option<String> {
-        // In Go, a delay has a unit.
+        // Go programs cannot make this mistake, because their durations carry a unit.
         if self.blocked.is_some() {
             return None;
         }
-        let seconds = (self.timer_delay_ns.filter(|delay_ns| *delay_ns >= DISTANT_NS)?
-            + SECOND_NS / 2)
-            / SECOND_NS;
+        let delay_ns = self.timer_delay_ns?;
+        if delay_ns < DISTANT_NS {
+            return None;
+        }
+
+        let seconds = (delay_ns + SECOND_NS / 2) / SECOND_NS;
         Some(translate!(
             self.language,
             "Your next timer was set to {seconds} seconds. If you meant milliseconds: the library counts in seconds.",

@@ -1,7 +1,7 @@
-//! [`SceneFault`]: the faults of generated scenes. A lab lists those that its page allows.
+//! [`SceneFault`]: the faults of generated scenes. Each lab lists the faults that its assignment allows.
 //!
-//! Each scene has a random subset of them, as in swarm testing (Groce and others, 2012), because one fault can hide
-//! another: a late copy makes up for a lost message. The long scene of a check has all.
+//! Each scene enables a random subset of the faults, as in swarm testing (Groce and others, 2012), because one fault
+//! can hide another: a late duplicate makes up for a lost message. The long scene of each check enables all faults.
 
 use std::collections::VecDeque;
 
@@ -11,31 +11,33 @@ use serde_json::{Value, json};
 use super::{Link, Peers, Play, Stop, network::pick_recent};
 use crate::{SECOND_NS, message::Message};
 
-/// An outage is long enough for most limits on attempts, and for minutes to pass if the node has no fast timer.
+/// The duration of a long outage, which exhausts most retry limits. A node with a fast timer reaches the limit on turns
+/// first.
 const OUTAGE_MS: u64 = 400_000;
 const OUTAGE_TURNS_MAX: usize = 1_000;
-/// The same for one that comes at a random step.
+/// The duration of an outage that occurs as a random step.
 const SHORT_OUTAGE_MS: u64 = 70_000;
 const SHORT_OUTAGE_TURNS_MAX: usize = 150;
 const SHORT_OUTAGES_MAX: u64 = 2;
-/// Each lies just above a usual timeout, so the replies to a request and to its repetitions all arrive.
+/// The possible delays of a lagging link. Each slightly exceeds a common timeout, so both a request and its retries get
+/// replies.
 const LAGS_MS: [u64; 6] = [60, 150, 320, 550, 1100, 2100];
 const PEER_DOWNTIMES_MS: [u64; 4] = [5, 5, 120, 700];
 
-/// A step of a generated scene that the tester takes.
+/// A fault that the tester injects as a step of a generated scene.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SceneFault {
     /// Links are cut, become slow, or work again.
     Link,
-    /// All messages of some peers take the same long time.
+    /// All messages from some peers are delayed by a long, constant time.
     Lag,
     /// The next few messages of some types are lost or held back, on every link.
     Burst,
     /// The current losses go on for up to a minute.
     Outage,
-    /// A message that was held back arrives. No scene leaves this out.
+    /// A message that was held back arrives. This fault is never disabled at random.
     Late,
-    /// A message of a peer arrives again, at once or much later.
+    /// A message from a peer is duplicated, immediately or much later.
     Copy,
     /// A client sends a request again: see [`Peers::retry`].
     Retry,
@@ -43,12 +45,13 @@ pub enum SceneFault {
     Restart,
 }
 
-/// The faults of one scene.
+/// The faults and the kinds of unusual values that are enabled in one scene.
 pub(super) struct Swarm {
+    /// The enabled faults, each with its weight.
     pub(super) faults: Vec<(u64, SceneFault)>,
     has_repeated_values: bool,
     has_empty_values: bool,
-    /// All values that were drawn.
+    /// The values that [`Play::draw_value`] has returned so far.
     values: Vec<Value>,
     outage_count: u64,
 }
@@ -62,7 +65,7 @@ impl Swarm {
             faults: allowed
                 .iter()
                 .copied()
-                .filter(|it| it.1 == SceneFault::Late || is_on())
+                .filter(|(_, fault)| *fault == SceneFault::Late || is_on())
                 .collect(),
             values: Vec::new(),
             outage_count: 0,
@@ -74,19 +77,22 @@ impl Swarm {
     }
 }
 
-/// A value that Python's `==` takes for this one. It is the same if there is no other.
+/// A different value that equals `value` under Python's `==`, such as 1 for `true`. Falls back to `value` itself.
 fn lookalike(value: &Value) -> Value {
     match value {
         Value::Bool(flag) => json!(u8::from(*flag)),
         Value::Number(_) if *value == 0 || *value == 1 => json!(*value == 1),
         Value::Array(items) => items.iter().map(lookalike).collect(),
-        Value::Object(fields) => fields.iter().map(|(name, it)| (name, lookalike(it))).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, field)| (name, lookalike(field))).collect()
+        }
         _ => value.clone(),
     }
 }
 
 impl Play<'_, '_> {
-    /// A value to write: a new one, a recent one, or one that a careless test takes for none or for the last.
+    /// Draws a value to write. It may be new, repeat a recent value, be falsy, or compare equal to the last value in
+    /// Python.
     pub fn draw_value(&mut self) -> Value {
         let Swarm { has_repeated_values, has_empty_values, values, .. } = &self.swarm;
         let value = match self.rng.below(4) {
@@ -115,7 +121,7 @@ impl Play<'_, '_> {
         passes
     }
 
-    /// Begins a [`SceneFault::Burst`], and returns false if this scene has none.
+    /// Begins a [`SceneFault::Burst`]. Returns false if bursts are disabled in this scene.
     pub fn begin_bursts(&mut self) -> bool {
         let has_bursts = self.swarm.has(SceneFault::Burst);
         if has_bursts {
@@ -145,7 +151,7 @@ impl Play<'_, '_> {
 }
 
 impl SceneFault {
-    /// Takes this step, or skips it if it does not suit the situation.
+    /// Injects the fault, or skips the step if the fault is not possible now.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -169,6 +175,7 @@ impl SceneFault {
                 }
             }
             Self::Outage => {
+                // An outage prolongs the current faults, so it is pointless unless they have just affected a message.
                 let is_recent = |ns| play.stage.now_ns() < ns + SECOND_NS / 2;
                 if !play.stage.disturbed_ns().is_some_and(is_recent)
                     || play.swarm.outage_count == SHORT_OUTAGES_MAX
@@ -195,7 +202,7 @@ impl SceneFault {
     }
 }
 
-/// Delivers a message that was held back, or a copy. Returns false if there is none.
+/// Delivers a message that was held back, or a duplicate. Returns false if no such message exists.
 fn deliver_old_message<P: Peers>(
     fault: SceneFault,
     peers: &mut P,
@@ -214,7 +221,8 @@ fn deliver_old_message<P: Peers>(
     true
 }
 
-/// An old message misleads a node most easily while it waits for one that was lost.
+/// Delivers an old message right after a burst has lost one. A node that is waiting for a message is easiest to
+/// mislead.
 pub(super) fn follow_loss<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) {
     let network = &mut play.stage.network;
     if std::mem::take(&mut network.has_burst_lost) && !network.is_in_outage {
@@ -245,8 +253,8 @@ pub(super) fn receive_turn<P: Peers>(
     play: &mut Play<'_, '_>,
     deadline_ns: u64,
 ) -> Result<Option<VecDeque<(usize, Message)>>, Stop> {
-    while let Some(&(due_ns, _)) =
-        play.stage.network.lagging.front().filter(|it| it.0 <= deadline_ns)
+    while let Some(&(due_ns, _)) = play.stage.network.lagging.front()
+        && due_ns <= deadline_ns
     {
         if let Some(messages) = play.stage.receive_turn(due_ns)? {
             return Ok(Some(messages));
@@ -263,6 +271,7 @@ pub(super) fn sit_out<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Resul
     prolong_faults(peers, play, OUTAGE_MS, OUTAGE_TURNS_MAX)
 }
 
+/// Lets time pass while the current bursts stay active, for at most `milliseconds` and `turns`.
 fn prolong_faults<P: Peers>(
     peers: &mut P,
     play: &mut Play<'_, '_>,

@@ -1,8 +1,7 @@
 //! Generated scenes: the lab plays the [`Peers`] and clients of one node with random steps, and its model judges.
 //!
-//! A step draws its move and all its choices from the numbers of the scene and of the step. It is carried out in the
-//! situation that it finds, so any selection of steps is a legal scene too. The name of a scene is all that is needed
-//! to play it again.
+//! All random choices of a step are derived from the scene's number and the step's number. A step adapts to the current
+//! state, so any subset of the steps is also a valid scene. The name of a scene is enough to replay it.
 //!
 //! | name | steps |
 //! |---|---|
@@ -18,6 +17,7 @@ use serde_json::Value;
 
 use super::{
     Event, Scene, Stage, Stop,
+    cast::Cast,
     faults::{self, SceneFault, Swarm},
     stress::{self, Stress},
 };
@@ -28,12 +28,12 @@ use crate::{
     rulebook::{Model, Rule, Rulebook},
 };
 
-/// The name of the scene that stands for all generated ones.
+/// The name of the placeholder scene that stands for all generated scenes.
 const NAME: &str = "random";
 const STRESS_NAME: &str = "random-stress";
-/// A scene takes no further step after so many turns, so that a program that polls is checked as fast as others.
+/// A scene takes no further steps after this many turns, so that a program that polls does not slow down the check.
 const TURNS_MAX: usize = 6_000;
-/// The pauses after a step, in milliseconds. After the short ones, the next step falls into a flush.
+/// The possible pauses after a step. After a short pause, the next step happens while a flush is still in progress.
 const PAUSES_MS: [u64; 6] = [1, 1, 2, 5, 12, 20];
 
 /// One kind of step, and its weight.
@@ -43,20 +43,22 @@ pub type Move<P> = (u64, fn(&mut P, &mut Play<'_, '_>) -> Result<(), Stop>);
 ///
 /// Starting a program costs as much as a thousand steps, so a few long scenes find more than many short ones.
 pub trait Peers: Sized + 'static {
-    /// What they can do. A move sends only what correct peers could send, and tells it. Each scene favours other moves.
+    /// The actions of peers and clients. A move may only send what a correct peer could send, and must describe it in
+    /// the story. Each scene scales the weights at random.
     const MOVES: &'static [Move<Self>];
-    /// The faults that the lab's page allows, with weights like those of the moves.
+    /// The faults that the lab's assignment allows. Their weights are on the same scale as the weights of the moves.
     const FAULTS: &'static [(u64, SceneFault)] = &[];
-    /// The sizes of the cluster, with which the scenes take turns.
+    /// The cluster sizes through which the scenes cycle.
     const NODE_COUNTS: &'static [usize] = &[1];
-    /// True if the node under test has each name in turn. Otherwise it is `n0`.
+    /// True if the node under test changes from scene to scene. Otherwise it is always `n0`.
     const IS_ANY_NODE: bool = false;
     /// The number of scenes in a check.
     const SCENES: u64 = 10;
     /// The number of steps in a scene.
     const STEPS: u64 = 200;
-    /// The average number of power cuts at random steps of a scene. The last step is another one. Twice as many may
-    /// follow promises that do not wait for a flush, and half as many may split the records of one turn.
+    /// The average number of power cuts at random steps of a scene. If it is not 0, the last step also cuts the power.
+    /// Up to twice this number of extra cuts follow promises made before a flush, and up to half this number cause torn
+    /// writes.
     const POWER_CUTS: u64 = 0;
     /// How long the node may stay down after a power cut.
     const DOWNTIMES_MS: &'static [u64] = &[0];
@@ -64,7 +66,7 @@ pub trait Peers: Sized + 'static {
     /// The peers of a node that has just answered `init`.
     fn new(play: &mut Play<'_, '_>) -> Self;
 
-    /// Before the first step: disturbs what a node does only once.
+    /// Runs before the first step, to disturb the work that a node does only at startup.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -72,10 +74,11 @@ pub trait Peers: Sized + 'static {
         Ok(())
     }
 
-    /// Takes a message of the node, which the model has accepted. What it tells is about that message.
+    /// Handles a message from the node that the model has accepted. Sentences added to the story are linked to this
+    /// message.
     ///
     /// # Errors
-    /// If the message breaks a rule all the same.
+    /// If the message breaks a rule that the model does not check.
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop>;
 
     /// False if neither the network nor a client may repeat this message to the node.
@@ -97,7 +100,7 @@ pub trait Peers: Sized + 'static {
         play.skip()
     }
 
-    /// Lets a peer start again, with no more than a correct program must have kept.
+    /// Restarts a peer, which keeps only the state that a correct program must persist.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -121,15 +124,16 @@ pub trait Peers: Sized + 'static {
         cut_power(self, play)
     }
 
-    /// True if this message says something that must survive a power cut. It is asked before [`Self::hear`].
+    /// True if the message is a promise: it states something that must survive a power cut. Called before
+    /// [`Self::hear`].
     fn is_promise(&self, _play: &Play<'_, '_>, _message: &Message) -> bool {
         false
     }
 
-    /// True if the promise that the node has just made seems not to have waited for its disk. A power cut then finds
-    /// out. Every cut restarts the program, so other promises only get one now and then.
+    /// True if the node seems to have made its last promise before flushing, in which case a power cut tests the
+    /// promise. Other promises are only tested occasionally, because restarting the program is slow.
     fn is_before_flush(&self, play: &Play<'_, '_>) -> bool {
-        play.stage.is_before_flush()
+        play.stage.storage.is_before_flush()
     }
 
     /// After a power cut: asks the node about what it has promised.
@@ -140,7 +144,8 @@ pub trait Peers: Sized + 'static {
         Ok(())
     }
 
-    /// In a stress scene: sends a request of a client. Links may be cut, so it neither heals them nor demands a reply.
+    /// Sends a client request in a stress scene. Links may be cut, and this method must neither heal them nor require a
+    /// reply.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -188,7 +193,7 @@ pub trait Peers: Sized + 'static {
         if play.should_cut_bare_disk() { cut_power(self, play) } else { Ok(()) }
     }
 
-    /// Lets so much time pass, or less if the node has so many turns before, and tells how much.
+    /// Lets `milliseconds` pass, but stops early after about `turns` turns. Adds the elapsed time to the story.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -210,7 +215,7 @@ pub trait Peers: Sized + 'static {
         Ok(())
     }
 
-    /// Keeps the current faults for so long that a node which gives up its retries at all has done so.
+    /// Keeps the current faults active for long enough to exhaust any usual limit on retries.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -218,7 +223,7 @@ pub trait Peers: Sized + 'static {
         faults::sit_out(self, play)
     }
 
-    /// Lets time pass without a power cut until the condition holds. Returns false if it does not in time.
+    /// Lets time pass without a power cut until the condition holds. Returns false on timeout.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -238,7 +243,7 @@ pub trait Peers: Sized + 'static {
     }
 }
 
-/// What a move works with.
+/// The state of a generated scene, which is passed to each move.
 pub struct Play<'s, 'n> {
     /// The clock, the network and the story.
     pub stage: &'s mut Stage<'n>,
@@ -246,21 +251,26 @@ pub struct Play<'s, 'n> {
     pub rng: Rng,
     /// The number of power cuts so far.
     pub power_cuts: u64,
-    /// True in one scene of each check. That one also has the steps that take minutes, or very many requests.
+    /// True in the one scene of each check that also takes the expensive steps, which last minutes or send many
+    /// requests.
     pub is_long: bool,
     is_stress: bool,
     pub(super) swarm: Swarm,
     is_skipped: bool,
     may_cut_power: bool,
     planned_cut: Option<PlannedCut>,
+    /// How many more power cuts may follow a promise that was made before a flush.
     unplanned_cuts_left: u64,
+    /// How many more power cuts may cause a torn write.
     tears_left: u64,
+    /// How many more power cuts may follow the deletion of all durable records.
     bare_cuts_left: u64,
 }
 
+/// A power cut that waits for the node to make a promise.
 #[derive(Clone, Copy)]
 struct PlannedCut {
-    /// The promises that it still lets pass, provided that the disk has nothing to lose.
+    /// How many more promises to skip. A promise made while records are unflushed is never skipped.
     promises_passed: u64,
     /// True if the disk keeps the first half of the records that were not flushed.
     is_torn: bool,
@@ -293,10 +303,10 @@ impl Play<'_, '_> {
         self.stage.model().expect("peers ask for the model of their own rulebook")
     }
 
-    /// A random one of the items.
+    /// Picks one of the items at random.
     ///
     /// # Panics
-    /// If there is none.
+    /// If `items` is empty.
     pub fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         self.rng.pick(items).expect("a move picks from a list that is not empty").clone()
     }
@@ -309,10 +319,10 @@ impl Play<'_, '_> {
         self.rng.below(bound)
     }
 
-    /// Ends a move that does not suit the situation, and has changed nothing.
+    /// Marks the current move as skipped. A move calls this if it is not possible now and has changed nothing.
     ///
     /// # Errors
-    /// Never. A move returns it as its result.
+    /// Never. The result type lets a move write `return play.skip()`.
     pub const fn skip(&mut self) -> Result<(), Stop> {
         self.is_skipped = true;
         Ok(())
@@ -329,7 +339,7 @@ impl Play<'_, '_> {
         self.tell(Event::Sent(message.clone()).describe(self.language()).unwrap_or_default());
     }
 
-    /// Tells how much time has passed since this moment.
+    /// Adds a sentence to the story that says how much time has passed since `began_ns`.
     pub fn tell_time_since(&mut self, began_ns: u64) {
         let tenths =
             (self.stage.now_ns() - began_ns + 50 * MILLISECOND_NS) / (100 * MILLISECOND_NS);
@@ -343,32 +353,40 @@ impl Play<'_, '_> {
         }
     }
 
-    /// Whether the power fails because the node has deleted its durable records, and not flushed what replaces them.
+    /// Decides whether to cut the power because the node has deleted all durable records before flushing their
+    /// replacement.
     const fn should_cut_bare_disk(&mut self) -> bool {
         let is_due =
             self.may_cut_power && self.bare_cuts_left > 0 && self.stage.disk().has_deleted_all();
-        self.bare_cuts_left -= is_due as u64;
+        if is_due {
+            self.bare_cuts_left -= 1;
+        }
         is_due
     }
 
-    /// Whether the power fails after the promise that the node has just made.
+    /// Decides whether to cut the power after the promise that the node has just made.
     fn should_cut_power(&mut self, is_before_flush: bool) -> bool {
         if !self.may_cut_power {
             return false;
         }
+
         let is_at_risk = self.stage.unflushed() > 0;
         match &mut self.planned_cut {
             Some(cut) if is_at_risk || cut.promises_passed == 0 => return true,
             Some(cut) => cut.promises_passed -= 1,
             None => {}
         }
-        let is_before_flush = is_before_flush && self.unplanned_cuts_left > 0;
-        self.unplanned_cuts_left -= u64::from(is_before_flush);
-        is_before_flush
+
+        if !is_before_flush || self.unplanned_cuts_left == 0 {
+            return false;
+        }
+        self.unplanned_cuts_left -= 1;
+        true
     }
 }
 
-/// Passes the messages of the next turn that has any to the peers, and returns whether one was a promise.
+/// Waits for the node's next messages and passes them to the peers. Returns whether they include a promise, or `None`
+/// at the deadline.
 fn hear_turn<P: Peers>(
     peers: &mut P,
     play: &mut Play<'_, '_>,
@@ -378,9 +396,9 @@ fn hear_turn<P: Peers>(
     let mut has_promised = false;
     for (position, message) in messages {
         has_promised |= peers.is_promise(play, &message);
-        play.stage.subject = Some(position);
+        play.stage.transcript.subject = Some(position);
         peers.hear(play, &message)?;
-        play.stage.subject = None;
+        play.stage.transcript.subject = None;
     }
     faults::follow_loss(peers, play);
     Ok(Some(has_promised))
@@ -394,7 +412,7 @@ fn cut_power<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Sto
 
 /// If one turn has appended several records, the power may fail when only some of them are on the disk.
 fn tear_write<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-    let tears = play.stage.tears();
+    let tears = play.stage.storage.tear_points();
     if tears.is_empty() || play.tears_left == 0 || play.rng.ratio(1, 2) {
         return Ok(());
     }
@@ -411,18 +429,21 @@ fn cut_power_keeping<P: Peers>(
     let downtime_ms = play.pick(P::DOWNTIMES_MS);
     play.stage.cut_power_for(downtime_ms, kept)?;
     play.power_cuts += 1;
+
     // A node may rewrite its records as soon as it has loaded them.
     play.stage.wait_for_message(play.stage.now_ns())?;
     if play.should_cut_bare_disk() {
         play.stage.cut_power()?;
     } else if play.is_stress {
-        // The second crash falls before or after the flush of whatever the recovery has written.
+        // Crash a second time, either before or after the writes of the recovery are flushed.
         let uptime_ms = play.pick(&[1, 1, 12]);
         peers.wait_until(play, uptime_ms, |_, _| false)?;
         let kept = play.pick(&[0, play.stage.unflushed().div_ceil(2)]);
         play.stage.cut_power_for(0, kept)?;
         play.stage.wait_for_message(play.stage.now_ns())?;
     }
+
+    // No further power cut may interrupt the questions about the node's promises.
     let may_cut_power = std::mem::take(&mut play.may_cut_power);
     peers.recover(play)?;
     play.may_cut_power = may_cut_power;
@@ -438,6 +459,7 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let step_count = if is_stress { stress::STEPS } else { P::STEPS };
     let stress_index = number.saturating_sub(1) % Generator::of::<P>().stress_count();
     stage.network.may_repeat = Some(P::may_repeat);
+
     let mut play = Play {
         stage,
         rng: Rng::new(seed << 32),
@@ -452,26 +474,25 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
         bare_cuts_left: P::POWER_CUTS,
         tears_left: P::POWER_CUTS.div_ceil(2),
     };
-    let of_faults = play.swarm.faults.iter().map(|(weight, _)| *weight);
-    let mut weights: Vec<u64> =
-        P::MOVES.iter().map(|(weight, _)| *weight).chain(of_faults).collect();
-    for weight in &mut weights {
-        *weight *= play.pick(&[1, 2, 2, 5]);
-    }
-    // Some types of messages are only sent at the beginning.
+    let weights = draw_weights::<P>(&mut play);
+
+    // Bursts begin immediately, because some types of messages are only sent at startup.
     play.begin_bursts();
     let mut peers = P::new(&mut play);
     peers.prepare(&mut play)?;
+
     for step in steps.unwrap_or_else(|| (1..=step_count).collect()) {
         if play.stage.turn_count() > TURNS_MAX || play.stage.is_nearly_full() {
             break;
         }
+
+        // Each step has its own seed, so that shrinking can remove a step without changing the others.
         play.rng = Rng::new(seed << 32 | step);
         play.stage.network.twin_rng =
             play.swarm.has(SceneFault::Copy).then(|| Rng::new(step << 32 | seed).fork());
         play.stage.steps.push(step);
         if step == step_count && P::POWER_CUTS > 0 {
-            // It shows what the node has promised since the last one, and has never written.
+            // The final power cut exposes promises that the node has never written to its disk.
             cut_power(&mut peers, &mut play)?;
         } else if is_stress && let Some(stress) = Stress::at(stress_index, step) {
             take_stress_step(&mut peers, &mut play, stress)?;
@@ -482,6 +503,8 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
             play.stage.steps.pop();
         }
     }
+
+    // End the faults, so that the node can be required to make progress.
     play.rng = Rng::new(!(seed << 32));
     play.may_cut_power = false;
     play.stage.network.twin_rng = None;
@@ -490,6 +513,17 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
     }
     play.stage.heal();
     peers.finish(&mut play)
+}
+
+/// The weights of the moves and then of the enabled faults, scaled at random so that scenes favour different steps.
+fn draw_weights<P: Peers>(play: &mut Play<'_, '_>) -> Vec<u64> {
+    let move_weights = P::MOVES.iter().map(|(weight, _)| *weight);
+    let fault_weights = play.swarm.faults.iter().map(|(weight, _)| *weight);
+    let mut weights: Vec<u64> = move_weights.chain(fault_weights).collect();
+    for weight in &mut weights {
+        *weight *= play.pick(&[1, 2, 2, 5]);
+    }
+    weights
 }
 
 fn take_stress_step<P: Peers>(
@@ -505,6 +539,7 @@ fn take_stress_step<P: Peers>(
     Ok(())
 }
 
+/// Takes an ordinary step: plans a power cut, or picks a move or a fault according to `weights`.
 fn take_step<P: Peers>(
     peers: &mut P,
     play: &mut Play<'_, '_>,
@@ -516,6 +551,7 @@ fn take_step<P: Peers>(
         play.planned_cut = Some(PlannedCut { promises_passed, is_torn });
         return if play.rng.ratio(1, 5) { cut_power(peers, play) } else { Ok(()) };
     }
+
     let mut ticket = play.rng.below(weights.iter().sum());
     let pause_ms = play.pick(&PAUSES_MS);
     let began_ns = play.stage.now_ns();
@@ -526,9 +562,13 @@ fn take_step<P: Peers>(
     }
     match P::MOVES.get(index) {
         Some((_, make_move)) => make_move(peers, play)?,
-        None => play.swarm.faults[index - P::MOVES.len()].1.strike(peers, play)?,
+        None => {
+            let (_, fault) = play.swarm.faults[index - P::MOVES.len()];
+            fault.strike(peers, play)?;
+        }
     }
-    // A move may call another one that is skipped.
+
+    // If time has passed, the step has had an effect, even if a nested move was skipped.
     play.is_skipped &= play.stage.now_ns() == began_ns;
     if play.is_skipped {
         return Ok(());
@@ -560,34 +600,35 @@ impl Generator {
         }
     }
 
-    /// The same, with only the first scenes in a check.
+    /// Limits a check to the first `scene_count` scenes.
     #[must_use]
     pub const fn first(self, scene_count: u64) -> Self {
         Self { scene_count, ..self }
     }
 
-    /// The number of stress scenes in a check. A node without peers has only one role, and no messages to lose.
+    /// The number of stress scenes in a check. One is enough for a node without peers.
     pub(super) const fn stress_count(&self) -> u64 {
         if self.node_counts[0] == 1 { 1 } else { 2 }
     }
 
-    /// The size of the cluster in a scene, and the index of the node under test.
-    pub(super) fn cluster(&self, selection: &Selection) -> (usize, usize) {
+    /// Chooses the size of a scene's cluster, and the node under test.
+    pub(super) fn cast(&self, selection: &Selection) -> Cast {
         let index = usize::try_from(selection.number.saturating_sub(1)).unwrap_or_default();
         let kinds = self.node_counts.len();
         let node_count = self.node_counts[index % kinds];
         // The few stress scenes of a check must include both n0 and another node.
         let turn = if selection.is_stress { index % 2 } else { index / kinds };
-        (node_count, if self.is_any_node { turn % node_count } else { 0 })
+        let position = if self.is_any_node { turn % node_count } else { 0 };
+        Cast::new(node_count, position)
     }
 }
 
-/// A generated scene, and the steps of it that are played.
+/// Identifies a generated scene, and which of its steps are played.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Selection {
     pub(super) number: u64,
     pub(super) is_stress: bool,
-    /// `None` stands for all.
+    /// The numbers of the steps to play; `None` plays all steps.
     pub(super) steps: Option<Vec<u64>>,
 }
 
@@ -598,7 +639,7 @@ impl Default for Selection {
 }
 
 impl Selection {
-    /// The number from which all its random choices follow.
+    /// The seed for all random choices of the scene.
     pub(super) const fn seed(&self) -> u64 {
         if self.is_stress { self.number ^ (1 << 31) } else { self.number }
     }
@@ -629,13 +670,14 @@ impl fmt::Display for Selection {
 }
 
 impl Rulebook {
-    /// The scene that stands for all generated ones, if there are any.
+    /// The placeholder scene that stands for all generated scenes; `None` if the lab has no generator.
     #[must_use]
     pub fn all_generated(&'static self) -> Option<&'static Scene> {
         self.generated(NAME)
     }
 
-    /// The generated scene with this name. Like a lab it is never freed; a check makes about a hundred.
+    /// Creates the generated scene with this name. The scene is leaked, which is acceptable because a check creates
+    /// only about a hundred.
     #[must_use]
     pub fn generated(&'static self, name: &str) -> Option<&'static Scene> {
         let generator = self.generator?;
@@ -645,13 +687,14 @@ impl Rulebook {
         if !steps.is_sorted_by(|a, b| a < b) || steps.last() > Some(&step_count) {
             return None;
         }
+
         Some(Box::leak(Box::new(Scene {
             name: name.to_owned().leak(),
             summary: [
                 "The lab takes random steps, and checks every message against the rules.",
                 "Le TP agit au hasard, et vérifie que chaque message respecte les règles.",
             ],
-            node_count: generator.cluster(&selection).0,
+            node_count: generator.cast(&selection).names().len(),
             script: generator.script,
             rulebook: Some(self),
         })))
@@ -659,19 +702,19 @@ impl Rulebook {
 }
 
 impl Scene {
-    /// True if it stands for all generated scenes of its lab.
+    /// True if this is the placeholder for all generated scenes of a lab.
     #[must_use]
     pub fn is_all_generated(&self) -> bool {
         self.name == NAME && self.is_generated()
     }
 
-    /// True if its steps are random.
+    /// True if the scene consists of random steps rather than a written script.
     #[must_use]
     pub fn is_generated(&self) -> bool {
         self.generator().is_some()
     }
 
-    /// True if it has only some steps of a generated scene.
+    /// True if this is a generated scene from which shrinking has removed steps.
     #[must_use]
     pub fn is_shrunk(&self) -> bool {
         self.generator().is_some_and(|(_, selection)| selection.steps.is_some())

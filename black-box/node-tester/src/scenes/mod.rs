@@ -18,8 +18,8 @@ macro_rules! tell {
     }};
 }
 
-/// Ends a scene that cannot go on, because the node has not done what a rule demands in the situation that the script
-/// has set up. What the node does send is judged by the models.
+/// Fails a scene because the node has not done what a rule requires, so that the script cannot continue. Wrong messages
+/// need no such check, because the models judge them.
 #[macro_export]
 macro_rules! fail {
     ($stage:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {{
@@ -28,16 +28,21 @@ macro_rules! fail {
     }};
 }
 
+mod budget;
+mod cast;
 mod clues;
 mod faults;
 mod generated;
 mod network;
 mod report;
 pub mod request;
+mod schedule;
 mod search;
 mod stage;
+mod storage;
 mod story;
 mod stress;
+mod transcript;
 
 pub use faults::SceneFault;
 pub use generated::{Generator, Move, Peers, Play};
@@ -55,32 +60,32 @@ use crate::{
 
 /// The rule that a node breaks if its messages or its timers multiply.
 pub const ENDLESS: Rule = stage::ENDLESS;
-/// The [`Outcome::work`] after which a check that has found a failure stops, and tells it.
+/// Once a check has found a failure, it stops and reports the failure after this much further [`Outcome::work`].
 pub const WORK_AFTER_FAILURE_MAX: usize = 20_000;
 
 /// One scripted test.
 #[derive(Clone, Copy, Debug)]
 pub struct Scene {
-    /// Its name on the command line.
+    /// The scene's name on the command line.
     pub name: &'static str,
-    /// What happens in it, as a sentence in English and in French.
+    /// A one-sentence description of the scene, in English and in French.
     pub summary: [&'static str; 2],
-    /// The size of the cluster, with the node under test.
+    /// The size of the cluster, including the node under test.
     pub node_count: usize,
-    /// It plays the peers and clients of a node that has answered `init`.
+    /// Plays the peers and clients. The script starts once the node has answered `init`.
     pub script: fn(&mut Stage<'_>) -> Result<(), Stop>,
     /// The rules by which every message is judged: see [`Rulebook::judging`].
     pub rulebook: Option<&'static Rulebook>,
 }
 
 impl Scene {
-    /// Plays the scene with node 0 of `nodes`, and ends that node afterwards.
+    /// Plays the scene with node 0 of `nodes`, and kills that node afterwards.
     pub fn play(&self, nodes: &mut dyn Nodes, seed: u64, language: Language) -> Outcome {
         self.play_while(nodes, seed, language, &|_| true)
     }
 
-    /// The same, but the scene is given up as soon as `goes_on` returns false for its [`Outcome::work`] so far. Its
-    /// outcome then says nothing about the program.
+    /// Like [`Self::play`], but abandons the scene as soon as `goes_on` returns false for the [`Outcome::work`] done so
+    /// far. The outcome of an abandoned scene says nothing about the program.
     pub fn play_while(
         &self,
         nodes: &mut dyn Nodes,
@@ -99,7 +104,7 @@ impl Scene {
 pub enum Stop {
     /// The node has broken this rule. The last sentence of the story says how.
     Broken(Rule),
-    /// The program has not kept to the protocol.
+    /// The program has violated the protocol.
     Misbehaviour(Box<Misbehaviour>),
 }
 
@@ -113,7 +118,8 @@ impl Stop {
         }
     }
 
-    /// True if the program does not start or does not keep to the protocol. Further scenes would say the same, slowly.
+    /// True if the program does not start, floods, or violates the protocol. Further scenes would only repeat this
+    /// failure.
     #[must_use]
     pub fn affects_all_scenes(&self) -> bool {
         matches!(self, Self::Misbehaviour(_) | Self::Broken(stage::INIT | ENDLESS))
@@ -129,19 +135,20 @@ impl From<Misbehaviour> for Stop {
 /// The result of a scene. Its texts may quote the program, and are not escaped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// Why it has failed, if it has.
+    /// Why the scene failed; `None` if it passed.
     pub stop: Option<Stop>,
     /// What happened, in sentences that address the node as "you".
     pub story: Vec<String>,
     /// Paragraphs about what may have led to the failure, and the end of the node's log.
     pub clues: Vec<String>,
-    /// What the node could do better. It is no reason to fail.
+    /// Suggestions for improving the program. They do not affect the verdict.
     pub advice: Vec<&'static str>,
     /// Everything that happened, with the virtual time in nanoseconds.
     pub transcript: Vec<(u64, Event)>,
     /// In a generated scene: the numbers of the steps that were taken.
     pub steps: Vec<u64>,
-    /// The number of its turns, or that of its events if it has more. Unlike time, it is the same on every machine.
+    /// The number of turns or of events, whichever is larger. Unlike elapsed time, this measure is the same on every
+    /// machine.
     pub work: usize,
 }
 

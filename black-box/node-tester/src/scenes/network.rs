@@ -1,7 +1,7 @@
-//! [`Network`]: what becomes of the messages between the node of a scene and its peers.
+//! [`Network`]: decides which messages between a scene's node and its peers are lost, delayed or duplicated.
 //!
-//! A lab asks [`Stage::passes`] about each message that may be lost or late. A written scene chooses the faults, and
-//! a generated one draws them (see `faults`). The story tells a fault when it strikes a message.
+//! A lab calls [`Stage::passes`] for each message that may be lost or delayed. A written scene chooses its faults, and
+//! a generated scene draws them at random (see `faults`). The story only mentions a fault when it affects a message.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,25 +10,25 @@ use kernel::{Rng, checksum::crc32c};
 use super::{Stage, stress::Rhythm};
 use crate::{explain::format_body, message::Message, translate};
 
-/// The most messages in each of the network's lists.
+/// The maximum length of each list of held or archived messages.
 const KEPT_MAX: usize = 200;
-/// How many messages in a row a burst may strike.
+/// The possible numbers of consecutive messages that a burst affects.
 const BURST_LENGTHS: [u64; 6] = [1, 1, 2, 2, 4, 12];
 
 /// What happens to the messages on a link, or to those of one type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Link {
-    /// They arrive.
+    /// Messages arrive.
     Works,
-    /// Those of the node arrive, and those to the node are held back.
+    /// Messages from the node arrive, and messages to the node are held back.
     Slow,
-    /// In a generated scene: those of the node arrive, and each one to the node takes so many milliseconds.
+    /// Messages from the node arrive, and messages to the node take this many milliseconds. Only for generated scenes.
     Lagging(u64),
-    /// They are lost.
+    /// Messages are lost in both directions.
     Cut,
 }
 
-/// Earlier messages by their types, so that a rare type is repeated as often as a frequent one.
+/// Earlier messages, grouped by type so that a rare type is duplicated as often as a frequent type.
 #[derive(Default)]
 pub(super) struct Archive(BTreeMap<String, Vec<Message>>);
 
@@ -37,6 +37,7 @@ impl Archive {
         keep(self.0.entry(message.kind().to_owned()).or_default(), message);
     }
 
+    /// True if at most a quarter of the archived messages have this type.
     fn is_rare(&self, kind: &str) -> bool {
         4 * self.0.get(kind).map_or(0, Vec::len) <= self.0.values().map(Vec::len).sum()
     }
@@ -48,7 +49,8 @@ impl Archive {
     }
 }
 
-/// A full list drops a message from its middle, because the oldest ones find the most mistakes.
+/// Appends to a bounded list. A full list drops a message from its middle, because the oldest messages expose the most
+/// bugs.
 fn keep(list: &mut Vec<Message>, message: &Message) {
     if list.len() == KEPT_MAX {
         list.remove(KEPT_MAX / 2);
@@ -56,38 +58,45 @@ fn keep(list: &mut Vec<Message>, message: &Message) {
     list.push(message.clone());
 }
 
-/// An index of a list that is not empty, mostly one of the last.
+/// Picks a random index below `length`, with a bias towards the end. `length` must not be 0.
 pub(super) fn pick_recent(rng: &mut Rng, length: usize) -> usize {
     let span = [1, 3, 12, usize::MAX][rng.below(4) as usize].min(length);
     length - 1 - rng.below(span as u64) as usize
 }
 
+/// A number of consecutive messages that are affected in the same way.
+#[derive(Clone, Copy)]
+struct Streak {
+    link: Link,
+    count: u64,
+}
+
 #[derive(Default)]
 pub(super) struct Network {
-    /// A peer that is missing here has a link that works.
+    /// The state of the link to each peer. Links without an entry work.
     links: BTreeMap<String, Link>,
     /// The messages on lagging links, in the order of their times of arrival.
     pub(super) lagging: VecDeque<(u64, Message)>,
-    /// For each type: what happens to its next messages, and to how many.
-    bursts: BTreeMap<String, (Link, u64)>,
-    /// While it is set, each type draws a burst when it first appears.
+    /// For each message type, the fault that affects its next messages.
+    bursts: BTreeMap<String, Streak>,
+    /// If set, a random burst begins for each message type when that type first appears.
     burst_seed: Option<u64>,
-    /// True while no burst ends.
+    /// True during an outage, in which bursts do not run out.
     pub(super) is_in_outage: bool,
-    /// While it is set, all links are cut once so many more messages have been sent.
+    /// If set, all links are cut after this many further messages.
     pub(super) messages_until_blackout: Option<u64>,
     pub(super) rhythm: Rhythm,
     /// True if a burst has lost a message since this was last reset.
     pub(super) has_burst_lost: bool,
-    /// For a sender, a receiver and a type: what has happened to the last messages, and to how many in a row.
-    streaks: BTreeMap<[String; 3], (Link, u64)>,
+    /// The fault that has affected the latest messages, by sender, receiver and message type.
+    streaks: BTreeMap<[String; 3], Streak>,
     pub(super) disturbed_ns: Option<u64>,
     pub(super) held: Vec<Message>,
-    /// Says which messages the archives take. A written scene has none.
+    /// Selects the messages that are archived for later duplication; `None` in a written scene.
     pub(super) may_repeat: Option<fn(&Message) -> bool>,
     pub(super) of_peers: Archive,
     pub(super) of_clients: Archive,
-    /// While it is set, some messages of peers arrive twice in a row.
+    /// If set, chooses which messages from peers arrive twice in a row.
     pub(super) twin_rng: Option<Rng>,
 }
 
@@ -97,28 +106,33 @@ impl Network {
         self.burst_seed = Some(seed);
     }
 
-    /// What the burst of its type does to the next message.
+    /// Counts a message against the burst for its type, and returns what happens to the message.
     fn advance_burst(&mut self, kind: &str, is_to_node: bool) -> Link {
         if let Some(seed) = self.burst_seed
             && !self.bursts.contains_key(kind)
         {
             let mut rng = Rng::new(seed ^ u64::from(crc32c(kind.as_bytes()))).fork();
-            let link = [Link::Works, Link::Slow, Link::Slow, Link::Cut, Link::Cut];
-            let burst = (link[rng.below(5) as usize], BURST_LENGTHS[rng.below(6) as usize]);
-            self.bursts.insert(kind.to_owned(), burst);
+            let links = [Link::Works, Link::Slow, Link::Slow, Link::Cut, Link::Cut];
+            let link = links[rng.below(5) as usize];
+            let count = BURST_LENGTHS[rng.below(6) as usize];
+            self.bursts.insert(kind.to_owned(), Streak { link, count });
         }
-        match self.bursts.get_mut(kind) {
-            Some((link, left @ 1..)) if is_to_node || *link == Link::Cut => {
-                *left -= u64::from(!self.is_in_outage);
-                self.has_burst_lost |= *link == Link::Cut;
-                *link
-            }
-            _ => Link::Works,
+
+        let Some(burst) = self.bursts.get_mut(kind) else { return Link::Works };
+        // Messages from the node can be lost, but are never held back.
+        let applies = is_to_node || burst.link == Link::Cut;
+        if burst.count == 0 || !applies {
+            return Link::Works;
         }
+        if !self.is_in_outage {
+            burst.count -= 1;
+        }
+        self.has_burst_lost |= burst.link == Link::Cut;
+        burst.link
     }
 
-    /// Notes a message to the node, which may come again. Returns true if a copy follows at once, and so finds the
-    /// state that the original has changed before it is flushed.
+    /// Archives a message to the node for later duplication. Returns true if a duplicate should also follow
+    /// immediately, before the node has flushed the effects of the original.
     pub(super) fn remember(&mut self, message: &Message) -> bool {
         if !self.may_repeat.is_some_and(|may_repeat| may_repeat(message)) {
             return false;
@@ -127,16 +141,19 @@ impl Network {
             self.of_clients.add(message);
             return false;
         }
+
         let period = if self.of_peers.is_rare(message.kind()) { 3 } else { 10 };
         self.of_peers.add(message);
         self.twin_rng.as_mut().is_some_and(|rng| rng.ratio(1, period))
     }
 
-    /// A process with this name starts. It may use the `msg_id`s of the last one again, so it gets no old replies.
+    /// Prepares for a restart of the node `name`. Old replies are dropped, because the new process may reuse `msg_id`s.
     pub(super) fn restart(&mut self, name: &str) {
         let archives = self.of_peers.0.values_mut().chain(self.of_clients.0.values_mut());
         for list in archives.chain([&mut self.held]) {
-            list.retain(|it| it.dest == name && it.body.get("in_reply_to").is_none());
+            list.retain(|message| {
+                message.dest == name && message.body.get("in_reply_to").is_none()
+            });
         }
         self.lagging.clear();
         self.streaks.clear();
@@ -168,20 +185,21 @@ impl Stage<'_> {
 
     /// Loses or holds back the next message of this type.
     pub fn disturb_next(&mut self, kind: &str, link: Link) {
-        self.network.bursts.insert(kind.to_owned(), (link, 1));
+        self.network.bursts.insert(kind.to_owned(), Streak { link, count: 1 });
     }
 
-    /// From now on, a link that works delivers messages of every type.
+    /// Ends all bursts, so that working links deliver messages of every type.
     pub fn end_bursts(&mut self) {
         self.network.bursts.clear();
         self.network.burst_seed = None;
     }
 
-    /// From now on, every new message arrives. Those that are held back stay in the network.
+    /// Repairs all links and ends all bursts. Messages that are already held back are not released.
     pub fn heal(&mut self) {
         self.end_bursts();
         self.network.links.clear();
-        if std::mem::take(&mut self.network.streaks).values().any(|(link, _)| *link == Link::Cut) {
+        let streaks = std::mem::take(&mut self.network.streaks);
+        if streaks.values().any(|streak| streak.link == Link::Cut) {
             tell!(self, "The network worked again.", "Le réseau s'est rétabli.");
         }
     }
@@ -217,7 +235,8 @@ impl Stage<'_> {
         self.send_told(&src, body, sentence);
     }
 
-    /// Decides about a message between the node and a peer. If it passes, the caller delivers it.
+    /// Applies the current faults to a message between the node and a peer. Returns true if the caller should deliver
+    /// it.
     pub fn passes(&mut self, message: &Message) -> bool {
         let is_to_node = message.dest == self.name();
         if !is_to_node {
@@ -229,7 +248,10 @@ impl Stage<'_> {
                 self.set_links(Link::Cut);
             }
         }
-        let link = match self.link(if is_to_node { &message.src } else { &message.dest }) {
+
+        // A fault of the link takes precedence over a burst.
+        let peer = if is_to_node { &message.src } else { &message.dest };
+        let link = match self.link(peer) {
             Link::Cut => Link::Cut,
             link @ (Link::Slow | Link::Lagging(_)) if is_to_node => link,
             _ => self.network.advance_burst(message.kind(), is_to_node),
@@ -239,22 +261,28 @@ impl Stage<'_> {
             self.network.streaks.remove(&key);
             return true;
         }
+
         self.network.disturbed_ns = Some(self.now_ns());
         if let Link::Lagging(lag_ms) = link {
             let due_ns = self.after_ms(lag_ms);
             let lagging = &mut self.network.lagging;
-            lagging.insert(lagging.partition_point(|it| it.0 <= due_ns), (due_ns, message.clone()));
+            let position = lagging.partition_point(|(other_ns, _)| *other_ns <= due_ns);
+            lagging.insert(position, (due_ns, message.clone()));
         } else if link == Link::Slow && !self.network.held.contains(message) {
             keep(&mut self.network.held, message);
         }
-        let streak = self.network.streaks.entry(key).or_insert((link, 0));
-        let count = if streak.0 == link { streak.1 + 1 } else { 1 };
-        *streak = (link, count);
+
+        let count = match self.network.streaks.get(&key) {
+            Some(streak) if streak.link == link => streak.count + 1,
+            _ => 1,
+        };
+        self.network.streaks.insert(key, Streak { link, count });
         self.tell_fault(message, link, count);
         false
     }
 
-    /// Tells that a message is the `count`th in a row that is lost or held back.
+    /// Adds a lost or delayed message to the story. `count` is its position in a streak, of which only the start is
+    /// mentioned.
     fn tell_fault(&mut self, message: &Message, link: Link, count: u64) {
         let Message { src, dest, body } = message;
         let kind = message.kind();

@@ -1,4 +1,4 @@
-//! A scene that was played, as the [`Report`] of a run, so that the player can show it.
+//! Converts the outcome of a scene into the [`Report`] of a run, so that the player can show it.
 
 use super::{Event, Outcome, Scene, Stop, stage::LATENCY_NS};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
 };
 
 impl Outcome {
-    /// The transcript as a run in which the scripted peers are nodes too.
+    /// Converts the transcript into the report of a run, in which the scripted peers appear as nodes.
     #[must_use]
     pub fn to_report(&self, scene: &Scene, seed: u64, language: Language) -> Report {
         let mut recorder =
@@ -23,10 +23,14 @@ impl Outcome {
             Event::Started(node) => Some(*node),
             _ => None,
         });
-        (0..scene.node_count)
-            .filter(|node| *node != first.unwrap_or_default())
-            .for_each(|peer| recorder.trace.add_step(0, trace::Event::Start(peer)));
-        self.transcript.iter().for_each(|(at_ns, event)| recorder.record(*at_ns, event));
+        // The scripted peers have no start event in the transcript.
+        for peer in (0..scene.node_count).filter(|node| *node != first.unwrap_or_default()) {
+            recorder.trace.add_step(0, trace::Event::Start(peer));
+        }
+        for (at_ns, event) in &self.transcript {
+            recorder.record(*at_ns, event);
+        }
+
         let failure = self.stop.as_ref().map(|stop| match stop {
             Stop::Misbehaviour(misbehaviour) => Failure::Misbehaviour((**misbehaviour).clone()),
             Stop::Broken(rule) => Failure::Violation(Violation {
@@ -36,6 +40,8 @@ impl Outcome {
                 ..Violation::default()
             }),
         });
+
+        // A scene has no workload. The player recognizes a scene by its concurrency of 0.
         let options = Options::new(WorkloadKind::Echo, scene.node_count);
         Report {
             options: Options { concurrency: 0, latency_ns: LATENCY_NS, language, ..options },
@@ -77,25 +83,7 @@ impl Recorder {
                 self.node = *node;
                 self.trace.add_step(at_ns, trace::Event::Start(*node));
             }
-            Event::Received(message) => {
-                let from = self.party(&message.src);
-                let sent_ns = at_ns.saturating_sub(LATENCY_NS).max(self.last_ns());
-                // The message of a client or of the disk belongs to the step that handles it.
-                let number = self.trace.messages.len();
-                match from {
-                    Party::Node(peer) => {
-                        self.trace.add_step(sent_ns, trace::Event::Turn(peer, None));
-                    }
-                    _ => self.trace.add_step(at_ns, trace::Event::Turn(self.node, Some(number))),
-                }
-                self.add_message(from, message, sent_ns, at_ns);
-                match (from, self.trace.steps.last_mut()) {
-                    (Party::Node(_), _) => {
-                        self.trace.add_step(at_ns, trace::Event::Turn(self.node, Some(number)));
-                    }
-                    (_, step) => step.expect("it was just added").sent.start = number + 1,
-                }
-            }
+            Event::Received(message) => self.record_arrival(at_ns, message),
             Event::Sent(message) => {
                 self.continue_turn(at_ns);
                 self.add_message(Party::Node(self.node), message, at_ns, at_ns + LATENCY_NS);
@@ -108,6 +96,25 @@ impl Recorder {
                 self.continue_turn(at_ns);
                 self.trace.add_output(&Output { shown: Some(state.clone()), ..Output::default() });
             }
+        }
+    }
+
+    fn record_arrival(&mut self, at_ns: u64, message: &Message) {
+        let from = self.party(&message.src);
+        let sent_ns = at_ns.saturating_sub(LATENCY_NS).max(self.last_ns());
+        let number = self.trace.messages.len();
+        let turn = trace::Event::Turn(self.node, Some(number));
+
+        if let Party::Node(peer) = from {
+            self.trace.add_step(sent_ns, trace::Event::Turn(peer, None));
+            self.add_message(from, message, sent_ns, at_ns);
+            self.trace.add_step(at_ns, turn);
+        } else {
+            // Clients and the disk have no steps. Their message is added to the receiving step, but not as its output.
+            self.trace.add_step(at_ns, turn);
+            self.add_message(from, message, sent_ns, at_ns);
+            let step = self.trace.steps.last_mut().expect("a step was just added");
+            step.sent.start = number + 1;
         }
     }
 

@@ -10,10 +10,11 @@ use crate::{
     workloads::shared_rules::REPLY,
 };
 
-/// A script waits a little longer than the second in which a reply is due, so that a model can say what is missing.
+/// A reply is due within a second. The script waits slightly longer, so that a model can report the missing reply
+/// first.
 const REPLY_TIMEOUT_MS: u64 = 1050;
 
-/// A value from the program, short enough for a sentence.
+/// Formats a value from the program, shortened to fit into a sentence.
 pub fn show(value: &Value) -> String {
     abbreviate(value, 100)
 }
@@ -32,7 +33,7 @@ pub struct Request {
 }
 
 impl Request {
-    /// Sends a request in the name of this client.
+    /// Sends a request on behalf of `client`.
     pub fn send(stage: &mut Stage<'_>, client: &str, msg_id: u64, mut body: Value) -> Self {
         let kind = body["type"].as_str().unwrap_or_default().to_owned();
         body["msg_id"] = json!(msg_id);
@@ -70,6 +71,7 @@ impl Request {
                 on_peer_message(stage, &message)?;
             }
         }
+
         let Self { client, kind, .. } = &requests[0];
         Err(fail!(
             stage,

@@ -1,16 +1,16 @@
 //! [`Search`]: plays the generated scenes of a lab until one fails, and then leaves out the steps that do not matter.
 //!
-//! It calls nothing: it names the next scene, and is given the outcome. Shrinking is limited by the number of times
-//! that the program starts, not by a clock, so a program always gets the same story.
+//! The search runs no program itself: the caller asks for the next scene, plays it, and reports the outcome. Shrinking
+//! is limited by the number of program starts rather than by time, so the same program always gets the same story.
 
 use std::ops::Range;
 
 use super::{Event, Outcome, Scene, Stop, WORK_AFTER_FAILURE_MAX, generated::Selection};
 use crate::rulebook::Rulebook;
 
-/// Shrinking ends when it has started the program so often.
+/// The maximum number of program starts that shrinking may use.
 const STARTS_MAX: usize = 80;
-/// So much [`Outcome::work`] takes about as long as a start, and counts as one.
+/// The amount of [`Outcome::work`] that takes about as long as starting the program, and is counted as one start.
 const WORK_PER_START: usize = 1000;
 const UPCOMING_MAX: usize = 64;
 
@@ -18,29 +18,34 @@ const UPCOMING_MAX: usize = 64;
 #[derive(Clone, Debug)]
 pub struct Search {
     rulebook: &'static Rulebook,
-    /// The ordinary scenes have these numbers. Those from `stress_start` on stand for the stress scenes.
+    /// The numbers of all scenes to play. Numbers from `stress_start` on denote stress scenes.
     numbers: Range<u64>,
     stress_start: u64,
     shrinks: bool,
     /// The number of the scene that is played or shrunk.
     number: u64,
     next: Option<&'static Scene>,
-    /// The smallest failure so far, or else the first scene.
+    /// The result to report: the smallest failure so far, or the first scene if no scene has failed.
     shown: Option<(&'static Scene, Outcome)>,
-    /// The name of the scene that stands for all.
+    /// The name of the placeholder for all generated scenes.
     name: &'static str,
     /// The next attempt leaves out `length` steps from this position on.
     position: usize,
     length: usize,
+    /// The number of program starts that shrinking has used.
     starts: usize,
 }
 
 impl Search {
-    /// A search through the scenes from the number `first` on, of which it plays at least `count_min`. `None` unless
-    /// `all` stands for the generated scenes of a lab.
+    /// Creates a search that plays at least `count_min` scenes, starting with number `first`. Returns `None` unless
+    /// `all` is the placeholder for a lab's generated scenes.
     #[must_use]
     pub fn new(all: &'static Scene, first: u64, count_min: u64, shrinks: bool) -> Option<Self> {
-        let rulebook = all.rulebook.filter(|_| all.is_all_generated())?;
+        if !all.is_all_generated() {
+            return None;
+        }
+
+        let rulebook = all.rulebook?;
         let generator = rulebook.generator?;
         let count = generator.scene_count.max(count_min);
         let stress_count = generator.stress_count() * count / generator.scene_count;
@@ -73,14 +78,12 @@ impl Search {
         self.next
     }
 
-    /// The next scene, and some that follow it if none fails.
+    /// The next scene, and some of the scenes that will follow unless there is a failure.
     #[must_use]
     pub fn upcoming_scenes(&self) -> Vec<&'static Scene> {
-        let later = (self.number + 1..self.numbers.end).take(if self.has_failed() {
-            0
-        } else {
-            UPCOMING_MAX
-        });
+        // During shrinking, each attempt depends on the outcome of the previous attempt.
+        let later_count = if self.has_failed() { 0 } else { UPCOMING_MAX };
+        let later = (self.number + 1..self.numbers.end).take(later_count);
         let scene = |number| self.rulebook.generated(&self.select(number, None).to_string());
         self.next.into_iter().chain(later.filter_map(scene)).collect()
     }
@@ -91,8 +94,8 @@ impl Search {
         self.shown.as_ref().is_some_and(|(_, outcome)| outcome.stop.is_some())
     }
 
-    /// The [`Outcome::work`] beyond which the next scene can be given up. An attempt that outlasts the failed scene is
-    /// unlikely to fail, and would make no shorter story.
+    /// The [`Outcome::work`] after which the caller may abandon the next scene. A shrinking attempt that runs longer
+    /// than the failed scene is unlikely to fail, and would not shorten the story.
     #[must_use]
     pub fn work_max(&self) -> usize {
         match &self.shown {
@@ -103,7 +106,8 @@ impl Search {
         }
     }
 
-    /// How much is done, and of how much: of the scenes, or after a failure of the shrinking.
+    /// The progress as `(done, total)`. It counts scenes until a scene fails, and then the program starts used for
+    /// shrinking.
     #[must_use]
     pub fn progress(&self) -> (u64, u64) {
         if self.has_failed() {
@@ -113,14 +117,15 @@ impl Search {
         }
     }
 
-    /// Takes the outcome of [`Self::next_scene`]. At the end it returns the result: the smallest scene that fails, or
-    /// else the scene that stands for all.
+    /// Records the outcome of [`Self::next_scene`]. Once the search has ended, returns the smallest failing scene, or
+    /// the placeholder scene if all scenes passed.
     pub fn record(&mut self, outcome: Outcome) -> Option<(&'static Scene, Outcome)> {
         let next = if self.has_failed() { self.shrink(outcome) } else { self.explore(outcome) };
         self.next = next.and_then(|selection| self.rulebook.generated(&selection.to_string()));
         if self.next.is_none() { self.shown.take() } else { None }
     }
 
+    /// Handles an outcome before the first failure, and returns the scene to play next.
     fn explore(&mut self, outcome: Outcome) -> Option<Selection> {
         if outcome.stop.is_none() {
             if self.shown.is_none() {
@@ -130,24 +135,30 @@ impl Search {
             self.number += 1;
             return self.numbers.contains(&self.number).then(|| self.select(self.number, None));
         }
+
         let is_quick = !has_hit_limit(&outcome);
         self.length = outcome.steps.len().div_ceil(2);
         self.shown = Some((self.next?, outcome));
-        self.next_attempt().filter(|_| self.shrinks && is_quick)
+        if self.shrinks && is_quick { self.next_attempt() } else { None }
     }
 
+    /// Handles the outcome of a shrinking attempt, and returns the next attempt.
     fn shrink(&mut self, outcome: Outcome) -> Option<Selection> {
         let is_given_up = outcome.work > self.work_max();
         if has_hit_limit(&outcome) && !is_given_up {
             return None;
         }
+
         // The count must not depend on whether the caller has stopped the attempt.
-        let counted = if is_given_up { &self.shown.as_ref()?.1 } else { &outcome };
+        let (_, smallest) = self.shown.as_ref()?;
+        let counted = if is_given_up { smallest } else { &outcome };
         let is_start = |(_, event): &&(u64, Event)| matches!(event, Event::Started(_));
         self.starts += counted.transcript.iter().filter(is_start).count().max(1);
         self.starts += counted.work / WORK_PER_START;
+
+        // An attempt only replaces the smallest failure if it breaks the same rule.
         let rule = |outcome: &Outcome| outcome.stop.as_ref().map(Stop::name);
-        if !is_given_up && rule(&outcome) == rule(&self.shown.as_ref()?.1) {
+        if !is_given_up && rule(&outcome) == rule(smallest) {
             let steps = Some(outcome.steps.clone());
             let name = self.select(self.number, steps).to_string();
             self.length = self.length.min(outcome.steps.len().div_ceil(2));
@@ -155,18 +166,22 @@ impl Search {
         } else {
             self.position += self.length;
         }
-        self.next_attempt().filter(|_| self.starts < STARTS_MAX)
+
+        if self.starts < STARTS_MAX { self.next_attempt() } else { None }
     }
 
     /// Delta debugging: leaves out each half of the steps, then each quarter, and so on.
     fn next_attempt(&mut self) -> Option<Selection> {
-        let steps = &self.shown.as_ref()?.1.steps;
+        let (_, smallest) = self.shown.as_ref()?;
+        let steps = &smallest.steps;
         if self.position >= steps.len() {
-            (self.position, self.length) = (0, self.length / 2);
+            self.position = 0;
+            self.length /= 2;
         }
         if self.length == 0 {
             return None;
         }
+
         let end = steps.len().min(self.position + self.length);
         let kept = [&steps[..self.position], &steps[end..]].concat();
         Some(self.select(self.number, Some(kept)))

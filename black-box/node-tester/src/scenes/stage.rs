@@ -1,45 +1,59 @@
-//! [`Stage`]: the surroundings of the one node in a scene. It is the same for every lab.
+//! [`Stage`]: the simulated environment of the single node in a scene. All labs use the same stage.
 //!
-//! A script sends messages in the name of peers and clients, and waits for those of the node. Virtual time passes only
-//! while it waits, and stops at the moment when the node sends. So a power cut can follow a message at once, before the
-//! disk has finished a flush that began in the same turn.
+//! A script sends messages on behalf of peers and clients, and waits for the node's messages. Virtual time passes only
+//! while the script waits, and stops as soon as the node sends. A power cut can therefore follow a message immediately,
+//! before the disk has finished a flush that began in the same turn.
+//!
+//! The stage runs the turns, and its parts own the state:
+//!
+//! | part | state |
+//! |---|---|
+//! | [`Cast`] | the names of nodes and clients |
+//! | [`Schedule`] | the clock, the node's timer, and the messages on their way to the node |
+//! | [`Network`] | the faults of the links |
+//! | [`Storage`] | the disk, and the turns that wait for a flush |
+//! | [`Budget`] | how many turns and bytes the node has used |
+//! | [`Transcript`] | the events so far |
+//! | [`Referee`] | the lab's models, and the first violation |
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    ops::Range,
-};
+use std::collections::VecDeque;
 
 use kernel::Rng;
 use serde_json::{Value, json};
 
 use super::{
-    Event, Outcome, Scene, Stop, clues::Ending, generated::Selection, network::Network,
-    story::Story,
+    Event, Outcome, Scene, Stop,
+    budget::Budget,
+    cast::Cast,
+    clues::Ending,
+    generated::Selection,
+    network::Network,
+    schedule::{Delivery, Due, Schedule},
+    storage::Storage,
+    transcript::Transcript,
 };
 use crate::{
     MILLISECOND_NS, SECOND_NS, advice,
     disk::{self, Disk, DiskReply},
-    flood::FloodGauge,
     language::Language,
-    message::{Message, abbreviate, init_body, node_name},
+    message::{Message, abbreviate, init_body},
     rulebook::{Citations, FIRST_CLIENT, Model, Moment, Referee, Rule, Rulebook, Setting, Turn},
+    traceback::Blocked,
     translate,
-    turn::{Clock, Nodes},
+    turn::{Clock, Nodes, Output},
 };
 
-/// The time that a message takes to the node. Without it, an endless exchange would stop the clock.
+/// How long a message takes to reach the node. Without latency, an endless exchange would stop the clock.
 pub(super) const LATENCY_NS: u64 = MILLISECOND_NS;
-/// Every flush takes as long as the disk may, which leaves the most room for a power cut.
+/// Every flush takes the disk's maximum time, which leaves the widest window for a power cut.
 const FLUSH_NS: u64 = 8 * MILLISECOND_NS;
 const INIT_TIMEOUT_NS: u64 = 10 * SECOND_NS;
-/// The turns of one scene. A program that polls every millisecond needs a third of them in the longest one.
-/// A generated scene may wait for minutes, and has three times as many.
-const TURNS_MAX: usize = 40_000;
-/// The bytes of messages and log lines that a node may write in one scene, because the transcript keeps them all.
-const WRITTEN_BYTES_MAX: usize = 16 << 20;
-/// The messages that may be on their way to the node. The script answers each of its messages at most once.
+/// The index of the scene's only process in [`Nodes`], whichever node of the cluster it plays.
+const PROCESS: usize = 0;
+/// The maximum number of messages on their way to the node. A script answers each message at most once, so only a flood
+/// reaches this limit.
 const IN_FLIGHT_MAX: usize = 1_000;
-/// The messages of one turn. A model may compare each with all the earlier ones.
+/// The maximum number of messages in one turn. A model may need quadratic time to judge them.
 const TURN_MESSAGES_MAX: usize = 5_000;
 
 rules! {
@@ -52,76 +66,39 @@ rules! {
         "Un nœud doit finir par s'arrêter : ses minuteurs visent l'avenir, et ses messages ne se multiplient pas.";
 }
 
-/// A message on its way to the node.
-struct Delivery {
-    message: Message,
-    /// If it is a `flush_ok`: the number of records that become durable with it.
-    flushed: Option<usize>,
-    /// What the story says when it arrives.
-    sentence: Option<String>,
-    /// The position in the transcript of the message that it answers.
-    cause: Option<usize>,
-}
-
-impl Delivery {
-    const fn of(message: Message) -> Self {
-        Self { message, flushed: None, sentence: None, cause: None }
-    }
-}
-
-/// A turn after which the disk had records that were not flushed.
-struct Write {
-    /// The positions of the records that it has appended, if any.
-    records: Range<usize>,
-    /// The sender and the `msg_id` of its message.
-    request: Option<(String, u64)>,
+/// Whether the node has failed to send an expected message. This decides which clues a failure gets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Silence {
+    /// The script's last wait ended with a message, which may have been wrong.
+    None,
+    /// The script's last wait reached its deadline.
+    TimedOut,
+    /// A model has reported that the node missed a deadline.
+    Overdue,
 }
 
 /// The clock, network and disk of the node under test, and the record of what has happened.
 pub struct Stage<'a> {
     nodes: &'a mut dyn Nodes,
+    /// Given the work done so far, returns false if the caller wants to abandon the scene.
     goes_on: &'a dyn Fn(usize) -> bool,
+    /// Provides a seed for each start of the program.
     rng: Rng,
     language: Language,
-    names: Vec<String>,
-    /// The index in `names` of the node under test.
-    position: usize,
-    now_ns: u64,
-    wake_ns: Option<u64>,
-    /// When the node first asked for `wake_ns`.
-    wake_set_ns: u64,
-    /// True if the script's last wait for a message was in vain.
-    has_timed_out: bool,
-    /// True if a model has found that something is overdue.
-    is_overdue: bool,
-    disk: Disk,
+    cast: Cast,
+    schedule: Schedule,
     pub(super) network: Network,
-    /// By the time of arrival, then in the order of sending.
-    deliveries: BTreeMap<(u64, u64), Delivery>,
-    delivery_count: u64,
-    /// What the node has sent to peers and clients, and the script has not taken yet, with its positions in the
-    /// transcript.
+    pub(super) storage: Storage,
+    pub(super) budget: Budget,
+    pub(super) transcript: Transcript,
+    /// The node's messages to peers and clients that the script has not received yet, with their transcript positions.
     sent: VecDeque<(usize, Message)>,
-    client_count: u64,
-    turn_count: usize,
-    pub(super) written_bytes: usize,
-    gauge: FloodGauge,
-    transcript: Vec<(u64, Event)>,
+    silence: Silence,
     rulebook: Option<&'static Rulebook>,
     referee: Referee,
-    /// For the position of a sentence in the transcript, that of the event that it tells.
-    subjects: BTreeMap<usize, usize>,
-    /// For the position of a message, that of the one which its sender was handling.
-    causes: BTreeMap<usize, usize>,
-    /// The event that the next sentences tell.
-    pub(super) subject: Option<usize>,
-    /// The turns whose records are not all flushed, the oldest first.
-    writes: Vec<Write>,
-    /// True if the last turn was for the end of a flush, and answered no request that needs a later one.
-    has_waited: bool,
-    /// It is `None` in a written scene.
+    /// Identifies the generated scene that is being played; `None` in a written scene.
     selection: Option<Selection>,
-    /// The steps of a generated scene so far.
+    /// The numbers of the steps that a generated scene has taken so far.
     pub(super) steps: Vec<u64>,
 }
 
@@ -133,61 +110,46 @@ impl<'a> Stage<'a> {
         language: Language,
         goes_on: &'a dyn Fn(usize) -> bool,
     ) -> Self {
-        let ((node_count, position), selection) = match scene.generator() {
-            Some((generator, selection)) => (generator.cluster(&selection), Some(selection)),
-            None => ((scene.node_count, 0), None),
+        let (cast, selection) = match scene.generator() {
+            Some((generator, selection)) => (generator.cast(&selection), Some(selection)),
+            None => (Cast::new(scene.node_count, 0), None),
         };
-        let names: Vec<String> = (0..node_count).map(node_name).collect();
         Self {
-            referee: new_referee(scene.rulebook, &names, nodes, language),
+            referee: new_referee(scene.rulebook, cast.names(), nodes, language),
             nodes,
             goes_on,
             rng: Rng::new(seed ^ selection.as_ref().map_or(0, |selection| selection.seed() << 16)),
             language,
-            names,
-            position,
-            now_ns: 0,
-            wake_ns: None,
-            wake_set_ns: 0,
-            has_timed_out: false,
-            is_overdue: false,
-            disk: Disk::default(),
+            cast,
+            schedule: Schedule::default(),
             network: Network::default(),
-            deliveries: BTreeMap::new(),
-            delivery_count: 0,
+            storage: Storage::default(),
+            budget: Budget::new(selection.is_some()),
+            transcript: Transcript::default(),
             sent: VecDeque::new(),
-            client_count: 0,
-            turn_count: 0,
-            written_bytes: 0,
-            gauge: FloodGauge::new(1),
-            transcript: Vec::new(),
+            silence: Silence::None,
             rulebook: scene.rulebook,
-            subjects: BTreeMap::new(),
-            causes: BTreeMap::new(),
-            subject: None,
-            writes: Vec::new(),
-            has_waited: false,
             selection,
             steps: Vec::new(),
         }
     }
 
-    /// The model of the node, if it has this type.
+    /// The model that judges the node, if its type is `M`.
     #[must_use]
     pub fn model<M: Model>(&self) -> Option<&M> {
-        self.referee.model(self.position)
+        self.referee.model(self.cast.position())
     }
 
     /// The disk of the node.
     #[must_use]
     pub const fn disk(&self) -> &Disk {
-        &self.disk
+        self.storage.disk()
     }
 
     /// The number of records that a power cut would erase.
     #[must_use]
     pub const fn unflushed(&self) -> usize {
-        self.disk.unflushed()
+        self.disk().unflushed()
     }
 
     pub(super) fn selection(&self) -> Selection {
@@ -197,40 +159,31 @@ impl<'a> Stage<'a> {
     /// The number of turns that the node has had in this scene.
     #[must_use]
     pub const fn turn_count(&self) -> usize {
-        self.turn_count
+        self.budget.turn_count()
     }
 
     /// True if the node has written so much that a scene should take no further steps.
     #[must_use]
     pub const fn is_nearly_full(&self) -> bool {
-        self.written_bytes > WRITTEN_BYTES_MAX / 2
+        self.budget.is_half_written()
     }
 
-    /// True if the messages of the last turn seem not to have waited for a flush, or for too early a one.
-    pub(super) const fn is_before_flush(&self) -> bool {
-        self.unflushed() > 0 && !self.has_waited
-    }
-
-    /// The numbers of unflushed records that a power cut must keep in order to split those of one turn.
-    pub(super) fn tears(&self) -> Vec<usize> {
-        let durable = self.disk.record_count() - self.unflushed();
-        let inner = self.writes.iter().flat_map(|write| write.records.clone().skip(1));
-        inner.filter_map(|position| position.checked_sub(durable)).collect()
-    }
-
-    /// Like [`Self::receive`], but returns all messages of that moment, each with its position in the transcript.
+    /// Like [`Self::receive`], but returns all pending messages, each with its position in the transcript.
     pub(super) fn receive_turn(
         &mut self,
         deadline_ns: u64,
     ) -> Result<Option<VecDeque<(usize, Message)>>, Stop> {
         self.wait_for_message(deadline_ns)?;
-        Ok(Some(std::mem::take(&mut self.sent)).filter(|sent| !sent.is_empty()))
+        if self.sent.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(std::mem::take(&mut self.sent)))
     }
 
     /// The name of the node under test. A written scene begins with `n0`.
     #[must_use]
     pub fn name(&self) -> &str {
-        &self.names[self.position]
+        self.cast.name()
     }
 
     /// The language of the story.
@@ -242,35 +195,24 @@ impl<'a> Stage<'a> {
     /// The names of all nodes.
     #[must_use]
     pub fn names(&self) -> &[String] {
-        &self.names
+        self.cast.names()
     }
 
     /// The virtual time since the scene began.
     #[must_use]
     pub const fn now_ns(&self) -> u64 {
-        self.now_ns
+        self.schedule.now_ns()
     }
 
-    /// The virtual time that lies this many milliseconds ahead.
+    /// The virtual time `milliseconds` from now, in nanoseconds.
     #[must_use]
     pub const fn after_ms(&self, milliseconds: u64) -> u64 {
-        self.now_ns + milliseconds * MILLISECOND_NS
+        self.now_ns() + milliseconds * MILLISECOND_NS
     }
 
     /// Adds a sentence to the story.
     pub fn tell(&mut self, sentence: impl Into<String>) {
-        self.subjects.extend(self.subject.map(|subject| (self.transcript.len(), subject)));
-        self.transcript.push((self.now_ns, Event::Told(sentence.into())));
-    }
-
-    /// Adds an event to the transcript with the sentences that tell it, and returns its position.
-    fn record(&mut self, event: Event, sentences: impl IntoIterator<Item = String>) -> usize {
-        let position = self.transcript.len();
-        self.transcript.push((self.now_ns, event));
-        let outer = self.subject.replace(position);
-        sentences.into_iter().for_each(|sentence| self.tell(sentence));
-        self.subject = outer;
-        position
+        self.transcript.tell(self.now_ns(), self.transcript.subject, sentence.into());
     }
 
     /// Ends the story with a sentence that says how the node has broken the rule.
@@ -280,17 +222,18 @@ impl<'a> Stage<'a> {
         Stop::Broken(rule)
     }
 
-    /// Sends a message to the node, in the name of a peer or a client. Messages arrive in order.
+    /// Sends a message to the node on behalf of a peer or a client. Messages arrive in order.
     pub fn send(&mut self, src: &str, body: Value) {
         self.deliver(LATENCY_NS, Delivery::of(Message::new(src, self.name(), body)));
     }
 
-    /// Like [`Self::send`], with a sentence that is told when the message arrives. So the story has the events in the
-    /// order in which the node saw them, and none that the node has not seen.
+    /// Like [`Self::send`], but adds a sentence to the story when the message arrives. The story thus lists only
+    /// messages that the node has received, in the order of their arrival.
     pub fn send_told(&mut self, src: &str, body: Value, sentence: String) {
         let message = Message::new(src, self.name(), body);
         let twin = self.network.remember(&message).then(|| message.clone());
         self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..Delivery::of(message) });
+
         if let Some(twin) = twin {
             let kind = twin.kind();
             let sentence = translate!(
@@ -304,8 +247,7 @@ impl<'a> Stage<'a> {
 
     /// The name of a client that has not been used yet.
     pub fn new_client(&mut self) -> String {
-        self.client_count += 1;
-        format!("c{}", self.client_count)
+        self.cast.new_client()
     }
 
     /// Sends the only request of a new client, with the `msg_id` 1, and returns the name of that client.
@@ -325,21 +267,20 @@ impl<'a> Stage<'a> {
         Ok(self.sent.pop_front().map(|(_, message)| message))
     }
 
+    /// Runs the node until it has sent a message that the script can receive, or until the deadline.
     pub(super) fn wait_for_message(&mut self, deadline_ns: u64) -> Result<(), Stop> {
         while self.sent.is_empty() {
-            let arrival_ns = self.deliveries.keys().next().map(|(arrival_ns, _)| *arrival_ns);
-            let next_ns = arrival_ns.into_iter().chain(self.wake_ns).min();
-            let Some(next_ns) = next_ns.filter(|next_ns| *next_ns <= deadline_ns) else {
-                self.now_ns = self.now_ns.max(deadline_ns);
-                self.end_turn()?;
-                break;
-            };
-            self.now_ns = self.now_ns.max(next_ns);
-            let delivery =
-                if arrival_ns == Some(next_ns) { self.deliveries.pop_first() } else { None };
-            self.take_turn(delivery.map(|(_, delivery)| delivery))?;
+            match self.schedule.advance(deadline_ns) {
+                Due::Delivery(delivery) => self.take_turn(Some(&delivery))?,
+                Due::Timer => self.take_turn(None)?,
+                Due::Deadline => {
+                    // Time has passed without a turn, so the models must check their deadlines.
+                    self.end_turn()?;
+                    break;
+                }
+            }
         }
-        self.has_timed_out = self.sent.is_empty();
+        self.silence = if self.sent.is_empty() { Silence::TimedOut } else { Silence::None };
         Ok(())
     }
 
@@ -358,8 +299,13 @@ impl<'a> Stage<'a> {
     /// # Errors
     /// If the program does not start.
     pub fn cut_power_for(&mut self, downtime_ms: u64, kept: usize) -> Result<usize, Stop> {
-        let lost = self.disk.unflushed().saturating_sub(kept);
-        self.disk.crash(kept);
+        let lost = self.storage.crash(kept);
+        self.record_power_cut(downtime_ms, kept, lost);
+        self.restart_after(downtime_ms)?;
+        Ok(lost)
+    }
+
+    fn record_power_cut(&mut self, downtime_ms: u64, kept: usize, lost: usize) {
         let language = self.language;
         let mut sentences = vec![if downtime_ms == 0 {
             translate!(
@@ -381,54 +327,58 @@ impl<'a> Stage<'a> {
                 "Parmi les enregistrements sans `flush`, le disque en a gardé {kept}, et en a perdu {lost}, à la fin."
             ));
         }
-        self.record(Event::PowerCut(lost), sentences);
-        self.now_ns = self.after_ms(downtime_ms);
-        self.restart().map(|()| lost)
+
+        let position = self.transcript.record(self.now_ns(), Event::PowerCut(lost));
+        for sentence in sentences {
+            self.transcript.tell(self.now_ns(), Some(position), sentence);
+        }
     }
 
-    /// Ends the node, and starts the program as another node of the cluster, with an empty disk.
+    /// Stops the node, and starts the program as another node of the cluster, with an empty disk.
     ///
     /// # Errors
     /// If the program does not start.
     pub fn replace_node(&mut self, position: usize) -> Result<(), Stop> {
-        assert!(position < self.names.len(), "the node belongs to the cluster");
-        self.position = position;
-        self.disk = Disk::default();
-        self.referee = new_referee(self.rulebook, &self.names, self.nodes, self.language);
-        self.restart()
+        self.cast.set_position(position);
+        self.storage = Storage::default();
+        self.referee = new_referee(self.rulebook, self.cast.names(), self.nodes, self.language);
+        self.restart_after(0)
     }
 
-    /// Like [`Self::replace_node`], but both nodes belong to one history, so the invariants remember the earlier one.
+    /// Like [`Self::replace_node`], but the cluster's invariants keep what they have recorded about the previous node.
     ///
     /// # Errors
     /// If the program does not start.
     pub fn continue_as(&mut self, position: usize) -> Result<(), Stop> {
-        assert!(position < self.names.len(), "the node belongs to the cluster");
-        self.position = position;
-        self.disk = Disk::default();
+        self.cast.set_position(position);
+        self.storage = Storage::default();
         self.referee.forget(position);
-        self.restart()
+        self.restart_after(0)
     }
 
-    fn restart(&mut self) -> Result<(), Stop> {
-        self.nodes.kill(0);
-        self.deliveries.clear();
+    fn restart_after(&mut self, downtime_ms: u64) -> Result<(), Stop> {
+        self.nodes.kill(PROCESS);
+        self.schedule.restart_after(downtime_ms * MILLISECOND_NS);
         self.sent.clear();
-        self.writes.clear();
-        self.network.restart(&self.names[self.position]);
-        self.wake_ns = None;
+        self.network.restart(self.cast.name());
         self.start()
     }
 
-    /// Starts the program, and waits for its `init_ok`. What it has sent before that is kept for the script.
+    /// Starts the program, sends it `init`, and waits for the reply.
     pub(super) fn start(&mut self) -> Result<(), Stop> {
-        self.nodes.start(0, self.rng.next(), Clock::at(self.now_ns))?;
-        self.transcript.push((self.now_ns, Event::Started(self.position)));
+        self.nodes.start(PROCESS, self.rng.next(), Clock::at(self.now_ns()))?;
+        self.transcript.record(self.now_ns(), Event::Started(self.cast.position()));
         self.consult(Referee::start)?;
-        let mut init = init_body(self.name(), &self.names);
+
+        let mut init = init_body(self.name(), self.names());
         init["msg_id"] = json!(1);
         self.deliver(0, Delivery::of(Message::new(FIRST_CLIENT, self.name(), init)));
-        let deadline_ns = self.now_ns + INIT_TIMEOUT_NS;
+        self.wait_for_init_ok()
+    }
+
+    /// Waits for the reply to `init`. Any messages that the node sends before it are kept for the script.
+    fn wait_for_init_ok(&mut self) -> Result<(), Stop> {
+        let deadline_ns = self.now_ns() + INIT_TIMEOUT_NS;
         let mut early = VecDeque::new();
         loop {
             self.wait_for_message(deadline_ns)?;
@@ -450,6 +400,7 @@ impl<'a> Stage<'a> {
                 ));
             }
         }
+
         let advice = self.language.choose(advice::RUN_IS_MISSING);
         Err(fail!(
             self,
@@ -459,56 +410,79 @@ impl<'a> Stage<'a> {
         ))
     }
 
-    pub(super) fn finish(self, mut stop: Option<Stop>) -> Outcome {
+    /// Stops the node and builds the outcome of the scene. `stop` is the reason for its failure, if any.
+    pub(super) fn finish(mut self, mut stop: Option<Stop>) -> Outcome {
+        // The goroutines can only be inspected while the process is alive.
         let is_broken = matches!(stop, Some(Stop::Broken(rule)) if rule != ENDLESS);
-        let mut blocked = is_broken.then(|| self.nodes.find_blocked(0)).flatten();
-        let is_silent = self.has_timed_out || self.is_overdue;
-        blocked.iter_mut().for_each(|all| all.retain(|it| is_silent || !it.may_be_idle()));
-        self.nodes.kill(0);
-        // The only process has the index 0, whichever node it plays.
-        if let Some(Stop::Misbehaviour(found)) = &mut stop
-            && let Some(predicate) = found.sentence.strip_prefix("n0 ")
-        {
-            found.sentence = format!("{} {predicate}", self.name());
+        let blocked = if is_broken { self.find_blocked() } else { None };
+        self.nodes.kill(PROCESS);
+
+        if let Some(Stop::Misbehaviour(found)) = &mut stop {
+            found.rename_node(self.name());
         }
+        Outcome {
+            clues: self.clues(stop.as_ref(), blocked),
+            stop,
+            story: self.story(),
+            advice: self.referee.advice(),
+            work: self.work(),
+            transcript: self.transcript.into_events(),
+            steps: self.steps,
+        }
+    }
+
+    /// The blocked goroutines that may explain a failure; `None` unless the program is written in Go.
+    fn find_blocked(&mut self) -> Option<Vec<Blocked>> {
+        let mut blocked = self.nodes.find_blocked(PROCESS)?;
+        // A goroutine that may simply be idle is only suspicious if a message is missing.
+        if self.silence == Silence::None {
+            blocked.retain(|goroutines| !goroutines.may_be_idle());
+        }
+        Some(blocked)
+    }
+
+    fn clues(&self, stop: Option<&Stop>, blocked: Option<Vec<Blocked>>) -> Vec<String> {
+        let has_timed_out = match self.silence {
+            Silence::None => false,
+            Silence::TimedOut => true,
+            // Among the random steps of a generated scene, clues about a missing message would be guesses.
+            Silence::Overdue => self.selection.is_none(),
+        };
         let ending = Ending {
-            transcript: &self.transcript,
-            names: &self.names,
+            transcript: self.transcript.events(),
+            names: self.names(),
             name: self.name(),
             blocked,
-            has_timed_out: self.has_timed_out,
-            timer_delay_ns: self.wake_ns.map(|wake_ns| wake_ns.saturating_sub(self.wake_set_ns)),
+            has_timed_out,
+            timer_delay_ns: self.schedule.timer_delay_ns(),
             language: self.language,
         };
-        let clues = match &stop {
+        match stop {
             Some(Stop::Broken(rule)) => ending.clues(*rule),
             Some(Stop::Misbehaviour(found)) if found.traceback.is_some() => {
                 ending.answered_message().into_iter().collect()
             }
             _ => Vec::new(),
+        }
+    }
+
+    fn story(&self) -> Vec<String> {
+        let citations = match self.referee.found() {
+            Some((_, violation)) => &violation.citations,
+            None => &Citations::new(),
         };
-        let none = Citations::new();
-        let story = Story {
-            transcript: &self.transcript,
-            subjects: &self.subjects,
-            causes: &self.causes,
-            citations: self.referee.found().map_or(&none, |(_, violation)| &violation.citations),
-            language: self.language,
-        };
-        let story = if self.selection.is_some() { story.shortened() } else { story.whole() };
-        let advice = self.referee.advice();
-        let work = self.work();
-        Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps, work }
+        let story = self.transcript.story(citations, self.language);
+        if self.selection.is_some() { story.shortened() } else { story.whole() }
     }
 
     fn work(&self) -> usize {
-        self.turn_count.max(self.transcript.len())
+        self.turn_count().max(self.transcript.events().len())
     }
 
     fn blame_endless(&mut self) -> Stop {
-        let ms = self.now_ns / MILLISECOND_NS;
-        let turns = self.turn_count;
-        let kb = self.written_bytes / 1000;
+        let ms = self.now_ns() / MILLISECOND_NS;
+        let turns = self.turn_count();
+        let kb = self.budget.written_bytes() / 1000;
         fail!(
             self,
             ENDLESS,
@@ -518,125 +492,121 @@ impl<'a> Stage<'a> {
     }
 
     fn end_turn(&mut self) -> Result<(), Stop> {
-        let wake_ns = self.wake_ns;
+        let wake_ns = self.schedule.wake_ns();
         let result = self.consult(|referee, turn| referee.end_turn(turn, wake_ns));
-        // Something is overdue. The clues about that would be guesses among the random steps of a generated scene.
-        self.is_overdue = result.is_err();
-        self.has_timed_out |= self.is_overdue && self.selection.is_none();
+        // The only violation that a model reports at the end of a turn is a missed deadline.
+        if result.is_err() {
+            self.silence = Silence::Overdue;
+        }
         result
     }
 
     /// Shows a part of a turn to the referee. A violation ends the scene.
     fn consult(&mut self, show: impl FnOnce(&mut Referee, Turn<'_>)) -> Result<(), Stop> {
-        show(
-            &mut self.referee,
-            Turn { node: self.position, now_ns: self.now_ns, disk: &self.disk },
-        );
+        let turn =
+            Turn { node: self.cast.position(), now_ns: self.now_ns(), disk: self.storage.disk() };
+        show(&mut self.referee, turn);
+
         let Some((_, violation)) = self.referee.found() else { return Ok(()) };
         let rule = violation.rule;
         let sentence = violation.sentence.clone();
-        self.has_timed_out = false;
+        self.silence = Silence::None;
         Err(self.fail(rule, sentence))
     }
 
     fn deliver(&mut self, delay_ns: u64, mut delivery: Delivery) {
-        delivery.cause = delivery.cause.or(self.subject);
-        self.delivery_count += 1;
-        self.deliveries.insert((self.now_ns + delay_ns, self.delivery_count), delivery);
+        delivery.cause = delivery.cause.or(self.transcript.subject);
+        self.schedule.add_delivery(delay_ns, delivery);
     }
 
-    fn take_turn(&mut self, delivery: Option<Delivery>) -> Result<(), Stop> {
-        if self.turn_count >= TURNS_MAX * if self.selection.is_some() { 3 } else { 1 }
-            || self.written_bytes > WRITTEN_BYTES_MAX
-            || self.deliveries.len() > IN_FLIGHT_MAX
-            || self.gauge.overflows(self.now_ns)
+    /// Lets the node handle a message, or only its timers if `delivery` is `None`.
+    fn take_turn(&mut self, delivery: Option<&Delivery>) -> Result<(), Stop> {
+        let now_ns = self.now_ns();
+        if self.budget.is_exhausted(now_ns)
+            || self.schedule.in_flight_count() > IN_FLIGHT_MAX
             || !(self.goes_on)(self.work())
         {
             return Err(self.blame_endless());
         }
-        self.turn_count += 1;
-        let mut input = None;
-        if let Some(Delivery { message, flushed, sentence, cause }) = &delivery {
-            self.causes.extend(cause.map(|cause| (self.transcript.len(), cause)));
-            if let Some(through) = flushed {
-                self.disk.finish_flush(*through);
-                self.writes.retain(|write| write.records.end > *through);
+        self.budget.count_turn();
+
+        let input = delivery.map(|delivery| &delivery.message);
+        let input_position = delivery.map(|delivery| self.complete_delivery(delivery));
+        self.consult(|referee, turn| referee.begin_turn(turn, input_position.zip(input)))?;
+
+        let Output { messages, log, shown, wake_ns } =
+            self.nodes.turn(PROCESS, Clock::at(now_ns), input)?;
+        self.schedule.set_timer(wake_ns);
+        self.budget.count_messages(now_ns, input.is_none(), messages.len());
+        self.record_diagnostics(log, shown);
+
+        let follows_flush = delivery.is_some_and(|delivery| delivery.flushed.is_some());
+        self.storage.note_output(follows_flush, &messages);
+        let first_record = self.disk().record_count();
+        for (index, message) in messages.into_iter().enumerate() {
+            if index == TURN_MESSAGES_MAX {
+                return Err(self.blame_endless());
             }
-            input =
-                Some((self.record(Event::Received(message.clone()), sentence.clone()), message));
+            self.route(message, input_position)?;
         }
-        let message = input.map(|(_, message)| message);
-        let is_flush = delivery.as_ref().is_some_and(|delivery| delivery.flushed.is_some());
-        self.consult(|referee, turn| referee.begin_turn(turn, input))?;
-        let output = self.nodes.turn(0, Clock::at(self.now_ns), message)?;
-        // A program computes the time of its timer anew in each turn, which may round it differently.
-        let in_ms = |wake_ns: Option<u64>| {
-            wake_ns.map(|ns| ns.saturating_add(MILLISECOND_NS / 2) / MILLISECOND_NS)
-        };
-        if in_ms(output.wake_ns) != in_ms(self.wake_ns) {
-            self.wake_set_ns = self.now_ns;
-        }
-        self.wake_ns = output.wake_ns;
-        self.gauge.add_turn(self.now_ns, message.is_none(), output.messages.len());
-        for line in output.log {
-            self.written_bytes += line.len() + 1;
-            self.transcript.push((self.now_ns, Event::Logged(line)));
-        }
-        if let Some(state) = output.shown {
-            self.written_bytes += state.to_string().len();
-            self.transcript.push((self.now_ns, Event::Shown(state)));
-        }
-        self.has_waited = is_flush && !output.messages.iter().any(|sent| self.is_early_reply(sent));
-        let first = self.disk.record_count();
-        let mut messages = output.messages.into_iter();
-        let cause = input.map(|(position, _)| position);
-        messages
-            .by_ref()
-            .take(TURN_MESSAGES_MAX)
-            .try_for_each(|message| self.route(message, cause))?;
-        if messages.next().is_some() {
-            return Err(self.blame_endless());
-        }
-        self.note_write(first..self.disk.record_count(), message);
+        self.storage.note_turn(first_record, input);
+
         self.end_turn()
     }
 
-    /// True if this answers a request, and the records that were there after its turn are not all flushed.
-    fn is_early_reply(&self, reply: &Message) -> bool {
-        let mut requests = self.writes.iter().filter_map(|write| write.request.as_ref());
-        requests.any(|(src, id)| *src == reply.dest && reply.in_reply_to() == Some(*id))
+    /// Records the arrival of a message, and returns its position in the transcript.
+    fn complete_delivery(&mut self, delivery: &Delivery) -> usize {
+        if let Some(through) = delivery.flushed {
+            self.storage.finish_flush(through);
+        }
+        let event = Event::Received(delivery.message.clone());
+        let position = self.transcript.record_message(self.now_ns(), event, delivery.cause);
+        if let Some(sentence) = &delivery.sentence {
+            self.transcript.tell(self.now_ns(), Some(position), sentence.clone());
+        }
+        position
     }
 
-    fn note_write(&mut self, records: Range<usize>, message: Option<&Message>) {
-        let request = message.and_then(|it| Some((it.src.clone(), it.body["msg_id"].as_u64()?)));
-        if self.unflushed() > 0 && (request.is_some() || !records.is_empty()) {
-            self.writes.push(Write { records, request });
+    /// Records the lines that the node has logged in a turn, and the state that it has shown.
+    fn record_diagnostics(&mut self, log: Vec<String>, shown: Option<Value>) {
+        for line in log {
+            self.budget.count_bytes(line.len() + 1);
+            self.transcript.record(self.now_ns(), Event::Logged(line));
+        }
+        if let Some(state) = shown {
+            self.budget.count_bytes(state.to_string().len());
+            self.transcript.record(self.now_ns(), Event::Shown(state));
         }
     }
 
+    /// Passes the request at this transcript position to the disk, and schedules the reply.
+    fn use_disk(&mut self, request: &Message, position: usize) {
+        match self.storage.handle(request) {
+            DiskReply::None => {}
+            DiskReply::Now(reply) => self.deliver(0, Delivery::of(reply)),
+            DiskReply::Flush { through, reply } => {
+                let delivery = Delivery {
+                    flushed: Some(through),
+                    cause: Some(position),
+                    ..Delivery::of(reply)
+                };
+                self.deliver(FLUSH_NS, delivery);
+            }
+        }
+    }
+
+    /// Records and judges a message from the node, and passes it to the disk, the node itself, or the script.
     fn route(&mut self, message: Message, cause: Option<usize>) -> Result<(), Stop> {
-        self.written_bytes += message.to_line(0).len();
-        let position = self.record(Event::Sent(message.clone()), None);
-        self.causes.extend(cause.map(|cause| (position, cause)));
-        let is_known = self.names.contains(&message.dest) || message.dest.starts_with('c');
+        self.budget.count_bytes(message.to_line(0).len());
+        let position =
+            self.transcript.record_message(self.now_ns(), Event::Sent(message.clone()), cause);
+        let is_known = self.cast.is_node_or_client(&message.dest);
         if is_known {
             self.consult(|referee, turn| referee.send(turn, position, &message))?;
         }
+
         if message.dest == disk::NAME {
-            match self.disk.handle(&message) {
-                DiskReply::None => {}
-                DiskReply::Now(reply) => self.deliver(0, Delivery::of(reply)),
-                DiskReply::Flush { through, reply } => {
-                    self.deliver(
-                        FLUSH_NS,
-                        Delivery {
-                            flushed: Some(through),
-                            cause: Some(position),
-                            ..Delivery::of(reply)
-                        },
-                    );
-                }
-            }
+            self.use_disk(&message, position);
         } else if message.dest == self.name() {
             self.deliver(LATENCY_NS, Delivery::of(message));
         } else if is_known {

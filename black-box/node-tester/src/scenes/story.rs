@@ -1,8 +1,11 @@
-//! [`Story`]: chooses the sentences with which a scene is told.
+//! [`Story`]: selects the sentences that explain a scene to the learner.
 //!
-//! A written scene is short, and is told whole. A generated one may have hundreds of events even after shrinking. Its
-//! story has the messages that the violation cites and their causes, the power cuts since the first of them with the
-//! deletions before these, and the last few events.
+//! A written scene is short, so its story is complete. A generated scene may have hundreds of events even after
+//! shrinking, so its story keeps only:
+//!
+//! - the messages that the violation cites, and their causes;
+//! - the power cuts after the first cited message, and the last deletion of records before each cut;
+//! - the last few events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,24 +14,24 @@ use crate::{
     SECOND_NS, disk, explain::format_body, language::Language, rulebook::Citations, translate,
 };
 
-/// A generated scene with more sentences is shortened.
+/// The story of a generated scene is shortened if it exceeds this many sentences.
 const SENTENCES_MAX: usize = 24;
-/// The sentences at its end that are told although nothing cites them.
+/// How many sentences at the end of a shortened story are kept even if the violation does not cite them.
 const ENDING_SENTENCES: usize = 6;
-/// Fewer sentences than this are told instead of being counted.
+/// The minimum number of consecutive sentences that are worth replacing by a note about their omission.
 const GAP_MIN: usize = 3;
-/// So many sentences in a row that differ only in their numbers are told by the first and the last one.
+/// If at least this many consecutive sentences differ only in their numbers, only the first and the last are kept.
 const REPETITIONS_MIN: usize = 5;
-/// How far the causes of a cited message are followed. Waiting for a flush takes two of these steps.
+/// How many steps the chain of causes of a cited message is followed. Waiting for a flush takes two steps.
 const CAUSES_MAX: usize = 3;
 
-/// The transcript of a scene, with what its sentences are about.
+/// The transcript of a scene, and the links between its events. Events are identified by their positions.
 pub(super) struct Story<'a> {
     pub(super) transcript: &'a [(u64, Event)],
-    /// For the position of a sentence, that of the message or the power cut that it tells.
+    /// Maps each sentence to the message or the power cut that it describes.
     pub(super) subjects: &'a BTreeMap<usize, usize>,
     pub(super) citations: &'a Citations,
-    /// For the position of a message, that of the one which its sender was handling.
+    /// Maps each message to the message that its sender was handling.
     pub(super) causes: &'a BTreeMap<usize, usize>,
     pub(super) language: Language,
 }
@@ -36,12 +39,12 @@ pub(super) struct Story<'a> {
 struct Sentence {
     at_ns: u64,
     text: String,
-    /// True if the violation relies on what it tells.
+    /// True if the sentence must stay in the shortened story.
     is_needed: bool,
 }
 
 impl Story<'_> {
-    /// All sentences that the script has told.
+    /// All sentences that the script has added to the story.
     pub(super) fn whole(&self) -> Vec<String> {
         let text = |(_, event): &(u64, Event)| match event {
             Event::Told(text) => Some(text.clone()),
@@ -50,33 +53,37 @@ impl Story<'_> {
         self.transcript.iter().filter_map(text).collect()
     }
 
-    /// The sentences that explain the violation. Each gap says how many it leaves out.
+    /// The sentences that explain the violation. Each omitted passage is replaced by a note with its length.
     pub(super) fn shortened(&self) -> Vec<String> {
-        let sentences = self.sentences();
-        let count = sentences.len();
-        // The referee itself cites the wrong message and the one that has caused it.
-        let is_long = count > SENTENCES_MAX && self.citations.len() > 2;
-        let ending = if is_long { ENDING_SENTENCES } else { SENTENCES_MAX };
-        let mut is_told = vec![false; count];
-        let mut room = ending;
-        for (position, sentence) in sentences.iter().enumerate().rev() {
-            let has_room = room > 0 && !is_repetition(&sentences, position);
-            room -= usize::from(has_room);
-            is_told[position] = sentence.is_needed || has_room;
-        }
+        let mut sentences = self.sentences();
+        self.keep_ending(&mut sentences);
+
         let mut story = Vec::new();
-        let mut told_ns = 0;
-        let pairs: Vec<(Sentence, bool)> = sentences.into_iter().zip(is_told).collect();
-        for row in pairs.chunk_by(|one, other| one.1 == other.1) {
-            let last_ns = row[row.len() - 1].0.at_ns;
-            if row[0].1 || row.len() < GAP_MIN {
-                story.extend(row.iter().map(|(sentence, _)| sentence.text.clone()));
+        let mut previous_ns = 0;
+        for passage in sentences.chunk_by(|one, other| one.is_needed == other.is_needed) {
+            let last_ns = passage[passage.len() - 1].at_ns;
+            if passage[0].is_needed || passage.len() < GAP_MIN {
+                story.extend(passage.iter().map(|sentence| sentence.text.clone()));
             } else {
-                story.push(self.describe_gap(row.len(), (last_ns - told_ns) / SECOND_NS));
+                story.push(self.describe_gap(passage.len(), (last_ns - previous_ns) / SECOND_NS));
             }
-            told_ns = last_ns;
+            previous_ns = last_ns;
         }
         story
+    }
+
+    /// Marks the last sentences as needed, skipping repetitions.
+    fn keep_ending(&self, sentences: &mut [Sentence]) {
+        // The referee always cites the wrong message and its cause. Without further citations, a longer ending has to
+        // provide the context.
+        let is_long = sentences.len() > SENTENCES_MAX && self.citations.len() > 2;
+        let mut room = if is_long { ENDING_SENTENCES } else { SENTENCES_MAX };
+        for position in (0..sentences.len()).rev() {
+            if room > 0 && !is_repetition(sentences, position) {
+                sentences[position].is_needed = true;
+                room -= 1;
+            }
+        }
     }
 
     fn describe_gap(&self, count: usize, seconds: u64) -> String {
@@ -100,14 +107,17 @@ impl Story<'_> {
         self.citations.keys().flat_map(chain).collect()
     }
 
-    /// The last `trim` before each power cut that follows this position, with the number of records that it keeps.
+    /// Finds the last `trim` before each power cut after position `first`. Maps its position to the number of kept
+    /// records.
     fn deletions_since(&self, first: usize) -> BTreeMap<usize, usize> {
         let mut deletions = BTreeMap::new();
         let mut last = None;
         for (position, (_, event)) in self.transcript.iter().enumerate().skip(first) {
             match event {
                 Event::Sent(message) if message.dest == disk::NAME => {
-                    last = disk::records_to_keep(message).map(|keep| (position, keep)).or(last);
+                    if let Some(keep) = disk::records_to_keep(message) {
+                        last = Some((position, keep));
+                    }
                 }
                 Event::PowerCut(_) => deletions.extend(last.take()),
                 _ => {}
@@ -116,7 +126,7 @@ impl Story<'_> {
         deletions
     }
 
-    /// What the script has told, and a sentence for each cited message about which it has said nothing.
+    /// The script's sentences, plus a sentence for each cited message that the script has not described.
     fn sentences(&self) -> Vec<Sentence> {
         let told: BTreeSet<usize> = self.subjects.values().copied().collect();
         let first_cited = self.citations.keys().next().copied().unwrap_or(usize::MAX);
@@ -126,9 +136,10 @@ impl Story<'_> {
             Some((_, Event::PowerCut(_))) => *subject > first_cited,
             _ => self.citations.contains_key(subject) || causes.contains(subject),
         };
-        // The violation's own sentence tells the message that ends the scene.
+        // The message that ends the scene is already described by the violation's own sentence.
         let is_told =
             |position: usize| told.contains(&position) || position + 2 >= self.transcript.len();
+
         let mut sentences = Vec::new();
         for (position, &(at_ns, ref event)) in self.transcript.iter().enumerate() {
             if let Event::Told(text) = event {
@@ -150,9 +161,10 @@ impl Story<'_> {
     }
 }
 
-/// True if a sentence stands inside a long row of sentences that differ only in their numbers.
+/// True if a sentence is in the middle of a long series of sentences that differ only in their numbers.
 fn is_repetition(sentences: &[Sentence], position: usize) -> bool {
-    let words = |sentence: &Sentence| sentence.text.replace(|it: char| it.is_ascii_digit(), "");
+    let words =
+        |sentence: &Sentence| sentence.text.replace(|letter: char| letter.is_ascii_digit(), "");
     let own = words(&sentences[position]);
     let is_alike = |other: &&Sentence| words(other) == own;
     let before = sentences[..position].iter().rev().take(REPETITIONS_MIN).take_while(is_alike);
@@ -163,7 +175,7 @@ fn is_repetition(sentences: &[Sentence], position: usize) -> bool {
 }
 
 impl Event {
-    /// A sentence that quotes its message, if it has one.
+    /// A sentence that quotes the event's message; `None` if the event is not a message.
     pub(super) fn describe(&self, language: Language) -> Option<String> {
         match self {
             Self::Received(message) => {
@@ -221,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_of_similar_sentences_is_told_by_its_first_and_its_last() {
+    fn a_series_of_similar_sentences_is_shortened_to_the_first_and_the_last() {
         let campaigns = (1..=19).map(|term| told(&format!("Term {term}.")));
         let events = [told("Start.")].into_iter().chain(campaigns).chain([told("End.")]).collect();
         let gap = "(17 events are left out here.)";

@@ -1,35 +1,37 @@
-//! The steps of stress scenes, which lead a program onto its own timeout paths and to its own limits.
+//! The extra steps of stress scenes, which trigger the timeouts and limits that a program has chosen for itself.
 //!
-//! Our solutions have few of those, so no move of a lab aims at them. The steps are the same for all labs, which only
-//! say what a client asks ([`Peers::ask_as_client`]) and how promises are checked ([`Peers::audit_promises`]).
+//! The reference solutions have few timeouts and limits, so the ordinary moves of a lab do not target them. All labs
+//! share these steps. A lab only defines what a client asks ([`Peers::ask_as_client`]) and how the node's promises are
+//! checked ([`Peers::audit_promises`]).
 
 use super::{Link, Peers, Play, Stop};
 use crate::{MILLISECOND_NS, SECOND_NS};
 
 /// The number of steps in a stress scene.
 pub(super) const STEPS: u64 = 50;
-/// One step in so many is a blackout.
+/// The number of steps from one blackout to the next.
 const BLACKOUT_PERIOD: u64 = 8;
-/// The blackouts of a scene take turns with these durations. Each lies above a usual timeout.
+/// The blackouts of a scene cycle through these durations. Each is slightly longer than a commonly used timeout.
 const BLACKOUTS_MS: [u64; 6] = [1_200, 12_000, 2_500, 62_000, 1_200, 3_500];
-/// The requests of a rush, and the pause after each.
+/// The number of requests in a rush.
 const RUSH_REQUESTS: usize = 300;
 const RUSH_PAUSE_MS: u64 = 20;
-/// A step ends after so many turns or written bytes, so that a busy program stays far from the limits of a scene.
+/// The maximum number of turns in one step. Together with the limit on bytes, it keeps a busy program within the
+/// scene's budget.
 const STEP_TURNS_MAX: usize = 1_400;
 const STEP_BYTES_MAX: usize = 300_000;
 
-/// A step that only stress scenes have.
+/// A step that occurs only in stress scenes.
 #[derive(Clone, Copy)]
 pub(super) enum Stress {
-    /// From a random message on, nothing gets through between the node and its peers, while clients keep asking.
+    /// Starting at a random message, the node is partitioned from all peers, while clients keep sending requests.
     Blackout { milliseconds: u64 },
     /// Clients send far more requests than usual.
     Rush,
 }
 
 impl Stress {
-    /// What this step is in the stress scene with this index; `None` if it is an ordinary one.
+    /// The stress to apply at `step` of the stress scene with this index; `None` for an ordinary step.
     pub(super) const fn at(index: u64, step: u64) -> Option<Self> {
         if step.is_multiple_of(BLACKOUT_PERIOD) {
             let turn = (index + step / BLACKOUT_PERIOD) as usize % BLACKOUTS_MS.len();
@@ -41,7 +43,7 @@ impl Stress {
         }
     }
 
-    /// The audit comes only at the end, because its messages would restart the timeouts that the step waits for.
+    /// Applies the stress, and then audits the node's promises. An earlier audit would reset the timeouts under test.
     pub(super) fn apply<P: Peers>(
         self,
         peers: &mut P,
@@ -58,11 +60,11 @@ impl Stress {
     }
 }
 
-/// Returns a function that tells whether the step which begins now has cost too much.
+/// Returns a function that reports whether the step that begins now has used up its turns or bytes.
 fn limit_work(play: &Play<'_, '_>) -> impl Fn(&Play<'_, '_>) -> bool + use<> {
     let turns_max = play.stage.turn_count() + STEP_TURNS_MAX;
-    let bytes_max = play.stage.written_bytes + STEP_BYTES_MAX;
-    move |play| play.stage.turn_count() > turns_max || play.stage.written_bytes > bytes_max
+    let bytes_max = play.stage.budget.written_bytes() + STEP_BYTES_MAX;
+    move |play| play.stage.turn_count() > turns_max || play.stage.budget.written_bytes() > bytes_max
 }
 
 fn cut_at_random_message<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -71,11 +73,14 @@ fn cut_at_random_message<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Re
     play.stage.network.messages_until_blackout = Some(play.rng.below(messages_max));
     peers.ask_as_client(play)?;
     peers.wait_until(play, 300, |_, play| play.stage.network.messages_until_blackout.is_none())?;
+
+    // The blackout also begins if too few messages were sent to finish the countdown.
     play.stage.network.messages_until_blackout = None;
     play.stage.set_links(Link::Cut);
     Ok(())
 }
 
+/// Sends occasional client requests during a blackout of at most `milliseconds`.
 fn keep_asking<P: Peers>(
     peers: &mut P,
     play: &mut Play<'_, '_>,
@@ -84,11 +89,12 @@ fn keep_asking<P: Peers>(
     let is_exhausted = limit_work(play);
     let began_ns = play.stage.now_ns();
     let end_ns = play.stage.after_ms(milliseconds);
-    // A node that has given up may be wrong only until its next timeout, as a leader is that has stepped down. So the
-    // shorter blackouts end as soon as its regular messages do.
+    // A node that gives up, such as a leader that steps down, may be in a wrong state only until its next timeout. To
+    // catch that state, short blackouts end as soon as the node stops sending its periodic messages.
     let ends_at_silence = end_ns - began_ns < 10 * SECOND_NS;
     let mut request_ns = began_ns;
     let mut told_ns = began_ns;
+
     while !is_exhausted(play) {
         let rhythm = play.stage.network.rhythm;
         let until_ns = match rhythm.broken_ns() {
@@ -99,6 +105,7 @@ fn keep_asking<P: Peers>(
         if now_ns >= until_ns {
             break;
         }
+
         if now_ns >= request_ns {
             play.tell_time_since(std::mem::replace(&mut told_ns, now_ns));
             // The pauses grow, so that few requests pile up.
@@ -125,7 +132,7 @@ fn rush<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The regular interval at which a node sends to its peers, as with heartbeats or retries.
+/// Detects the period at which a node sends to its peers, for example heartbeats or retries.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Rhythm {
     last_sent_ns: u64,
@@ -134,7 +141,7 @@ pub(super) struct Rhythm {
 }
 
 impl Rhythm {
-    /// Messages that are closer together belong to one round.
+    /// Messages less than this far apart belong to the same round.
     const GAP_NS_MIN: u64 = 15 * MILLISECOND_NS;
 
     pub(super) fn add_message(&mut self, now_ns: u64) {
@@ -142,6 +149,8 @@ impl Rhythm {
         if gap_ns < Self::GAP_NS_MIN {
             return;
         }
+
+        // Two equal gaps in a row establish a period.
         if gap_ns.abs_diff(self.last_gap_ns) <= MILLISECOND_NS {
             self.period_ns = Some(gap_ns);
         } else if self.broken_ns().is_some_and(|broken_ns| now_ns > broken_ns) {
@@ -151,7 +160,7 @@ impl Rhythm {
         self.last_gap_ns = gap_ns;
     }
 
-    /// When the node will have left out two rounds, unless it sends before.
+    /// The time at which the node will have missed two rounds if it stays silent.
     fn broken_ns(self) -> Option<u64> {
         Some(self.last_sent_ns + 2 * self.period_ns? + Self::GAP_NS_MIN)
     }
