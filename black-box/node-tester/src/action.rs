@@ -1,4 +1,5 @@
-//! [`Action`]: a fault or a repair that a reader adds to a run. It is part of the options, so the run can be repeated.
+//! [`Action`]: a fault or a repair that a user adds to a run. Actions are part of the options, so the run is
+//! reproducible.
 //!
 //! ```text
 //!   2500:power-cut:n1         at 2.5 seconds n1 loses power; also restart, pause and resume
@@ -11,21 +12,21 @@ use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use crate::{MILLISECOND_NS, fault::Fault, language::Language, options::named_enum, translate};
 
-/// An action with its time.
+/// A fault or a repair that is scheduled for a given time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Action {
     /// The time since the run began.
     pub at_ns: u64,
-    /// What is done.
+    /// The fault or the repair.
     pub kind: ActionKind,
 }
 
-/// What a reader can do.
+/// The faults and repairs that a user can add to a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ActionKind {
-    /// Something happens to a node.
+    /// Stops or starts the node with this index.
     Node(NodeAction, usize),
-    /// Something happens to links.
+    /// Degrades or repairs network links.
     Links(LinkAction, Links),
     /// The message with this number is lost, if it is in flight.
     Drop(usize),
@@ -34,13 +35,13 @@ pub enum ActionKind {
 named_enum! {
     /// What can happen to a node.
     NodeAction {
-        /// It loses power.
+        /// The node loses power.
         PowerCut = "power-cut" | "kill",
-        /// It starts, if it is down.
+        /// The node starts, if it is down.
         Restart = "restart" | "start",
-        /// It stops running.
+        /// The node is suspended, and keeps its memory.
         Pause = "pause",
-        /// It continues.
+        /// The node continues after a pause.
         Resume = "resume",
     }
 }
@@ -48,18 +49,18 @@ named_enum! {
 named_enum! {
     /// What can happen to a link.
     LinkAction {
-        /// It loses all messages.
+        /// The link loses all messages.
         Cut = "cut",
         /// Messages take 100 ms longer.
         Slow = "slow",
-        /// It loses half of the messages.
+        /// The link loses half of the messages.
         Lossy = "lossy",
-        /// Those three end.
+        /// The link works normally again.
         Heal = "heal",
     }
 }
 
-/// Some links between nodes.
+/// The links to which an action applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Links {
     /// All links of a node, in both directions.
@@ -71,7 +72,7 @@ pub enum Links {
 }
 
 impl Links {
-    /// Each of them, as sender and receiver.
+    /// Lists the selected links as pairs of a sender and a receiver.
     #[must_use]
     pub fn list(self, node_count: usize) -> Vec<(usize, usize)> {
         let all = (0..node_count).flat_map(|from| (0..node_count).map(move |to| (from, to)));
@@ -85,7 +86,7 @@ impl Links {
 }
 
 impl ActionKind {
-    /// The highest index of a node that it names.
+    /// The highest node index that the action refers to, or 0 if it refers to no node.
     #[must_use]
     pub fn last_node(self) -> usize {
         match self {
@@ -95,7 +96,8 @@ impl ActionKind {
         }
     }
 
-    /// What happens, in the words of a fault. A lab may have planned the action, so the sentence blames nobody.
+    /// Describes the action like a planned fault. The sentence does not mention the user, because labs also plan
+    /// actions.
     #[must_use]
     pub fn describe_as_fault(self, language: Language) -> String {
         match self {
@@ -148,7 +150,7 @@ impl Action {
     /// Parses one item of `--actions`. A partition becomes one action for each link between its sides.
     ///
     /// # Errors
-    /// How an action is written.
+    /// If the item is malformed. The message explains the syntax.
     pub fn parse_item(text: &str) -> Result<Vec<Self>, String> {
         let Some((time, target)) = text.split_once(":partition:") else {
             return text.parse().map(|action| vec![action]);
@@ -156,11 +158,13 @@ impl Action {
         let Some((left, right)) = target.split_once('-') else {
             return format!("{time}:isolate:{target}").parse().map(|action| vec![action]);
         };
+
         let left: BTreeSet<&str> = left.split('+').collect();
         let right: BTreeSet<&str> = right.split('+').collect();
         if !left.is_disjoint(&right) {
             return Err("a node cannot be on both sides of a partition".to_owned());
         }
+
         let cuts = left
             .iter()
             .flat_map(|one| right.iter().map(move |other| format!("{time}:cut:{one}-{other}")));
@@ -183,9 +187,13 @@ impl FromStr for Action {
 fn parse(text: &str) -> Option<Action> {
     let [time, verb, target] = <[&str; 3]>::try_from(text.split(':').collect::<Vec<_>>()).ok()?;
     let (whole, fraction) = time.split_once('.').unwrap_or((time, ""));
-    let fraction_ns: u64 =
-        format!("{fraction:0<6}").parse().ok().filter(|_| fraction.len() <= 6)?;
+    // The time is in milliseconds, so six decimals reach the clock's resolution.
+    if fraction.len() > 6 {
+        return None;
+    }
+    let fraction_ns: u64 = format!("{fraction:0<6}").parse().ok()?;
     let at_ns = u64::from(whole.parse::<u32>().ok()?) * MILLISECOND_NS + fraction_ns;
+
     let node = |name: &str| name.strip_prefix('n')?.parse().ok();
     let kind = if verb == "drop" {
         ActionKind::Drop(target.parse().ok()?)
@@ -229,14 +237,14 @@ mod tests {
     use super::{Action, Language};
 
     #[test]
-    fn an_action_is_told_as_a_fault() {
+    fn an_action_is_described_in_the_same_words_as_a_fault() {
         let kind = "1:power-cut:n2".parse::<Action>().unwrap().kind;
         assert_eq!(kind.describe_as_fault(Language::English), "The power of n2 fails.");
         assert_eq!(kind.describe_as_fault(Language::French), "Le courant de n2 est coupé.");
     }
 
     #[test]
-    fn other_names_and_short_forms_are_printed_as_the_actions_that_they_stand_for() {
+    fn aliases_and_shorthands_are_printed_in_canonical_form() {
         for (text, printed) in [
             ("5:kill:n1", "5:power-cut:n1"),
             ("5:start:n1", "5:restart:n1"),
@@ -261,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn an_action_is_printed_as_it_is_written() {
+    fn valid_actions_round_trip_through_text_and_malformed_ones_are_rejected() {
         for text in [
             "2500:power-cut:n1",
             "0:cut:n0-n12",

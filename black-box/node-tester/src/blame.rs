@@ -1,5 +1,5 @@
-//! The sentences about a program that breaks the protocol. They are the same for a process and for the book's page.
-//! Most are predicates, which follow the name of a node.
+//! Messages about a program that violates the protocol, shared by the process runner and the book's in-browser runner.
+//! Most of them lack a subject, because the caller puts the node's name in front.
 
 use crate::{language::Language, translate};
 
@@ -7,20 +7,21 @@ use crate::{language::Language, translate};
 pub const STANDARD_OUTPUT: [&str; 2] = ["standard output", "la sortie standard"];
 /// The name of standard error in a sentence.
 pub const STANDARD_ERROR: [&str; 2] = ["standard error", "la sortie d'erreur"];
-/// The most characters of a line of the log.
+/// The maximum length of a log line, in characters.
 pub const LOG_LINE_CHARACTERS_MAX: usize = 2_000;
 
 const QUOTE_CHARACTERS_MAX: usize = 120;
 
-/// The beginning of a line, for a sentence.
+/// Shortens a line so that it can be quoted in a sentence.
 #[must_use]
 pub fn quote(line: &[u8]) -> String {
     shorten(line, QUOTE_CHARACTERS_MAX)
 }
 
-/// The first characters of a line, and an ellipsis if it has more.
+/// Truncates a line to `characters_max` characters, and marks the cut with an ellipsis.
 #[must_use]
 pub fn shorten(line: &[u8], characters_max: usize) -> String {
+    // A character takes at most four bytes, so the rest of a huge line need not be decoded.
     let mut text =
         String::from_utf8_lossy(&line[..line.len().min(4 * characters_max + 4)]).into_owned();
     if let Some((end, _)) = text.char_indices().nth(characters_max) {
@@ -30,13 +31,13 @@ pub fn shorten(line: &[u8], characters_max: usize) -> String {
     text
 }
 
-/// It has ended with an error that has a traceback.
+/// Says that the node has exited with a traceback.
 #[must_use]
 pub fn crashed(language: Language) -> String {
     translate!(language, "has crashed.", "a planté.")
 }
 
-/// How a process has ended, without a subject and a full stop.
+/// Says how a process has ended. The text has neither a subject nor a full stop.
 #[must_use]
 pub fn how_ended(code: i32, signal: Option<i32>, language: Language) -> String {
     match signal {
@@ -53,7 +54,7 @@ pub fn how_ended(code: i32, signal: Option<i32>, language: Language) -> String {
     }
 }
 
-/// It has ended too early. `how` comes from [`how_ended`].
+/// Says that the node has exited too early. `how` comes from [`how_ended`].
 #[must_use]
 pub fn ended(how: &str, language: Language) -> String {
     translate!(
@@ -63,7 +64,7 @@ pub fn ended(how: &str, language: Language) -> String {
     )
 }
 
-/// It writes too much to a stream.
+/// Says that the node writes too much to `stream`.
 #[must_use]
 pub fn floods(stream: [&'static str; 2], language: Language) -> String {
     let name = language.choose(stream);
@@ -74,7 +75,7 @@ pub fn floods(stream: [&'static str; 2], language: Language) -> String {
     )
 }
 
-/// A line stays in its buffer.
+/// Says that the node has left `line` in its output buffer.
 #[must_use]
 pub fn missing_flush(line: &[u8], language: Language) -> String {
     let line = quote(line);
@@ -85,7 +86,7 @@ pub fn missing_flush(line: &[u8], language: Language) -> String {
     )
 }
 
-/// A line does not end.
+/// Says that the node has not terminated `line` with a line break.
 #[must_use]
 pub fn missing_line_break(line: &[u8], language: Language) -> String {
     let line = quote(line);
@@ -96,7 +97,7 @@ pub fn missing_line_break(line: &[u8], language: Language) -> String {
     )
 }
 
-/// It has sent `lab` a message of an unknown type.
+/// Says that the node has sent `lab` a message of an unknown type.
 #[must_use]
 pub fn unknown_message_to_lab(line: &[u8], language: Language) -> String {
     let line = quote(line);

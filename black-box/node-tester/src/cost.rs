@@ -2,38 +2,41 @@
 
 use crate::{disk, history::Outcome, report::Report, trace::Party};
 
-/// Totals over some runs and all their nodes. A size is that of a message's body, as JSON without spaces.
+/// Totals over all nodes of one or more runs. The size of a message is the length of its body as compact JSON.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cost {
     /// The duration of the runs.
     pub duration_ns: u64,
-    /// The requests of clients.
+    /// The number of client requests.
     pub requests: u64,
-    /// Those that got a reply, which may be an error.
+    /// The number of requests that got a reply, including error replies.
     pub replies: u64,
-    /// The time that clients have waited for these replies.
+    /// The total time that clients have waited for replies.
     pub latency_ns: u64,
-    /// The messages to nodes, clients and services. Lost ones count, and the copies that the network makes do not.
+    /// The number of messages to nodes, clients and services. Lost messages count, but network duplicates do not.
     pub messages: u64,
-    /// The size of these messages.
+    /// The total size of the messages counted in `messages`.
     pub bytes: u64,
-    /// The flushes that nodes have asked for.
+    /// The number of flushes that nodes have requested.
     pub flushes: u64,
     /// The size of the messages that change a disk.
     pub disk_bytes: u64,
 }
 
 impl Cost {
-    /// Adds a run, without the replies to `init`.
+    /// Adds the cost of a run, ignoring the replies to `init`.
     pub fn add_run(&mut self, report: &Report) {
         self.duration_ns += report.duration_ns;
         self.requests += report.history.len() as u64;
-        for operation in report.history.iter().filter(|it| it.outcome != Outcome::Timeout) {
+        for operation in
+            report.history.iter().filter(|operation| operation.outcome != Outcome::Timeout)
+        {
             self.replies += 1;
             self.latency_ns += operation.end.ns.saturating_sub(operation.start.ns);
         }
+
         let messages = report.trace.messages.iter();
-        for sent in messages.filter(|it| matches!(it.from, Party::Node(_)) && !it.is_copy) {
+        for sent in messages.filter(|sent| matches!(sent.from, Party::Node(_)) && !sent.is_copy) {
             match (sent.to, &*sent.kind) {
                 (Party::Client(0), _) | (Party::Service(disk::NAME), "load") => {}
                 (Party::Service(disk::NAME), "flush") => self.flushes += 1,

@@ -1,4 +1,4 @@
-//! [`Disk`]: the service `disk` of one node, which loses what was not flushed.
+//! [`Disk`]: the simulated `disk` service of one node. A power cut loses the records that were not flushed.
 //!
 //! | request | reply |
 //! |---|---|
@@ -18,26 +18,26 @@ use crate::{
 /// The name of the service. Each node has a disk of its own under this name.
 pub const NAME: &str = "disk";
 
-/// The records of one node. They outlive its crashes.
+/// The append-only storage of one node. Flushed records survive crashes.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     records: Vec<Value>,
     /// The number of records that `trim` has deleted. All counts include them, so a record keeps its position.
     deleted: usize,
-    /// The number of records that no crash can take.
+    /// The number of records that survive any crash.
     durable: usize,
 }
 
 /// What the disk does after a request.
 #[derive(Clone, Debug)]
 pub enum DiskReply {
-    /// Nothing.
+    /// The request gets no reply.
     None,
-    /// It replies at once.
+    /// The disk replies immediately.
     Now(Message),
-    /// It flushes. If the node has not crashed by then, call [`Disk::finish_flush`] and deliver the reply.
+    /// A flush begins. When it ends, call [`Disk::finish_flush`] and deliver the reply, unless the node has crashed.
     Flush {
-        /// The number of records that it covers.
+        /// The number of records that the flush makes durable.
         through: usize,
         /// The reply `flush_ok`.
         reply: Message,
@@ -75,6 +75,8 @@ impl Disk {
                 let count = self.records.len().saturating_sub(keep);
                 self.records.drain(..count);
                 self.deleted += count;
+
+                // A deletion is durable immediately, even if the deleted records were never flushed.
                 self.durable = self.durable.max(self.deleted);
                 DiskReply::None
             }
@@ -93,7 +95,7 @@ impl Disk {
         self.durable = self.durable.max(through);
     }
 
-    /// The number of records, flushed or not, with the deleted ones.
+    /// The number of records, including unflushed and deleted records.
     #[must_use]
     pub const fn record_count(&self) -> usize {
         self.deleted + self.records.len()
@@ -117,13 +119,13 @@ impl Disk {
         self.records.iter().map(|record| record.to_string().len()).sum()
     }
 
-    /// The number of records that a crash can take.
+    /// The number of records that a crash may lose.
     #[must_use]
     pub const fn unflushed(&self) -> usize {
         self.record_count() - self.durable
     }
 
-    /// Loses power: of the records that were not flushed, only the first `kept` remain.
+    /// Simulates a power cut, which keeps only the first `kept` unflushed records.
     pub fn crash(&mut self, kept: usize) {
         self.records.truncate(self.durable - self.deleted + kept);
         self.durable = self.record_count();
@@ -133,6 +135,9 @@ impl Disk {
 /// The field `keep`, if this is a well-formed `trim`.
 #[must_use]
 pub fn records_to_keep(request: &Message) -> Option<usize> {
-    let keep = request.body["keep"].as_u64().filter(|_| request.kind() == "trim")?;
+    if request.kind() != "trim" {
+        return None;
+    }
+    let keep = request.body["keep"].as_u64()?;
     Some(usize::try_from(keep).unwrap_or(usize::MAX))
 }

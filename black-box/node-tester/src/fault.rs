@@ -1,10 +1,10 @@
-//! [`Fault`]: what the nemeses do, and their plan for a run.
+//! [`Fault`]: the faults that the nemeses inject, and the plan that schedules them for a run.
 //!
-//! Each nemesis alternates between a fault and a quiet time, as Maelstrom's does. The plan is drawn before the run, so
-//! a fault that shrinking leaves out changes no other.
+//! As in Maelstrom, each nemesis alternates between a fault and a quiet period. The plan is drawn before the run, so
+//! shrinking can remove a fault without changing the others.
 //!
-//! A swarm run (Groce and others, 2012) leaves some nemeses out, so that the others strike more often. It also loses
-//! all messages of one type or on one link, and delivers copies much later.
+//! A swarm run (Groce and others, 2012) disables some nemeses, so that the remaining ones act more often. It also adds
+//! rarer faults: losing all messages of one type or on one link, and delivering duplicates much later.
 
 use kernel::Rng;
 
@@ -16,27 +16,28 @@ use crate::{
     translate,
 };
 
-/// Something that goes wrong for a while. Nodes are given by their indexes.
+/// A temporary fault of the network or of nodes. Nodes are identified by their indexes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// No message passes between these nodes and the others.
     Split(Vec<usize>),
-    /// The nodes stand in a ring in this order, and each reaches only a majority of its nearest neighbours.
+    /// The nodes form a ring in this order. Each node reaches only its nearest neighbours, with which it forms a
+    /// majority.
     Ring(Vec<usize>),
     /// Messages from the first nodes to the second ones are lost.
     OneWay(Vec<usize>, Vec<usize>),
     /// This percentage of the messages between nodes is lost.
     Loss(u64),
-    /// This percentage arrives twice.
+    /// This percentage of the messages between nodes arrives twice.
     Duplicate(u64),
-    /// All messages of this type between nodes are lost. In a plan the type is empty, because it is chosen among those
-    /// that the nodes have sent.
+    /// All messages of this type between nodes are lost. The type is empty in the plan: it is chosen when the fault
+    /// starts, among the types sent so far.
     TypeLoss(String),
     /// A third of the messages arrives again, up to this many milliseconds later.
     LateCopies(u64),
-    /// A third of them is delayed by up to this many milliseconds.
+    /// A third of the messages is delayed by up to this many milliseconds.
     Reorder(u64),
-    /// A node does not run.
+    /// This node is suspended.
     Pause(usize),
     /// The wall clock of a node is ahead by this many milliseconds.
     Skew(usize, i64),
@@ -46,11 +47,11 @@ pub enum Fault {
     Group(Vec<usize>),
     /// In a race, nothing gets through from the moment when a node sends a message of this type.
     Interruption {
-        /// The node.
+        /// The node that sends the message.
         node: usize,
-        /// The type.
+        /// The type of the message.
         kind: String,
-        /// True if that message itself gets through.
+        /// True if the triggering message itself still gets through.
         is_after: bool,
     },
 }
@@ -58,33 +59,39 @@ pub enum Fault {
 /// A fault with its times, which count from the moment when all nodes are ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PlannedFault {
-    /// Its position in the plan, for `--only-faults`.
+    /// The fault's position in the plan, by which `--only-faults` selects it.
     pub(crate) number: u64,
     pub(crate) start_ns: u64,
     pub(crate) end_ns: u64,
     pub(crate) fault: Fault,
 }
 
-/// The selected faults that begin before the time limit, in the order of their starts.
+/// Plans the faults of a run, ordered by start time. All of them start before the time limit.
 pub(crate) fn plan(options: &Options, seed: u64, is_swarm: bool) -> Vec<PlannedFault> {
     let mut nemeses = Vec::from_iter(options.nemeses.iter().copied());
     if is_swarm {
         let rng = &mut Rng::new(!seed).fork();
+
+        // At least one nemesis stays enabled.
         let kept = rng.pick(&nemeses).copied();
         nemeses.retain(|nemesis| Some(*nemesis) == kept || rng.ratio(1, 2));
     }
+
     let mut faults = Vec::new();
-    // With many nemeses the quiet times are longer, or the cluster would never work, and nothing could go wrong.
+    // More nemeses need longer quiet periods. Otherwise the cluster would never make progress, and no bug could show.
     let quiet_factor = nemeses.len().div_ceil(2) as u64;
+
+    // In a run with races, the scheduler injects all faults except pauses and clock skew.
     let is_timed = |nemesis: &&Nemesis| {
         options.races == 0 || matches!(nemesis, Nemesis::Pause | Nemesis::Clock)
     };
+
     for nemesis in nemeses.iter().filter(is_timed) {
         let rng = &mut Rng::new(seed.wrapping_add(*nemesis as u64)).fork();
         let wait_ns = |rng: &mut Rng| {
             rng.between(MILLISECOND_NS, (2 * options.nemesis_interval_ns).max(MILLISECOND_NS))
         };
-        // The first fault of the network comes at once. A node should have done something before it fails.
+        // Network faults may start immediately. Node faults start later, so that the node has some state by then.
         let is_of_node = matches!(nemesis, Nemesis::Pause | Nemesis::Clock | Nemesis::PowerCut);
         let mut start_ns = (quiet_factor - 1 + u64::from(is_of_node)) * wait_ns(rng) / 2;
         while start_ns < options.time_limit_ns {
@@ -96,13 +103,17 @@ pub(crate) fn plan(options: &Options, seed: u64, is_swarm: bool) -> Vec<PlannedF
             start_ns = end_ns + quiet_factor * wait_ns(rng);
         }
     }
+
+    // Faults are numbered before they are filtered, so that shrinking does not change their numbers.
     faults.sort_by_key(|planned| planned.start_ns);
-    faults.iter_mut().zip(options.races..).for_each(|(planned, number)| planned.number = number);
+    for (planned, number) in faults.iter_mut().zip(options.races..) {
+        planned.number = number;
+    }
     faults.retain(|planned| options.faults.contains(planned.number));
     faults
 }
 
-/// One fault of a nemesis. A single node has no link that could fail.
+/// Draws one fault of a nemesis. Returns `None` for a network fault in a single-node cluster.
 fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
     let mut nodes: Vec<usize> = (0..node_count).collect();
     nodes.sort_by_cached_key(|_| rng.next());
@@ -112,6 +123,7 @@ fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
         nodes
     };
     let half = (node_count / 2).max(1);
+
     Some(match (nemesis, rng.below(4)) {
         (Nemesis::Pause, _) => Fault::Pause(nodes[0]),
         (Nemesis::Clock, _) => {
@@ -136,7 +148,7 @@ fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
     })
 }
 
-/// The same fault, or a rarer one that its nemesis allows.
+/// In a swarm run, sometimes replaces a fault by a rarer fault of the same nemesis.
 fn vary(fault: Fault, options: &Options, rng: &mut Rng) -> Fault {
     let count = options.node_count as u64;
     match fault {
@@ -154,12 +166,12 @@ fn vary(fault: Fault, options: &Options, rng: &mut Rng) -> Fault {
 }
 
 impl Fault {
-    /// True if the scheduler makes it. Each such fault ends the one before.
+    /// True if the fault is injected by the race scheduler. Each such fault replaces the previous one.
     pub(crate) const fn is_of_race(&self) -> bool {
         matches!(self, Self::Group(_) | Self::Interruption { .. })
     }
 
-    /// True if it loses every message from one node to another.
+    /// True if the fault drops every message from node `from` to node `to`.
     #[must_use]
     pub fn cuts(&self, from: usize, to: usize) -> bool {
         match self {
@@ -177,7 +189,7 @@ impl Fault {
         }
     }
 
-    /// A sentence about its start.
+    /// A sentence that announces the start of the fault.
     #[must_use]
     pub fn describe_start(&self, language: Language) -> String {
         let nodes = self.list_nodes(language);
@@ -245,7 +257,7 @@ impl Fault {
         }
     }
 
-    /// A sentence about its end.
+    /// A sentence that announces the end of the fault.
     #[must_use]
     pub fn describe_end(&self, language: Language) -> String {
         let nodes = self.list_nodes(language);
@@ -329,7 +341,7 @@ fn describe_interruption(node: usize, kind: &str, is_after: bool, language: Lang
     }
 }
 
-/// "n0, n1 and n2".
+/// Formats a list of nodes, such as "n0, n1 and n2".
 fn list(nodes: &[usize], language: Language) -> String {
     let mut names: Vec<String> = nodes.iter().copied().map(node_name).collect();
     let last = names.pop().unwrap_or_default();

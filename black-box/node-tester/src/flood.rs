@@ -1,28 +1,28 @@
-//! Finds out early that the messages or the timers of a lab's program multiply.
+//! Detects early that the messages or the timers of a lab's program are multiplying.
 //!
-//! A limit on their total must leave room for a long test, so a flood would take half a minute to reach it.
-//! [`FloodGauge`] is a leaky bucket, which limits their rate in virtual time. [`steady_growth`] finds a rate that rises
-//! too slowly for that, but never stops.
+//! A limit on the total must leave room for a long test, so a flood would need half a minute to reach it. Instead,
+//! [`FloodGauge`] is a leaky bucket that limits the rate in virtual time. [`steady_growth`] detects a rate that stays
+//! below that limit but keeps rising.
 
 use std::ops::Range;
 
 use crate::SECOND_NS;
 
-/// What a node may send for as long as it likes. That is enough to repeat a hundred messages to four peers ten times
-/// a second.
+/// The sustained rate that each node is allowed. It suffices to resend a hundred messages to four peers ten times a
+/// second.
 const MESSAGES_PER_SECOND: u64 = 5_000;
-/// What all nodes together may send beyond that.
+/// The capacity of the bucket: how many messages the whole cluster may send in excess of the sustained rate.
 const BURST_MESSAGES: u64 = 20_000;
 const MESSAGE_NS: u64 = SECOND_NS / MESSAGES_PER_SECOND;
 
-/// By chance, a rate would rise through so many intervals once in 3.6 million runs.
+/// The number of intervals over which the rate must keep rising. That happens by chance once in 3.6 million runs.
 const INTERVALS: u64 = 10;
-/// Below this rate for each node, growth does not delay a check.
+/// Growth is ignored below this rate per node, because it does not slow down a check.
 const GROWN_MESSAGES_PER_SECOND: u64 = 100;
 
 #[derive(Debug)]
 pub(crate) struct FloodGauge {
-    /// The time in which one message leaks out.
+    /// How long one message takes to leak out of the bucket.
     message_ns: u64,
     empty_at_ns: u64,
 }
@@ -32,7 +32,7 @@ impl FloodGauge {
         Self { message_ns: MESSAGE_NS / node_count as u64, empty_at_ns: 0 }
     }
 
-    /// Counts a turn with so many messages. Its timer counts as two more.
+    /// Adds the messages of a turn to the bucket. A turn triggered by a timer counts as two extra messages.
     pub(crate) fn add_turn(&mut self, now_ns: u64, is_by_timer: bool, messages: usize) {
         let count = messages as u64 + 2 * u64::from(is_by_timer);
         self.empty_at_ns = self.empty_at_ns.max(now_ns) + count * self.message_ns;
@@ -43,8 +43,8 @@ impl FloodGauge {
     }
 }
 
-/// The messages per second at the start and at the end of a span of time, if their rate has risen throughout and ends
-/// high. `sent_before` counts all messages before a time.
+/// Detects a message rate that rises throughout `span_ns` and ends high. Returns the first and the last rate, in
+/// messages per second. `sent_before` counts the messages sent before a given time.
 pub(crate) fn steady_growth(
     span_ns: Range<u64>,
     node_count: usize,
@@ -64,7 +64,7 @@ mod tests {
     use crate::{MILLISECOND_NS, SECOND_NS};
 
     #[test]
-    fn only_a_high_rate_that_never_stops_rising_is_growth() {
+    fn growth_is_reported_only_for_a_high_rate_that_keeps_rising() {
         let growth = |rate: fn(u64) -> u64| {
             steady_growth(5 * SECOND_NS..15 * SECOND_NS, 3, |ns| {
                 (0..ns / SECOND_NS).map(rate).sum()
@@ -77,7 +77,7 @@ mod tests {
         assert_eq!(growth(|second| 4_000 * (second % 4)), None);
     }
 
-    /// The first millisecond in which a node that has a timer turn in each has sent too much.
+    /// Simulates one timer turn per millisecond, and returns the time at which the gauge first overflows.
     fn overflow_ms(messages: impl Fn(u64) -> usize) -> Option<u64> {
         let mut gauge = FloodGauge::new(1);
         (0..600_000).find(|ms| {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_time_earns_no_larger_flood() {
+    fn a_long_quiet_period_does_not_raise_the_burst_limit() {
         assert_eq!(overflow_ms(|ms| if ms < 500_000 { 0 } else { 1_000 }), Some(500_020));
     }
 }

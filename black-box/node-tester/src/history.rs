@@ -1,23 +1,23 @@
-//! [`Operation`]: a request of a client and how it ended. The checkers see nothing else.
+//! [`Operation`]: a client's request and its outcome. Checkers judge a run by its operations alone.
 
 use serde_json::Value;
 
-/// One request. A history is a list of them in the order in which they began; an index into it names one.
+/// One request and its outcome. A history lists operations by start time, and identifies them by their indexes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
-    /// The index of the client. It is called `c1` if that is 0.
+    /// The index of the client. The client with index 0 is named `c1`.
     pub client: usize,
     /// The index of the node that was asked.
     pub node: usize,
     /// The body of the request, without `msg_id`.
     pub request: Value,
-    /// How it ended.
+    /// How the request ended.
     pub outcome: Outcome,
-    /// When it began.
+    /// When the client sent the request.
     pub start: Moment,
-    /// When it ended.
+    /// When the client got the reply or timed out.
     pub end: Moment,
-    /// True if it belongs to the final phase, after all faults have ended.
+    /// True if the request was sent in the final phase, after all faults had ended.
     pub is_final: bool,
     /// True if the node was down or paused at some time while the request was open.
     pub is_interrupted: bool,
@@ -31,10 +31,10 @@ impl Operation {
     }
 }
 
-/// A point in a history. Many can have the same time, so only `order` says which came first.
+/// A point in a history. Several points can share a timestamp, so only `order` says which came first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
-    /// The number of starts and ends of operations before this one.
+    /// How many starts and ends of operations precede this point.
     pub order: u64,
     /// The time since the run began.
     pub ns: u64,
@@ -43,13 +43,13 @@ pub struct Moment {
 /// How a request ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The body of a reply that is no error, without `msg_id` and `in_reply_to`. It may be malformed.
+    /// The body of a reply other than an error, without `msg_id` and `in_reply_to`. The body may be malformed.
     Reply(Value),
     /// An error reply.
     Error {
-        /// Its code. If it has none, this is 13, which leaves the outcome unknown.
+        /// The error code. An invalid code is recorded as 13, which means that the outcome is unknown.
         code: i64,
-        /// Its text, or the empty string.
+        /// The error text, or the empty string.
         text: String,
     },
     /// No reply came in time.

@@ -1,4 +1,4 @@
-//! The languages of the course: those of its book and its explanations, and those of its programs.
+//! The natural languages and the programming languages in which the course is offered.
 
 /// Formats a text in English or in French: `translate!(language, "{n} votes", "{n} voix")`.
 #[macro_export]
@@ -25,13 +25,13 @@ impl Language {
     /// Both languages.
     pub const ALL: [Self; 2] = [Self::English, Self::French];
 
-    /// The language of a tag such as `fr` or `fr_FR.UTF-8`; English if the course does not have it.
+    /// The language of a tag such as `fr` or `fr_FR.UTF-8`. Unsupported languages fall back to English.
     #[must_use]
     pub fn from_tag(tag: &str) -> Self {
         if tag.to_ascii_lowercase().starts_with("fr") { Self::French } else { Self::English }
     }
 
-    /// The tag, which is also the folder of the pages.
+    /// The language tag, which also names the folder with the book's pages in this language.
     #[must_use]
     pub const fn tag(self) -> &'static str {
         match self {
@@ -49,7 +49,7 @@ impl Language {
         }
     }
 
-    /// Chooses from a text in English and in French.
+    /// Picks this language's version of a bilingual text.
     #[must_use]
     pub const fn choose(self, [english, french]: [&'static str; 2]) -> &'static str {
         match self {
@@ -79,8 +79,7 @@ impl Translated {
     }
 }
 
-/// A programming language in which the labs are offered. How its programs run is in
-/// `black-box/process-runner/src/toolchain/`.
+/// A programming language in which the labs are offered. `black-box/process-runner/src/toolchain/` runs the programs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CodeLanguage {
     /// Python.
@@ -91,7 +90,8 @@ pub enum CodeLanguage {
     Go,
 }
 
-/// What hints and stories say about the library and the starters in Python, and the same for Go.
+/// Replacements that adapt hints and stories to Go. The original texts use the names of the Python library and starter
+/// code.
 const GO_NAMES: &[(&str, &str)] = &[
     ("RING_SIZE) % RING_SIZE`", "ringSize) % ringSize`"),
     ("`TIMEOUT`", "`Timeout`"),
@@ -126,12 +126,12 @@ const GO_NAMES: &[(&str, &str)] = &[
 ];
 
 impl CodeLanguage {
-    /// All of them.
+    /// All supported programming languages.
     pub const ALL: [Self; 3] = [Self::Python, Self::TypeScript, Self::Go];
-    /// Those in which the book shows and runs its programs.
+    /// The languages in which the book shows and runs programs.
     pub const IN_BOOK: [Self; 2] = [Self::Python, Self::TypeScript];
 
-    /// Its name for people.
+    /// The display name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -141,13 +141,13 @@ impl CodeLanguage {
         }
     }
 
-    /// Its name in options and in the names of folders.
+    /// The lowercase name that is used in options and folder names.
     #[must_use]
     pub fn tag(self) -> String {
         self.name().to_lowercase()
     }
 
-    /// The ending of its files.
+    /// The extension of source files, without the dot.
     #[must_use]
     pub const fn extension(self) -> &'static str {
         match self {
@@ -157,7 +157,7 @@ impl CodeLanguage {
         }
     }
 
-    /// The files that a program needs beside it, with their names. The first one is the library.
+    /// The names and contents of the files that a program needs in its folder. The library comes first.
     #[must_use]
     pub const fn companions(self) -> &'static [(&'static str, &'static str)] {
         match self {
@@ -176,7 +176,7 @@ impl CodeLanguage {
         }
     }
 
-    /// The language in which its learners read the book.
+    /// The language of the book's examples for learners who program in this language.
     #[must_use]
     pub const fn in_book(self) -> Self {
         match self {
@@ -185,20 +185,21 @@ impl CodeLanguage {
         }
     }
 
-    /// True if the book has this language. A lab may lack a solution in another one, and then has only an outline.
+    /// True if the book's examples exist in this language. In other languages, a lab may offer only an outline and no
+    /// solution.
     #[must_use]
     pub fn is_in_book(self) -> bool {
         self.in_book() == self
     }
 
-    /// A hint or a story with the names that this language has, in place of those of Python.
+    /// Adapts a hint or a story to this language, by replacing the Python names in it.
     #[must_use]
     pub fn rename(self, text: &str) -> String {
         let names: &[_] = if self == Self::Go { GO_NAMES } else { &[] };
         names.iter().fold(text.to_owned(), |text, (python, own)| text.replace(python, own))
     }
 
-    /// What begins a comment.
+    /// The marker that begins a line comment.
     #[must_use]
     pub const fn comment(self) -> &'static str {
         match self {

@@ -1,19 +1,20 @@
-//! Tests anybody's program under faults, and judges it. The program speaks the protocol of Jepsen's Maelstrom: one JSON
-//! message to a line. `docs/lab.md` is the manual.
+//! Tests a user's program under faults, and judges its behaviour. The program speaks the protocol of Jepsen's
+//! Maelstrom, with one JSON message per line. `docs/lab.md` is the manual.
 //!
-//! This crate has no clock, process, file or socket. It says which node runs next, and is told what that node wrote.
+//! This crate uses no clock, process, file or socket. It decides which node runs next, and the caller reports that
+//! node's output.
 //!
 //! ```text
 //!   Options, seed ─▶ Run ── Command ──▶ whatever runs the programs         options, run; turn, message
 //!                     ▲ ◀── Output ─────┘
 //!     clients ────────┤   what they send, and what must hold               workloads, history, verdict
-//!     faults ─────────┤   planned from the seed, or added by a reader      fault, action
+//!     faults ─────────┤   planned from the seed, or added by a user        fault, action
 //!     services ───────┤   Maelstrom's four, and a disk for each node       services, disk
 //!                     ▼
 //!                   Report ─▶ a smaller run ─▶ its failure in words        report, trace; shrink; explain
 //! ```
-//! [`scenes`] test one node by a script instead, and a lab's [`rulebook`] judges both. [`listing`] shows a report in a
-//! terminal, and [`playback`] in the player.
+//! Besides these random runs, [`scenes`] test a single node with a script. A lab's [`rulebook`] judges both kinds of
+//! test. [`listing`] shows a report in a terminal, and [`playback`] shows it in the player.
 
 pub mod action;
 pub mod advice;

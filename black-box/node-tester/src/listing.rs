@@ -1,4 +1,4 @@
-//! [`Listing`]: a run or a scene as lines for a terminal, up to its failure.
+//! [`Listing`]: formats a run or a scene for a terminal, up to its failure.
 //!
 //! ```text
 //!    0.212 s  n0 <- n1     {"type":"vote","term":1,"granted":true}
@@ -21,39 +21,51 @@ use crate::{
     translate,
 };
 
-/// The columns of the time, and of the sender and the receiver.
+/// The width of the column that shows the time.
 const TIME_COLUMNS: usize = 11;
+/// The width of the column that shows the sender and the receiver.
 const HEAD_COLUMNS: usize = 12;
-/// The rows after which a text is cut: usually, and in the steps that show the failure.
+/// The number of rows after which a text is truncated.
 const ROWS_MAX: usize = 2;
+/// The number of rows after which a sentence, or a text that shows the failure, is truncated.
 const MARKED_ROWS_MAX: usize = 20;
-/// The last turns that are listed for a whole cluster, besides those of the facts.
+/// How many of the last turns are listed for a whole cluster, in addition to the turns that the violation cites.
 const TURNS_MAX: usize = 50;
 
 /// What is listed, and how.
 #[derive(Clone, Copy, Debug)]
 pub struct Listing {
-    /// Only the turns of this node, besides the faults.
+    /// If set, only this node's turns are listed. Faults are always listed.
     pub node: Option<usize>,
-    /// The columns of the terminal. With `None`, no text is cut and no turn is left out.
+    /// The width of the terminal. With `None`, no text is truncated and no turn is omitted.
     pub width: Option<usize>,
-    /// Makes a text of the program safe for a terminal.
+    /// Escapes the program's output so that it is safe to print in a terminal.
     pub escape: fn(&str) -> String,
 }
 
-/// Who does what, such as `n0 -> n1`, and the text. A sentence has no head.
-type Entry = (String, String);
+/// One item of the listing, before it is wrapped into rows.
+struct Entry {
+    /// Who does what, such as `n0 -> n1`. The head of a sentence is empty.
+    head: String,
+    text: String,
+}
 
-/// Turns that one line stands for.
+impl Entry {
+    const fn sentence(text: String) -> Self {
+        Self { head: String::new(), text }
+    }
+}
+
+/// Consecutive turns that are omitted and summarized in one line.
 #[derive(Clone, Copy, Default)]
 struct Folded {
     count: usize,
-    /// False if they only repeat earlier ones.
+    /// False if the omitted turns only repeat earlier turns.
     has_news: bool,
 }
 
 impl Listing {
-    /// The lines for a report, in its language.
+    /// Formats a report, in the language of its options.
     #[must_use]
     pub fn lines(&self, report: &Report) -> Vec<String> {
         let steps = &report.trace.steps;
@@ -64,8 +76,12 @@ impl Listing {
         let first = steps.iter().position(|step| !matches!(step.event, Event::Start(_)));
         let is_turn = |number: &usize| matches!(steps[*number].event, Event::Turn(..));
         let mut turns = (0..end).filter(|number| is_turn(number) && !is_routine[*number]);
-        let first_listed =
-            turns.nth_back(TURNS_MAX).filter(|_| self.node.is_none()).map_or(0, |last| last + 1);
+        // The turns of a whole cluster are too many, so only the last ones are listed.
+        let first_listed = match self.node {
+            Some(_) => 0,
+            None => turns.nth_back(TURNS_MAX).map_or(0, |last| last + 1),
+        };
+
         let mut lines = Vec::new();
         let mut folded = Folded::default();
         let mut shown = vec![None; report.options.node_count];
@@ -79,13 +95,16 @@ impl Listing {
                 folded.has_news |= !is_routine[number];
                 continue;
             }
-            entries.extend(mark.map(|mark| (String::new(), format!("!! {mark}"))));
+
+            entries.extend(mark.map(|mark| Entry::sentence(format!("!! {mark}"))));
             if !entries.is_empty() {
                 lines.extend(self.fold(mem::take(&mut folded), language));
             }
+
+            // Only the first entry of a step shows the time.
             let mut time = format_time(steps[number].at_ns);
             for entry in &entries {
-                let is_whole = mark.is_some() || entry.0.is_empty();
+                let is_whole = mark.is_some() || entry.head.is_empty();
                 let rows_max = if is_whole { MARKED_ROWS_MAX } else { ROWS_MAX };
                 lines.extend(self.rows(&mem::take(&mut time), entry, rows_max));
             }
@@ -109,10 +128,10 @@ impl Listing {
                 "... {count} tours déjà vus"
             ),
         };
-        self.rows("", &(String::new(), text), 1)
+        self.rows("", &Entry::sentence(text), 1)
     }
 
-    /// `shown` has the state that each node has shown last.
+    /// The entries for step `number`. `shown` tracks each node's last shown state, so that only changes are listed.
     fn entries<'a>(
         &self,
         report: &'a Report,
@@ -124,9 +143,15 @@ impl Listing {
         let is_listed = |node: usize| self.node.is_none_or(|listed| listed == node);
         let is_told = match step.event {
             Event::Turn(node, input) if is_listed(node) => {
-                let state =
-                    step.shown.as_deref().filter(|state| shown[node].replace(state) != Some(state));
-                // The next line says the same. This is how the peers of a scene send.
+                let mut state = step.shown.as_deref();
+                if let Some(new) = state
+                    && shown[node].replace(new) == Some(new)
+                {
+                    state = None;
+                }
+
+                // Skip a turn whose only message is shown as the input of the next step, as happens with scripted
+                // peers.
                 let is_handled_next = report.trace.steps.get(number + 1).is_some_and(|next| {
                     let Event::Turn(to, Some(message)) = next.event else { return false };
                     is_listed(to) && step.sent == (message..message + 1)
@@ -134,7 +159,7 @@ impl Listing {
                 if is_handled_next && input.is_none() && state.is_none() && step.log.is_empty() {
                     return Vec::new();
                 }
-                return turn_entries(report, step, (node, input), state);
+                return turn_entries(report, step, node, input, state);
             }
             Event::Turn(..) | Event::Service(_) | Event::Request(_) => false,
             Event::Start(node) | Event::Crash(node, _) => {
@@ -149,17 +174,22 @@ impl Listing {
             }
             _ => true,
         };
-        let sentence = is_told.then(|| describe_event(report, number, language));
-        let lines = sentence.iter().flat_map(|sentence| sentence.lines());
-        lines.map(|line| (String::new(), format!("-- {line}"))).collect()
+        if !is_told {
+            return Vec::new();
+        }
+        let sentence = describe_event(report, number, language);
+        sentence.lines().map(|line| Entry::sentence(format!("-- {line}"))).collect()
     }
 
-    /// An entry within the width. A text is broken after a space or a comma, and cut after `rows_max` rows.
-    fn rows(&self, time: &str, (head, text): &Entry, rows_max: usize) -> Vec<String> {
+    /// Wraps an entry to the terminal's width, preferably after a space or a comma, and truncates it after `rows_max`
+    /// rows.
+    fn rows(&self, time: &str, entry: &Entry, rows_max: usize) -> Vec<String> {
+        let Entry { head, text } = entry;
         let head = if head.is_empty() { String::new() } else { format!("{head:<HEAD_COLUMNS$} ") };
         let mut start = format!("{:>TIME_COLUMNS$}{head}", format!("{time}  "));
         let text: Vec<char> = (self.escape)(text).chars().collect();
         let indent = TIME_COLUMNS + if head.is_empty() { 3 } else { HEAD_COLUMNS + 2 };
+
         let mut rest = &text[..];
         let mut rows = Vec::new();
         loop {
@@ -175,9 +205,13 @@ impl Listing {
                 );
                 return rows;
             }
+
             let gap = rest[..room].iter().rposition(|letter| matches!(letter, ' ' | ','));
-            let (row, after) =
-                rest.split_at(gap.filter(|gap| *gap > room / 2).map_or(room, |gap| gap + 1));
+            let row_length = match gap {
+                Some(gap) if gap > room / 2 => gap + 1,
+                _ => room,
+            };
+            let (row, after) = rest.split_at(row_length);
             rows.push(format!("{start}{}", row.iter().collect::<String>().trim_end()));
             rest = after;
             start = " ".repeat(indent);
@@ -185,18 +219,28 @@ impl Listing {
     }
 }
 
+/// The entries for a turn: its input, its log, its messages, and the node's new state.
 fn turn_entries(
     report: &Report,
     step: &Step,
-    (node, input): (usize, Option<usize>),
+    node: usize,
+    input: Option<usize>,
     state: Option<&str>,
 ) -> Vec<Entry> {
     let messages = &report.trace.messages;
     let language = report.options.language;
-    let received = input.map(|number| &messages[number]);
-    let received =
-        received.map(|message| (format!("n{node} <- {}", message.from), message.body.to_string()));
-    let logged = step.log.iter().map(|line| (format!("n{node} log"), line.clone()));
+    let mut entries = Vec::new();
+    if let Some(number) = input {
+        let message = &messages[number];
+        entries.push(Entry {
+            head: format!("n{node} <- {}", message.from),
+            text: message.body.to_string(),
+        });
+    }
+    for line in &step.log {
+        entries.push(Entry { head: format!("n{node} log"), text: line.clone() });
+    }
+
     let own = messages[step.sent.clone()].iter().filter(|sent| sent.from == Party::Node(node));
     let own: Vec<&SentMessage> = own.collect();
     let note = |sent: &SentMessage| match sent.fate {
@@ -204,18 +248,21 @@ fn turn_entries(
         _ if sent.is_copy => language.choose(["(copy) ", "(copie) "]),
         _ => "",
     };
-    let sent = own.chunk_by(|one, other| one.body == other.body && note(one) == note(other)).map(
-        |group| {
-            let receivers: Vec<String> = group.iter().map(|sent| sent.to.to_string()).collect();
-            let receivers = match &receivers[..] {
-                [first, _, _, _, .., last] => format!("{first}…{last}"),
-                few => few.join(","),
-            };
-            (format!("n{node} -> {receivers}"), format!("{}{}", note(group[0]), group[0].body))
-        },
-    );
-    let shown = state.map(|state| (format!("n{node} show"), state.to_owned()));
-    received.into_iter().chain(logged).chain(sent).chain(shown).collect()
+    // A broadcast is shown as one entry with several receivers.
+    for group in own.chunk_by(|one, other| one.body == other.body && note(one) == note(other)) {
+        let receivers: Vec<String> = group.iter().map(|sent| sent.to.to_string()).collect();
+        let receivers = match &receivers[..] {
+            [first, _, _, _, .., last] => format!("{first}…{last}"),
+            few => few.join(","),
+        };
+        let text = format!("{}{}", note(group[0]), group[0].body);
+        entries.push(Entry { head: format!("n{node} -> {receivers}"), text });
+    }
+
+    if let Some(state) = state {
+        entries.push(Entry { head: format!("n{node} show"), text: state.to_owned() });
+    }
+    entries
 }
 
 #[cfg(test)]
@@ -235,7 +282,8 @@ mod tests {
         workloads::WorkloadKind,
     };
 
-    /// n0 sends ten heartbeats to n1, which later contradicts it. Faults come before and after that.
+    /// A failed run in which n0 sends ten heartbeats, and n1 then contradicts n0. Nodes are paused before and after the
+    /// violation.
     fn report() -> Report {
         let mut report = Run::new(&Options::new(WorkloadKind::Echo, 3), 1).unwrap().into_report();
         let trace = &mut report.trace;
@@ -248,12 +296,14 @@ mod tests {
             let (number, _) = trace.add_message(route, &Message::new("", "", body), at_ns, None);
             trace.messages[number].fate = if ms == 6 { Fate::Lost } else { Fate::InFlight };
             let paused = [(2, 2), (7, 1), (12, 0)].into_iter().find(|(at_ms, _)| *at_ms == ms);
-            paused
-                .into_iter()
-                .for_each(|(_, node)| trace.add_step(at_ns, Event::FaultStart(Fault::Pause(node))));
+            if let Some((_, node)) = paused {
+                trace.add_step(at_ns, Event::FaultStart(Fault::Pause(node)));
+            }
         }
+
         let fact = |node, ms| {
-            let step = trace.steps.iter().position(|it| it.at_ns == ms * MILLISECOND_NS).unwrap();
+            let step =
+                trace.steps.iter().position(|step| step.at_ns == ms * MILLISECOND_NS).unwrap();
             Fact { node, step, text: format!("Fact of n{node}.") }
         };
         let violation = Violation {
@@ -265,13 +315,13 @@ mod tests {
     }
 
     #[test]
-    fn a_story_has_its_facts_and_only_earlier_faults_of_their_nodes() {
+    fn a_story_omits_faults_that_follow_the_violation_or_hit_uninvolved_nodes() {
         let story: Vec<String> = report().story().into_iter().map(|(_, text)| text).collect();
         assert_eq!(story, ["Fact of n0.", "n1 is paused.", "Fact of n1."]);
     }
 
     #[test]
-    fn a_long_run_is_listed_with_its_facts_and_its_last_turns_unless_a_node_is_chosen() {
+    fn a_long_listing_keeps_only_cited_and_recent_turns_unless_a_node_is_selected() {
         let mut report = report();
         for count in 0..100 {
             report.trace.add_step(MILLISECOND_NS * (30 + count), Event::Turn(0, None));
@@ -283,6 +333,7 @@ mod tests {
             step: report.trace.steps.len() - 1,
             text: String::new(),
         });
+
         let listing = Listing { node: None, width: Some(80), escape: str::to_owned };
         let text = listing.lines(&report).join("\n");
         assert!(text.contains("Fact of n0.") && text.contains("... turns left out: "), "{text}");
@@ -293,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listing_folds_repetitions_fits_its_width_and_ends_at_the_last_fact() {
+    fn a_listing_folds_repeated_turns_fits_the_terminal_and_ends_at_the_violation() {
         let listing = Listing { node: None, width: Some(60), escape: str::to_owned };
         let lines = listing.lines(&report());
         let text = lines.join("\n");
@@ -302,6 +353,7 @@ mod tests {
         for part in ["... 3 turns like earlier ones", "n0 -> n1     (lost) {", "-- n2 is paused."] {
             assert!(text.contains(part), "{part}: {text}");
         }
+
         let whole = Listing { width: None, ..listing }.lines(&report()).join("\n");
         assert_eq!((whole.matches("n0 -> n1").count(), whole.contains('…')), (10, false));
         let of_one = Listing { node: Some(1), ..listing }.lines(&report()).join("\n");

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::{language::Language, translate};
 
-/// The name to which a node addresses what it tells the lab itself: `idle` and `show`.
+/// The address of the tester itself, to which a node sends `idle` and `show`.
 pub const LAB: &str = "lab";
 
 /// The codes of error replies that the lab sends or interprets.
@@ -25,14 +25,16 @@ pub mod code {
     pub const MALFORMED_REQUEST: i64 = 12;
     /// The key does not exist.
     pub const KEY_DOES_NOT_EXIST: i64 = 20;
-    /// The key has another value than the request expects.
+    /// The key's value differs from the value that the request expects.
     pub const PRECONDITION_FAILED: i64 = 22;
 
     /// The code, if this body is an error. Maelstrom's library for Go omits the code 0.
     #[must_use]
     pub fn of(body: &serde_json::Value) -> Option<i64> {
-        let code = body.get("code").map_or(Some(TIMEOUT), serde_json::Value::as_i64);
-        code.filter(|_| body["type"] == "error")
+        if body["type"] != "error" {
+            return None;
+        }
+        body.get("code").map_or(Some(TIMEOUT), serde_json::Value::as_i64)
     }
 
     /// True if an error with this code says that the request has not taken effect, and never will.
@@ -45,7 +47,7 @@ pub mod code {
 /// A message between nodes, clients and services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// To whom a reply goes. A node that forwards a request may name the client here.
+    /// The sender, to which replies go. A node that forwards a request may name the client here.
     pub src: String,
     /// The receiver.
     pub dest: String,
@@ -63,13 +65,14 @@ impl Message {
     /// Parses a line that a program has written.
     ///
     /// # Errors
-    /// A [`LineError`] if the line is no message.
+    /// A [`LineError`] if the line is not a valid message.
     pub fn parse(line: &[u8]) -> Result<Self, LineError> {
         // Unlike the generic `from_slice`, this parser is compiled in `serde_json`, which every profile optimizes.
         let value = str::from_utf8(line).ok().and_then(|text| text.parse().ok());
         let Value::Object(fields) = value.ok_or(LineError::NotJson)? else {
             return Err(LineError::NotAnObject);
         };
+
         let mut src = None;
         let mut dest = None;
         let mut body = None;
@@ -83,6 +86,8 @@ impl Message {
                 _ => unknown = unknown.or(Some(key)),
             }
         }
+
+        // A known field of the wrong type also counts as unknown above, so these more precise errors come first.
         let src = src.ok_or(LineError::NoName("src"))?;
         let dest = dest.ok_or(LineError::NoName("dest"))?;
         let body = body.ok_or(LineError::NoBody)?;
@@ -92,7 +97,8 @@ impl Message {
         }
     }
 
-    /// The line that a program reads, without its line break. Maelstrom numbers the messages that it delivers.
+    /// Serializes the message for a program, without a line break. `id` numbers the delivered messages, as in
+    /// Maelstrom.
     #[must_use]
     pub fn to_line(&self, id: u64) -> String {
         let src = json!(self.src);
@@ -128,18 +134,18 @@ impl Message {
     }
 }
 
-/// Why a line is no message. It is displayed as a clause: "it is not JSON".
+/// Why a line is not a valid message. The error is displayed as a clause, such as "it is not JSON".
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LineError {
-    /// It is not one JSON value.
+    /// The line is not a single JSON value.
     NotJson,
-    /// It is JSON, but no object.
+    /// The line is JSON, but not an object.
     NotAnObject,
-    /// `src` or `dest` is missing, or is no string.
+    /// `src` or `dest` is missing, or is not a string.
     NoName(&'static str),
-    /// `body` is missing, or is no object.
+    /// `body` is missing, or is not an object.
     NoBody,
-    /// It has a field beside `src`, `dest`, `body` and `id`.
+    /// The object has a field other than `src`, `dest`, `body` and `id`.
     UnknownField(String),
 }
 
@@ -168,17 +174,19 @@ impl LineError {
         }
     }
 
-    /// What a node has done by writing this line, as a predicate, and what it should do. `quoted` may be cut.
-    #[must_use]
-    pub fn blame(&self, quoted: &str, language: Language) -> String {
-        let advice = language.choose(if quoted.starts_with("{'") {
+    /// Guesses the mistake from the beginning of the line, and says how to fix it, in English and in French.
+    fn advice(&self, quoted: &str) -> [&'static str; 2] {
+        if quoted.starts_with("{'") {
             [
                 "JSON needs double quotes: print `json.dumps(message)`. To log it instead, use `node.log(...)` or \
                  `print(..., file=sys.stderr)`.",
                 "JSON exige des guillemets doubles : affichez `json.dumps(message)`. Pour un log, utilisez \
                  `node.log(...)` ou `print(..., file=sys.stderr)`.",
             ]
-        } else if quoted.starts_with("[object Object]") || quoted.starts_with("{ src:") || quoted == "{" {
+        } else if quoted.starts_with("[object Object]")
+            || quoted.starts_with("{ src:")
+            || quoted == "{"
+        {
             [
                 "A message must be JSON on one line, and `console.log(message)` prints something else. Write \
                  `console.log(JSON.stringify(message))`. If you already call `JSON.stringify` or `json.dumps`, remove \
@@ -204,7 +212,14 @@ impl LineError {
                 "Write one message to a line there, and everything else to standard error.",
                 "N'y écrivez qu'un message par ligne, et tout le reste sur la sortie d'erreur.",
             ]
-        });
+        }
+    }
+
+    /// Describes the bad line and gives advice. The text follows the node's name. `quoted` is the line, possibly
+    /// truncated.
+    #[must_use]
+    pub fn blame(&self, quoted: &str, language: Language) -> String {
+        let advice = language.choose(self.advice(quoted));
         let error = self.describe(language);
         if quoted.trim().is_empty() {
             translate!(
@@ -240,7 +255,7 @@ pub fn init_body(name: &str, names: &[String]) -> Value {
     json!({ "type": "init", "node_id": name, "node_ids": names })
 }
 
-/// JSON as one line of at most about `characters_max` characters, for a sentence.
+/// Formats JSON on one line, truncated to `characters_max` characters so that it fits into a sentence.
 #[must_use]
 pub fn abbreviate(value: &Value, characters_max: usize) -> String {
     let mut text = value.to_string();
@@ -251,7 +266,7 @@ pub fn abbreviate(value: &Value, characters_max: usize) -> String {
     text
 }
 
-/// JSON as a text that is the same for equal values, whatever the order of their fields.
+/// Formats JSON with sorted fields, so that equal values give equal texts.
 pub(crate) fn canonical_text(value: &Value) -> String {
     let mut sorted = value.clone();
     sorted.sort_all_objects();

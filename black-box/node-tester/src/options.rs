@@ -1,4 +1,4 @@
-//! [`Options`]: everything that decides a run, beside its seed and its programs.
+//! [`Options`]: everything that determines a run, apart from its seed and its programs.
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
@@ -7,10 +7,11 @@ use crate::{
     workloads::WorkloadKind,
 };
 
-/// The most requests of a race. Those of race `c` have the numbers from `c` times this on.
+/// The maximum number of requests in a race. The requests of race `r` are numbered from `r * REQUESTS_PER_RACE`.
 pub const REQUESTS_PER_RACE: u64 = 6;
 
-/// Declares an enum whose variants have names on the command line. The first name of each is the one that is shown.
+/// Declares an enum whose variants have command-line names. A variant's first name is canonical, and the others are
+/// aliases.
 macro_rules! named_enum {
     ($(#[$doc:meta])* $name:ident {
         $($(#[$variant_doc:meta])* $variant:ident = $text:literal $(| $alias:literal)*,)*
@@ -20,7 +21,7 @@ macro_rules! named_enum {
         pub enum $name { $($(#[$variant_doc])* $variant,)* }
 
         impl $name {
-            /// All of them.
+            /// All variants, in the order of their declaration.
             pub const ALL: &[Self] = &[$(Self::$variant),*];
 
             /// The name on the command line.
@@ -44,7 +45,7 @@ macro_rules! named_enum {
 }
 pub(crate) use named_enum;
 
-/// The options of `maelstrom test`, and ours. The defaults are Maelstrom's.
+/// The options of `maelstrom test`, with Maelstrom's defaults, and archipel's additional options.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Options {
     /// What clients send, and what must hold.
@@ -53,11 +54,11 @@ pub struct Options {
     pub node_count: usize,
     /// The number of clients, at least 1. Client `i` talks to node `i % node_count`.
     pub concurrency: usize,
-    /// Requests for each second, of all clients together. It may be 0 in a run with races.
+    /// Requests per second, summed over all clients. The rate may be 0 in a run with races.
     pub rate: f64,
     /// True if some requests reach a node together, so that the threads and tasks that handle them overlap.
     pub has_bursts: bool,
-    /// How long requests begin.
+    /// For how long clients send new requests.
     pub time_limit_ns: u64,
     /// The mean latency of messages between nodes, and to and from services.
     pub latency_ns: u64,
@@ -65,33 +66,34 @@ pub struct Options {
     pub latency_distribution: LatencyDistribution,
     /// The kinds of faults.
     pub nemeses: BTreeSet<Nemesis>,
-    /// The mean time between the start and the end of a fault, and until the next.
+    /// The mean duration of a fault, and of the quiet period after it.
     pub nemesis_interval_ns: u64,
-    /// From this seed on, a run has only a random subset of the nemeses, and these also make their rarer faults.
+    /// Runs with this seed or a higher one are swarm runs: they use a random subset of the nemeses, and add rarer
+    /// faults.
     pub first_swarm_seed: Option<u64>,
-    /// The most races. With any, the scheduler chooses the moments of all faults but pauses and wrong clocks.
+    /// The maximum number of races. If it is not 0, the race scheduler times all faults except pauses and clock skew.
     pub races: u64,
-    /// The services that nodes may call, beside the disk.
+    /// The services that nodes may call, in addition to the disk.
     pub services: BTreeSet<&'static str>,
     /// The neighbours that `broadcast` suggests.
     pub topology: Topology,
-    /// The least share of requests that must succeed.
+    /// The minimum fraction of requests that must succeed.
     pub availability: Option<f64>,
     /// What transactions must guarantee.
     pub consistency_models: Vec<ConsistencyModel>,
-    /// The number of keys that are in use at a time, if it is not left to the workload.
+    /// The number of keys in use at a time; `None` selects the workload's default.
     pub key_count: Option<usize>,
-    /// The most steps of a transaction.
+    /// The maximum number of steps in a transaction.
     pub max_txn_length: usize,
-    /// The number of writes after which a key is replaced by a new one, if it is not left to the workload.
+    /// The number of writes after which a key is replaced by a new key; `None` selects the workload's default.
     pub max_writes_per_key: Option<usize>,
-    /// True if the programs run by the wall clock.
+    /// True if the programs run in real time instead of virtual time.
     pub is_real_time: bool,
     /// Which of the planned requests are sent.
     pub requests: Selection,
     /// Which of the planned faults happen. Races are numbered as the first faults.
     pub faults: Selection,
-    /// The faults that a reader has added.
+    /// The faults and repairs that the user has added.
     pub actions: Vec<Action>,
     /// The language of explanations.
     pub language: Language,
@@ -136,7 +138,7 @@ impl Options {
 named_enum! {
     /// How the latency of messages varies.
     LatencyDistribution {
-        /// It does not.
+        /// Every message takes the mean latency.
         Constant = "constant",
         /// Between 0 and twice the mean.
         Uniform = "uniform",
@@ -154,15 +156,15 @@ named_enum! {
         OneWay = "one-way",
         /// Some messages between nodes are lost.
         Loss = "loss",
-        /// Some arrive twice.
+        /// Some messages arrive twice.
         Duplicate = "duplicate",
-        /// Some are delayed, so that later ones overtake them.
+        /// Some messages are delayed, so that later messages overtake them.
         Reorder = "reorder",
         /// A node stops for a while, and then continues.
         Pause = "pause",
         /// The wall clock of a node is wrong.
         Clock = "clock",
-        /// Nodes lose power, and with it unflushed records. Then they restart.
+        /// Nodes lose power and their unflushed records, and then restart.
         PowerCut = "power-cut" | "kill" | "crash",
     }
 }
@@ -170,17 +172,17 @@ named_enum! {
 named_enum! {
     /// Which nodes are neighbours.
     Topology {
-        /// Rows and columns.
+        /// The nodes form a two-dimensional grid.
         Grid = "grid",
-        /// One after the other.
+        /// The nodes form a chain.
         Line = "line",
-        /// All of them.
+        /// Every node is a neighbour of every other node.
         Total = "total",
         /// A tree in which a node has two children.
         Tree2 = "tree2" | "tree",
-        /// Three children.
+        /// A tree in which a node has three children.
         Tree3 = "tree3",
-        /// Four children.
+        /// A tree in which a node has four children.
         Tree4 = "tree4",
     }
 }
@@ -188,38 +190,38 @@ named_enum! {
 named_enum! {
     /// An isolation level of transactions, with Elle's name.
     ConsistencyModel {
-        /// No cycle of writes.
+        /// Forbids cycles of write dependencies.
         ReadUncommitted = "read-uncommitted",
-        /// Also no read of an aborted or intermediate write.
+        /// Read uncommitted, and no read of an aborted or intermediate write.
         ReadCommitted = "read-committed",
         /// Read committed, and no lost update.
         CursorStability = "cursor-stability",
-        /// Read committed, and a transaction that has seen a write of another one sees all its writes from then on.
+        /// Read committed, and once a transaction has seen one write of another transaction, it sees all of them.
         MonotonicAtomicView = "monotonic-atomic-view",
-        /// Read committed, and a transaction sees all writes of another one or none.
+        /// Read committed, and a transaction sees either all or none of another transaction's writes.
         ReadAtomic = "read-atomic",
         /// Each transaction reads one snapshot, and concurrent ones write different keys.
         SnapshotIsolation = "snapshot-isolation",
-        /// The snapshot also contains the earlier transactions of the same client.
+        /// Snapshot isolation, where the snapshot includes the same client's earlier transactions.
         StrongSessionSnapshotIsolation = "strong-session-snapshot-isolation",
-        /// The snapshot also contains all transactions that have ended.
+        /// Snapshot isolation, where the snapshot includes all transactions that have already ended.
         StrongSnapshotIsolation = "strong-snapshot-isolation",
-        /// Transactions take effect one after the other. Repeatable read differs only for reads by a condition, which
-        /// these workloads do not have.
+        /// Transactions take effect one after the other. Repeatable read differs only for predicate reads, which these
+        /// workloads do not use.
         Serializable = "serializable" | "repeatable-read",
-        /// That order also agrees with the order of each client.
+        /// Serializable, in an order that respects the order of each client's transactions.
         StrongSessionSerializable = "strong-session-serializable",
-        /// That order also agrees with real time.
+        /// Serializable, in an order that respects real time.
         StrictSerializable = "strict-serializable" | "strong-serializable",
     }
 }
 
-/// Some of the numbered requests or faults of a run. Its text is `all`, `none`, or a list such as `3,7-9`.
+/// A subset of the numbered requests or faults of a run, written as `all`, `none`, or a list such as `3,7-9`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Selection {
-    /// All of them.
+    /// Every number is selected.
     All,
-    /// Those in these ranges, which include both ends.
+    /// The numbers in these inclusive ranges are selected.
     Only(Vec<(u64, u64)>),
 }
 
@@ -249,8 +251,9 @@ impl FromStr for Selection {
     fn from_str(text: &str) -> Result<Self, String> {
         let parse_range = |range: &str| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));
-            let range = (first.trim().parse().ok()?, last.trim().parse().ok()?);
-            (range.0 <= range.1).then_some(range)
+            let first: u64 = first.trim().parse().ok()?;
+            let last: u64 = last.trim().parse().ok()?;
+            (first <= last).then_some((first, last))
         };
         match text {
             "all" => Ok(Self::All),

@@ -1,6 +1,6 @@
 //! [`Recording`]: the turns of the node that has failed, from its start to the failure, for `archipel lab debug`.
 //!
-//! A scene or a run in virtual time repeats exactly, so it is played once more, and recorded then.
+//! Scenes and runs in virtual time are deterministic, so the recording is made by replaying the failed test.
 
 use serde_json::Value;
 
@@ -17,14 +17,14 @@ use crate::{
     verdict::Violation,
 };
 
-/// One life of a node.
+/// The turns of one process, from the node's last start to the failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recording {
-    /// The seed of its random numbers.
+    /// The seed of the node's random numbers.
     pub seed: u64,
-    /// Its clocks when it started.
+    /// The node's clocks when it started.
     pub clock: Clock,
-    /// Its turns. There is at least one.
+    /// The node's turns, of which there is at least one.
     pub turns: Vec<Turn>,
     /// The index of the turn that has broken the rule.
     pub stop: usize,
@@ -33,16 +33,16 @@ pub struct Recording {
 /// What a node got in one turn, and what it did.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Turn {
-    /// Its clocks.
+    /// The node's clocks during the turn.
     pub clock: Clock,
     /// The message, or `None` if only a timer was due.
     pub message: Option<Message>,
-    /// What it sent, or `None` if it misbehaved.
+    /// The messages that the node sent, or `None` if it misbehaved.
     pub sent: Option<Vec<Message>>,
 }
 
 impl Turn {
-    /// A line about it: "Turn 2, at 0.001 s: pay {...} from c1".
+    /// Describes the turn in one line, such as "Turn 2, at 0.001 s: pay {...} from c1".
     #[must_use]
     pub fn describe(&self, number: usize, language: Language) -> String {
         let time = format_time(self.clock.monotonic_ns);
@@ -64,7 +64,8 @@ impl Turn {
         self.sent.iter().flatten().any(is_wanted)
     }
 
-    /// False for a timer that did nothing, and for the end of a flush, which only releases what was decided before.
+    /// True if the turn may contain the bug. That excludes a timer that sent nothing, and a `flush_ok`, which only
+    /// releases earlier decisions.
     fn may_decide(&self) -> bool {
         match (&self.message, &self.sent) {
             (_, None) => true,
@@ -82,15 +83,15 @@ impl Recording {
         if let (Some(Stop::Broken(_)), Some((end_ns, _))) =
             (outcome.stop, outcome.transcript.last())
         {
-            // A written scene goes on after a violation, and is then cut back to it.
+            // Drop any turns that come after the violation.
             recorder.turns.retain(|(_, turn)| turn.clock.monotonic_ns <= *end_ns);
         }
         let last = recorder.turns.len().checked_sub(1)?;
         Some(recorder.into_recording(last))
     }
 
-    /// Repeats a run, and records the node at which it fails. If that is not wanted, it records the wanted node that
-    /// ran last before the failure. `None` if none of them has had a turn.
+    /// Replays a run and records the node that failed. If `is_wanted` rejects that node, records the accepted node that
+    /// ran last before the failure. Returns `None` if no accepted node had a turn.
     pub fn of_run(
         report: &Report,
         nodes: &mut dyn Nodes,
@@ -98,6 +99,7 @@ impl Recording {
     ) -> Option<Self> {
         let mut recorder = Recorder { nodes, starts: Vec::new(), turns: Vec::new() };
         let mut run = Run::new(&report.options, report.seed).ok()?;
+
         // A violation that cites no request was found in the messages between the nodes.
         let mut invariant = match &report.failure {
             Some(Failure::Violation(violation)) if violation.evidence.is_empty() => Some(violation),
@@ -106,14 +108,16 @@ impl Recording {
         let mut observed = None;
         while observed.is_none() && run.step_with(&mut recorder) {
             if invariant.take_if(|violation| run.has_observed(violation)).is_some() {
-                // That something never happens, such as an election, holds from the start and is no turn's fault.
+                // A violation such as "no leader is ever elected" is present from the start, so no turn is to blame.
                 let is_start = |index: &usize| {
-                    recorder.turns[*index].1.has_sent(|sent| sent.kind() == "init_ok")
+                    let (_, turn) = &recorder.turns[*index];
+                    turn.has_sent(|sent| sent.kind() == "init_ok")
                 };
                 observed = recorder.turns.len().checked_sub(1).filter(|index| !is_start(index));
             }
         }
         (0..report.options.node_count).for_each(|node| recorder.kill(node));
+
         let failed = observed.or_else(|| match &report.failure {
             Some(Failure::Violation(violation)) => recorder.turn_of_evidence(report, violation),
             Some(Failure::Misbehaviour(misbehaviour)) => {
@@ -135,11 +139,18 @@ impl Recording {
     }
 }
 
-/// Passes everything on to the nodes, and keeps it.
+/// The arguments of one call of [`Nodes::start`].
+#[derive(Clone, Copy)]
+struct Start {
+    node: usize,
+    seed: u64,
+    clock: Clock,
+}
+
+/// Forwards all calls to the real nodes, and records their starts and turns.
 struct Recorder<'a> {
     nodes: &'a mut dyn Nodes,
-    /// The node, seed and clocks of each start.
-    starts: Vec<(usize, u64, Clock)>,
+    starts: Vec<Start>,
     /// The turns of all nodes, each with the index of its start.
     turns: Vec<(usize, Turn)>,
 }
@@ -148,16 +159,17 @@ impl Recorder<'_> {
     /// The index of the last turn of a wanted node, up to `index_max`.
     fn last_turn(&self, index_max: usize, is_wanted: impl Fn(usize) -> bool) -> Option<usize> {
         let turns = &self.turns[..self.turns.len().min(index_max.saturating_add(1))];
-        turns.iter().rposition(|(start, _)| is_wanted(self.starts[*start].0))
+        turns.iter().rposition(|(start, _)| is_wanted(self.starts[*start].node))
     }
 
-    /// The turn that answered the last of the cited requests, or else the one that received it.
+    /// The turn that answered the last cited request. If there was no answer, the turn that received the request.
     fn turn_of_evidence(&self, report: &Report, violation: &Violation) -> Option<usize> {
         let cited = violation.evidence.iter().map(|(index, _)| *index);
         let operation = cited.max_by_key(|index| report.history[*index].end)?;
         let request = &report.trace.messages[report.requests[operation].message];
         let client = request.from.to_string();
         let body = serde_json::from_str::<Value>(&request.body).ok()?;
+
         let is_reply = |message: &Message| {
             message.dest == client && message.body["in_reply_to"] == body["msg_id"]
         };
@@ -168,10 +180,10 @@ impl Recorder<'_> {
         answered.or_else(|| turns().position(|turn| turn.message.as_ref().is_some_and(is_request)))
     }
 
-    /// The life that has the turn with this index, up to that turn.
+    /// Extracts the turns of the process that ran turn `last`, up to and including that turn.
     fn into_recording(self, last: usize) -> Recording {
-        let life = self.turns[last].0;
-        let (_, seed, clock) = self.starts[life];
+        let (life, _) = self.turns[last];
+        let Start { seed, clock, .. } = self.starts[life];
         let turns = self.turns.into_iter().take(last + 1).filter(|(start, _)| *start == life);
         let turns: Vec<Turn> = turns.map(|(_, turn)| turn).collect();
         Recording {
@@ -185,7 +197,7 @@ impl Recorder<'_> {
 
 impl Nodes for Recorder<'_> {
     fn start(&mut self, node: usize, seed: u64, clock: Clock) -> Result<(), Misbehaviour> {
-        self.starts.push((node, seed, clock));
+        self.starts.push(Start { node, seed, clock });
         self.nodes.start(node, seed, clock)
     }
 
@@ -196,7 +208,7 @@ impl Nodes for Recorder<'_> {
         message: Option<&Message>,
     ) -> Result<Output, Misbehaviour> {
         let output = self.nodes.turn(node, clock, message);
-        let start = self.starts.iter().rposition(|(started, ..)| *started == node);
+        let start = self.starts.iter().rposition(|start| start.node == node);
         let sent = output.as_ref().ok().map(|output| output.messages.clone());
         let turn = Turn { clock, message: message.cloned(), sent };
         self.turns.push((start.expect("only a node that was started gets a turn"), turn));

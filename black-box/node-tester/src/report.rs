@@ -14,36 +14,36 @@ use crate::{
     verdict::{Fact, Figure, Violation},
 };
 
-/// A run that has ended, with its verdict. It is valid if it has no failure and is not undecided.
+/// A finished run and its verdict. The run is valid if both `failure` and `undecided` are `None`.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Its options.
+    /// The options of the run.
     pub options: Options,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// Why it is invalid.
+    /// Why the run is invalid, if it is.
     pub failure: Option<Failure>,
     /// Why the checker could not decide.
     pub undecided: Option<String>,
-    /// Its measurements.
+    /// Measurements such as latencies and message counts.
     pub figures: Vec<Figure>,
-    /// Sentences about oddities that do not make it invalid.
+    /// Remarks about unusual behaviour that does not make the run invalid.
     pub notes: Vec<String>,
     /// What the clients saw.
     pub history: Vec<Operation>,
     /// Where each operation of the history comes from.
     pub requests: Vec<RequestOrigin>,
-    /// The numbers of its planned faults.
+    /// The numbers of the run's races and planned faults.
     pub fault_numbers: Vec<u64>,
     /// Everything that happened.
     pub trace: Trace,
-    /// [`Trace::hash`].
+    /// A copy of [`Trace::hash`], which identifies the run.
     pub hash: u64,
     /// When all nodes were ready, and requests began.
     pub began_ns: u64,
-    /// When it ended.
+    /// When the run ended.
     pub duration_ns: u64,
-    /// The number of its turns, or that of its messages if it has more.
+    /// The number of turns or of messages, whichever is larger.
     pub work: u64,
     /// After a violation: a paragraph that says where the goroutines of a silent node are blocked.
     pub blocked: Option<String>,
@@ -52,9 +52,9 @@ pub struct Report {
 /// Where an operation comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestOrigin {
-    /// The number of the planned request that it is or follows; `None` in the final phase.
+    /// The number of the planned request, which its follow-up requests share; `None` in the final phase.
     pub number: Option<u64>,
-    /// The number of its message in the trace.
+    /// The number of the request's message in the trace.
     pub message: usize,
 }
 
@@ -68,7 +68,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// A short name for programs.
+    /// The machine-readable name of the broken rule, or of the kind of misbehaviour.
     #[must_use]
     pub const fn rule(&self) -> &'static str {
         match self {
@@ -79,7 +79,7 @@ impl Failure {
 }
 
 impl Report {
-    /// Adds to a violation where a node is blocked whose last request got no reply.
+    /// After a violation, looks for blocked goroutines in the nodes whose last request timed out.
     pub(crate) fn find_blocked(&mut self, nodes: &mut (impl Nodes + ?Sized)) {
         if !matches!(self.failure, Some(Failure::Violation(_))) {
             return;
@@ -93,7 +93,7 @@ impl Report {
         });
     }
 
-    /// The guarantee that it has broken.
+    /// The violated guarantee, if that is why the run failed.
     pub(crate) const fn violation(&self) -> Option<&Violation> {
         match &self.failure {
             Some(Failure::Violation(violation)) => Some(violation),
@@ -101,7 +101,7 @@ impl Report {
         }
     }
 
-    /// What the violation says about an operation, if it cites it.
+    /// The violation's remark about an operation; `None` if the operation is not cited.
     pub(crate) fn remark(&self, operation: usize) -> Option<&str> {
         let cited = self.violation()?.evidence.iter().find(|(index, _)| *index == operation);
         cited.map(|(_, remark)| remark.as_str())
@@ -111,7 +111,10 @@ impl Report {
     #[must_use]
     pub fn failing_step(&self) -> Option<usize> {
         let steps = &self.trace.steps;
-        let last = self.failure.as_ref().and_then(|_| steps.len().checked_sub(1))?;
+        let last = match self.failure {
+            Some(_) => steps.len().checked_sub(1)?,
+            None => return None,
+        };
         let is_cited = |event: &Event| matches!(event, Event::Response(index) if self.remark(*index).is_some());
         let reply = steps.iter().rposition(|step| is_cited(&step.event));
         Some(self.facts().iter().map(|fact| fact.step).chain(reply).max().unwrap_or(last))
@@ -122,7 +125,7 @@ impl Report {
         self.violation().map_or(&[], |violation| &violation.facts)
     }
 
-    /// For the steps of the facts and the failing one: what they have to do with the failure.
+    /// Maps each cited step and the failing step to a text that explains its part in the failure.
     pub(crate) fn marks(&self, language: Language) -> BTreeMap<usize, String> {
         let ending = self.failure.as_ref().map(|failure| match failure {
             Failure::Misbehaviour(misbehaviour) => misbehaviour.sentence.clone(),
@@ -134,6 +137,7 @@ impl Report {
                 )
             }
         });
+
         let facts = self.facts().iter().map(|fact| (fact.step, fact.text.clone()));
         let facts = facts.filter(|(_, text)| !text.is_empty());
         let mut marks = BTreeMap::<usize, Vec<String>>::new();
@@ -143,7 +147,7 @@ impl Report {
         marks.into_iter().map(|(step, sentences)| (step, sentences.join(" "))).collect()
     }
 
-    /// The first message that differs between two runs of one seed, as each of them has it.
+    /// Finds the first message that differs between two runs of the same seed, and returns both versions.
     #[must_use]
     pub fn first_difference<'a>(&'a self, other: &'a Self) -> Option<[Option<&'a SentMessage>; 2]> {
         let essence = |sent: &'a SentMessage| (sent.sent_ns, sent.from, sent.to, &sent.body);

@@ -1,7 +1,7 @@
 //! [`Services`]: Maelstrom's `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso`, which nodes call like peers.
 //!
-//! They behave as Maelstrom's source does, also where its documentation differs, because published programs were
-//! tested against that.
+//! Where Maelstrom's documentation and implementation differ, these services follow the implementation, because
+//! published programs were tested against it.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,7 +16,7 @@ pub const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 /// The number of versions of the whole map from which `seq-kv` may answer.
 const VERSIONS_KEPT: u64 = 32;
 
-/// The state of all four.
+/// The state of the four services.
 #[derive(Debug)]
 pub struct Services {
     rng: Rng,
@@ -40,7 +40,7 @@ impl Services {
         }
     }
 
-    /// Handles a request to one of [`NAMES`], and returns the reply. A request of an unknown type gets none.
+    /// Handles a request to one of [`NAMES`], and returns the reply. A request of an unknown type is ignored.
     pub fn handle(&mut self, request: &Message) -> Option<Message> {
         match (request.dest.as_str(), request.kind()) {
             ("lin-kv", "read" | "write" | "cas") => Some(apply(&mut self.linearizable, request)),
@@ -68,7 +68,7 @@ fn apply(map: &mut BTreeMap<String, Value>, request: &Message) -> Message {
     reply
 }
 
-/// The reply to a `read`, `write` or `cas` of a key that has the value `current`, and the value that it writes.
+/// Evaluates a `read`, `write` or `cas` against the value `current`. Returns the reply and the value to store, if any.
 fn evaluate<'a>(request: &'a Message, current: Option<&Value>) -> (Message, Option<&'a Value>) {
     let body = &request.body;
     let may_create = body["create_if_not_exists"] == true && request.dest != "lww-kv";
@@ -90,13 +90,14 @@ fn evaluate<'a>(request: &'a Message, current: Option<&Value>) -> (Message, Opti
     }
 }
 
-/// `seq-kv`: a request that changes nothing may be answered from the past, but a caller never goes back.
+/// The `seq-kv` service. A request that changes nothing may see a stale version, but each caller's versions never
+/// decrease.
 #[derive(Debug, Default)]
 struct SequentialStore {
-    /// For each key its latest values, the oldest first, each with the version that wrote it.
+    /// The recent values of each key, oldest first, each with the version that wrote it.
     values: BTreeMap<String, VecDeque<(u64, Value)>>,
     newest: u64,
-    /// For each caller the last version that it saw.
+    /// The last version that each caller has seen.
     seen: BTreeMap<String, u64>,
 }
 
@@ -105,16 +106,21 @@ impl SequentialStore {
         let seen = self.seen.entry(request.src.clone()).or_default();
         let oldest = self.newest.saturating_sub(VERSIONS_KEPT - 1);
         *seen = rng.between(oldest.max(*seen), self.newest);
+
         let values = self.values.entry(canonical_text(&request.body["key"])).or_default();
         let past = values.iter().rfind(|(version, _)| version <= seen).map(|(_, value)| value);
         let (reply, written) = evaluate(request, past);
         if written.is_none() || written == past {
             return reply;
         }
+
+        // A request that would change the value must be evaluated against the newest version instead.
         let (reply, written) = evaluate(request, values.back().map(|(_, value)| value));
         self.newest += 1;
         *seen = self.newest;
         values.extend(written.map(|value| (self.newest, value.clone())));
+
+        // Drop the values that no readable version contains any more.
         while values.get(1).is_some_and(|(version, _)| *version <= oldest) {
             values.pop_front();
         }
@@ -162,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn seq_kv_answers_from_the_last_32_versions_and_never_goes_back() {
+    fn seq_kv_reads_are_monotonic_and_come_from_the_last_32_versions() {
         let mut first_reads = BTreeSet::new();
         for seed in 0..300 {
             let mut services = Services::new(seed);
@@ -187,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn seq_kv_may_confirm_an_unchanged_value_from_the_past_but_never_changes_the_past() {
+    fn a_cas_on_seq_kv_may_match_a_stale_value_only_if_it_changes_nothing() {
         let outcomes = |to: u64| -> BTreeSet<String> {
             let outcome = |seed| {
                 let mut services = Services::new(seed);
@@ -203,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn lww_kv_has_two_replicas_that_never_converge_and_creates_nothing_by_cas() {
+    fn lww_kv_replicas_never_converge_and_cas_creates_no_key() {
         let mut services = Services::new(1);
         let mut call = |body| call(&mut services, "n0", "lww-kv", body);
         let create =

@@ -1,8 +1,8 @@
 //! Shrinking: looks for a smaller run with the same failure, by leaving out requests, faults and races.
 //!
-//! Every attempt starts the programs again, so there are only a few dozen. They are counted, and no clock is read:
-//! one seed tells one story on every machine. The guesses that remove most come first: only what the failure cites,
-//! and no faults. Delta debugging (Zeller and Hildebrandt 2002) follows.
+//! Every attempt restarts the programs, so only a few dozen attempts are made. The limit is a count rather than a time,
+//! so a seed gives the same story on every machine. The boldest guesses come first: only the cited requests, and no
+//! faults. Delta debugging (Zeller and Hildebrandt 2002) follows.
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
@@ -13,22 +13,22 @@ use crate::{
     trace::Event,
 };
 
-/// The attempts in the check of a lab, where a learner waits for them after every failed run.
+/// The number of shrinking attempts in a lab's check. It is small because the learner waits for the result.
 pub const ATTEMPTS: usize = 24;
-/// A longer attempt counts once for each so many steps.
+/// The minimum cost of an attempt, in steps. A longer attempt is charged its actual number of steps.
 const STEPS_PER_ATTEMPT: usize = 1_500;
-/// Starting a program takes about as long as so many steps.
+/// The cost of starting a program, expressed in steps.
 const STEPS_PER_START: usize = 200;
-/// What an attempt may need beyond twice the work of the failed run, which may have ended early.
+/// The work that an attempt may do beyond twice the work of the failed run, which may have ended early.
 const WORK_MARGIN: u64 = 20_000;
-/// How many others a cited race is tried with, if it does not fail alone.
+/// If the cited races do not fail alone, up to this many earlier races are added to them, one at a time.
 const COMPANIONS_MAX: usize = 6;
 
-/// Failures that a smaller run would not explain better, or that fewer requests would cause by themselves.
+/// Failures that are not shrunk, because a smaller run would explain them no better, or would itself cause them.
 const UNSHRINKABLE: [&str; 8] =
     ["compile", "availability", "never-succeeded", "hang", "flood", "memory", "fork", "no-init"];
 
-/// What shrinking has left of a run. Its text has the time limit in seconds, the requests and the faults: `2/3,7-9/0`.
+/// The part of a run that remains after shrinking. It is written as `SECONDS/REQUESTS/FAULTS`, such as `2/3,7-9/0`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
     time_limit_ns: u64,
@@ -44,7 +44,7 @@ impl Part {
         Self { time_limit_ns, requests, faults }
     }
 
-    /// The options of this part of a run.
+    /// Restricts the options of a whole run to this part.
     #[must_use]
     pub fn apply(&self, whole: Options) -> Options {
         let Self { time_limit_ns, requests, faults } = self.clone();
@@ -87,14 +87,14 @@ pub const fn attempt_work_max(failed: &Report) -> u64 {
 /// No attempts are left, or the caller has given up.
 struct Exhausted;
 
-/// Returns the smallest run that [`ATTEMPTS`] find, and that fails by the same rule as `failed`. `run` runs the same
-/// seed with other options, or returns `None` to give up.
+/// Searches for a smaller run that breaks the same rule as `failed`, in at most [`ATTEMPTS`] attempts. `run` runs the
+/// same seed with the given options, or returns `None` to give up.
 pub fn shrink(failed: Report, run: impl FnMut(&Options) -> Option<Report>) -> Report {
     shrink_within(ATTEMPTS, failed, run)
 }
 
-/// Like [`shrink`], with this many attempts. A run whose requests are already chosen is returned as it is. The result
-/// always names its requests, so its command repeats it without a new search.
+/// Like [`shrink`], with a custom number of attempts. A run with an explicit selection of requests is returned
+/// unchanged. A shrunk run always has such a selection, so replaying it does not start another search.
 pub fn shrink_within(
     attempts: usize,
     failed: Report,
@@ -106,9 +106,10 @@ pub fn shrink_within(
     {
         return failed;
     }
+
     let steps_left = attempts * STEPS_PER_ATTEMPT;
     let mut shrinker = Shrinker { best: failed, run, steps_left, tried: Vec::new() };
-    // Whether it ends by itself or not, the best run so far is the result.
+    // Running out of attempts is not a failure: the best run so far is the result either way.
     let _ = shrinker.shrink();
     if shrinker.best.options.requests == Selection::All {
         let all = shrinker.requests().last().map(|last| (0, *last));
@@ -143,7 +144,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         numbers.into_iter().collect()
     }
 
-    /// The requests that the violation cites, or the last one before a misbehaviour.
+    /// The requests that the violation cites. After a misbehaviour, only the last request.
     fn cited_requests(&self) -> Vec<u64> {
         let Some(Failure::Violation(violation)) = &self.best.failure else {
             return self.requests().pop().into_iter().collect();
@@ -153,13 +154,14 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         numbers.collect::<BTreeSet<u64>>().into_iter().collect()
     }
 
-    /// Tries the races of the cited requests alone. The programs then draw other random numbers, and the failure may
-    /// depend on those. An earlier race changes them again.
+    /// Tries to keep only the races that contain cited requests. This changes the programs' random numbers, which may
+    /// hide the failure, so further attempts add one earlier race to vary them again.
     fn isolate_races(&mut self) -> Result<(), Exhausted> {
-        let races = self.cited_requests().into_iter().map(|it| it / REQUESTS_PER_RACE);
-        let mut cited: Vec<u64> = races.filter(|it| *it < self.best.options.races).collect();
+        let races = self.cited_requests().into_iter().map(|request| request / REQUESTS_PER_RACE);
+        let mut cited: Vec<u64> = races.filter(|race| *race < self.best.options.races).collect();
         cited.dedup();
         let Some(&first) = cited.first() else { return Ok(()) };
+
         for companion in [None].into_iter().chain((0..first).map(Some).take(COMPANIONS_MAX)) {
             if self.try_faults(&[companion.as_slice(), &cited].concat())? {
                 break;
@@ -168,7 +170,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         Ok(())
     }
 
-    /// Ends the requests with the second in which the last cited one ends.
+    /// Tries to lower the time limit to the first whole second after the last cited request has ended.
     fn shorten(&mut self) -> Result<(), Exhausted> {
         let last = self.cited_requests().last().copied();
         let operations = self.best.history.iter().zip(&self.best.requests);
@@ -179,6 +181,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
             .map(|(operation, _)| operation.end.ns - self.best.began_ns)
             .max()
             .unwrap_or_default();
+
         let time_limit_ns = (end_ns / SECOND_NS + 1) * SECOND_NS;
         if time_limit_ns < self.best.options.time_limit_ns {
             self.attempt(&Options { time_limit_ns, ..self.best.options.clone() })?;
@@ -186,7 +189,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         Ok(())
     }
 
-    /// Tries to leave out all items, then each half, each quarter, and so on, the later ones first.
+    /// Tries to remove all items, then each half, each quarter, and so on, starting from the end.
     fn remove_chunks(
         &mut self,
         items: impl Fn(&Self) -> Vec<u64>,
@@ -195,6 +198,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         let mut size = items(self).len();
         while size > 0 {
             for chunk in items(self).rchunks(size) {
+                // A successful attempt changes the items, so they are fetched again for each chunk.
                 let mut rest = items(self);
                 let count = rest.len();
                 rest.retain(|item| chunk.binary_search(item).is_err());
@@ -215,6 +219,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         self.attempt(&Options { faults: Selection::of(numbers), ..self.best.options.clone() })
     }
 
+    /// Runs with these options, and keeps the run if it breaks the same rule. Returns whether the run was kept.
     fn attempt(&mut self, options: &Options) -> Result<bool, Exhausted> {
         let part = Part::of(options);
         if self.tried.contains(&part) {
@@ -225,11 +230,13 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         }
         self.tried.push(part);
         let report = (self.run)(options).ok_or(Exhausted)?;
+
         let steps = &report.trace.steps;
         let starts = steps.iter().filter(|step| matches!(step.event, Event::Start(_))).count();
         let cost =
             STEPS_PER_ATTEMPT.max(steps.len().max(report.work as usize) + starts * STEPS_PER_START);
         self.steps_left = self.steps_left.saturating_sub(cost);
+
         let rule = |report: &Report| report.failure.as_ref().map(Failure::rule);
         // One attempt with a program that hangs takes as long as all others together.
         if rule(&report) == Some("hang") {

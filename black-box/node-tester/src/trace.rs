@@ -6,9 +6,10 @@ use serde_json::Value;
 
 use crate::{action::ActionKind, fault::Fault, message::Message, turn::Output};
 
-/// The bytes of bodies, logs and states that a trace keeps whole. Later ones are cut, so that memory stays bounded.
+/// The total size of the bodies, logs and states that a trace stores in full. Later texts are truncated to bound memory
+/// use.
 const TEXT_BYTES_MAX: usize = 128 << 20;
-/// What is kept of a text after that.
+/// The length to which texts are truncated once [`TEXT_BYTES_MAX`] is exceeded.
 const CUT_BYTES: usize = 100;
 
 /// A sender or receiver of messages.
@@ -35,49 +36,49 @@ impl fmt::Display for Party {
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It has not been handled yet.
+    /// The message has not been handled yet.
     InFlight,
-    /// Its receiver handled it at this time.
+    /// The receiver handled the message at this time.
     Delivered(u64),
-    /// Its link was cut.
+    /// The message was sent over a link that was cut.
     Cut,
-    /// The network lost it.
+    /// The network dropped the message.
     Lost,
-    /// Its receiver was down at this time.
+    /// The message arrived at this time, but the receiver had crashed.
     Missed(u64),
 }
 
 /// A message that was sent. Its index in [`Trace::messages`] is its number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentMessage {
-    /// Who really sent it.
+    /// The actual sender, which may differ from `src` in a forwarded request.
     pub from: Party,
-    /// Its receiver.
+    /// The receiver.
     pub to: Party,
-    /// The `type` of its body.
+    /// The `type` field of the body.
     pub kind: Box<str>,
-    /// Its body as JSON. In a very long run it may be cut.
+    /// The body as JSON. It may be truncated in a very long run.
     pub body: Box<str>,
     /// The size of the whole body.
     pub bytes: usize,
-    /// When it was sent.
+    /// When the message was sent.
     pub sent_ns: u64,
-    /// The message that its sender was handling.
+    /// The number of the message that the sender was handling.
     pub cause: Option<usize>,
-    /// True if the network made it by duplicating the message before it.
+    /// True if this is a duplicate of the previous message, made by the network.
     pub is_copy: bool,
-    /// What became of it.
+    /// Whether and when the message arrived.
     pub fate: Fate,
 }
 
 /// One step of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// When it happened.
+    /// When the step happened.
     pub at_ns: u64,
     /// What happened.
     pub event: Event,
-    /// The numbers of the messages that were sent in it.
+    /// The numbers of the messages sent in this step.
     pub sent: Range<usize>,
     /// What the node wrote to standard error.
     pub log: Vec<String>,
@@ -92,19 +93,19 @@ pub enum Event {
     Start(usize),
     /// A node handles the message with this number, or its timers.
     Turn(usize, Option<usize>),
-    /// A node has lost its power, and this many records that it had not flushed.
+    /// A node loses power. The second field is the number of unflushed records that are lost.
     Crash(usize, usize),
     /// A service handles the message with this number.
     Service(usize),
     /// The operation with this index begins.
     Request(usize),
-    /// It ends.
+    /// The operation with this index ends.
     Response(usize),
     /// A planned fault begins.
     FaultStart(Fault),
-    /// It ends.
+    /// A planned fault ends.
     FaultEnd(Fault),
-    /// A reader does something.
+    /// An action from the options is carried out.
     Action(ActionKind),
     /// The time limit is reached, and all faults end.
     TimeLimit,
@@ -171,6 +172,7 @@ impl Trace {
             let mixed = self.hash.rotate_left(23) ^ u64::from(kernel::checksum::crc32c(part));
             self.hash = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
+
         let number = self.messages.len();
         let bytes = body.len();
         let kind = message.kind().chars().take(CUT_BYTES).collect();
@@ -190,11 +192,9 @@ impl Trace {
         (number, bytes)
     }
 
-    /// For each step: true if it is a turn that logs nothing, shows no new state, and has only messages like the last
-    /// ones between the same nodes, such as heartbeats.
-    pub(crate) fn routine_steps(&self) -> Vec<bool> {
+    /// For each message, whether it repeats the previous message of its type between the same two nodes.
+    fn repeated_messages(&self) -> Vec<bool> {
         let mut last_messages = BTreeMap::new();
-        let mut last_states = BTreeMap::new();
         let mut is_repeated = Vec::new();
         for SentMessage { from, to, kind, body, fate, .. } in &self.messages {
             let mut fields: serde_json::Map<_, _> = serde_json::from_str(body).unwrap_or_default();
@@ -204,17 +204,25 @@ impl Trace {
             is_repeated.push(is_same && matches!((from, to), (Party::Node(_), Party::Node(_))));
             last_messages.insert((from, to, kind), essence);
         }
+        is_repeated
+    }
+
+    /// For each step, whether it is routine: a turn that logs nothing, shows no new state, and only receives and sends
+    /// repeated messages, such as heartbeats.
+    pub(crate) fn routine_steps(&self) -> Vec<bool> {
+        let is_repeated = self.repeated_messages();
+        let mut last_states = BTreeMap::new();
         let mut is_routine = Vec::new();
         for step in &self.steps {
             is_routine.push(match step.event {
                 Event::Turn(node, input) => {
                     let state = step.shown.as_deref();
-                    state.is_none_or(|state| last_states.insert(node, state) == Some(state))
+                    let is_state_unchanged =
+                        state.is_none_or(|state| last_states.insert(node, state) == Some(state));
+                    let mut messages = input.into_iter().chain(step.sent.clone());
+                    is_state_unchanged
                         && step.log.is_empty()
-                        && input
-                            .into_iter()
-                            .chain(step.sent.clone())
-                            .all(|number| is_repeated[number])
+                        && messages.all(|number| is_repeated[number])
                 }
                 Event::Start(node) => {
                     last_states.remove(&node);
@@ -226,6 +234,7 @@ impl Trace {
         is_routine
     }
 
+    /// Counts a text against the trace's memory limit, and truncates it if the limit is exceeded.
     fn keep(&mut self, mut text: String) -> Box<str> {
         if self.text_bytes > TEXT_BYTES_MAX && text.len() > CUT_BYTES {
             text.truncate(text.floor_char_boundary(CUT_BYTES));
@@ -237,7 +246,7 @@ impl Trace {
 }
 
 impl SentMessage {
-    /// True if it is on its way from one node to another. Only there can the network lose a message.
+    /// True if the message is in flight between nodes. The network cannot lose any other message.
     #[must_use]
     pub const fn is_droppable(&self) -> bool {
         matches!((self.from, self.to, self.fate), (Party::Node(_), Party::Node(_), Fate::InFlight))

@@ -7,58 +7,58 @@ use crate::{
     translate,
 };
 
-/// The error of a program and its own frames. Those of the library, the shim and the runtime are left out.
+/// A program's error and stack frames, without the frames of the library, the shim and the runtime.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Traceback {
-    /// The lines of the error, as the interpreter wrote them. A program that hangs has none.
+    /// The lines of the error, as the interpreter wrote them. Empty if the program hangs.
     pub error: Vec<String>,
-    /// The innermost frame comes first.
+    /// The stack frames, innermost first.
     pub frames: Vec<Frame>,
     /// What the program was doing.
     pub activity: Activity,
-    /// What it logged before the error: in this turn, or in real time the last lines.
+    /// What the program logged in this turn before the error. In real time, the last lines of its log.
     pub log: Vec<String>,
 }
 
 /// A line of a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// The path of the file, from the program's folder.
+    /// The path of the file, relative to the program's folder.
     pub file: String,
     /// The number of the line, from 1.
     pub line: usize,
     /// The line without its indentation, or nothing if the file cannot be read.
     pub source: String,
-    /// The last lines of its function down to this one, with their numbers: see [`advice::lines_down_to`].
+    /// This line and the preceding lines of its function, with line numbers: see [`advice::lines_down_to`].
     pub function: Vec<(usize, String)>,
 }
 
 /// Goroutines that are blocked in the same way at one line of their program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blocked {
-    /// What they wait for, in the words of Go: `sync.Mutex.Lock`, `chan receive`.
+    /// The wait reason that the Go runtime reports, such as `sync.Mutex.Lock` or `chan receive`.
     pub state: String,
     /// The innermost line that the program's author wrote.
     pub frame: Frame,
-    /// Their number.
+    /// The number of goroutines that are blocked here.
     pub count: usize,
 }
 
 impl Blocked {
-    /// The most places in a story.
+    /// The maximum number of source locations that a story lists.
     const TOLD_MAX: usize = 6;
 
-    /// True if a goroutine that has nothing to do also waits in this way.
+    /// True if this kind of wait is normal for an idle goroutine.
     #[must_use]
     pub fn may_be_idle(&self) -> bool {
         ["chan receive", "select", "sleep", "sync.Cond.Wait"].contains(&self.state.as_str())
     }
 
-    /// Two lines for each place. Those that are no idle wait come first.
+    /// Describes each source location in two lines. Goroutines that may simply be idle come last.
     #[must_use]
     pub fn list(all: &[Self], language: Language) -> Vec<String> {
         let mut told: Vec<&Self> = all.iter().collect();
-        told.sort_by_key(|it| it.may_be_idle());
+        told.sort_by_key(|blocked| blocked.may_be_idle());
         let describe = |Self { state, frame: Frame { file, line, source, .. }, count }: &Self| {
             let noun = if *count == 1 { "goroutine" } else { "goroutines" };
             let place = translate!(
@@ -73,9 +73,11 @@ impl Blocked {
 
     /// A paragraph about the goroutines of a node; `None` if none is blocked.
     pub(crate) fn explain(all: &[Self], node: &str, language: Language) -> Option<String> {
-        let lines: Vec<String> =
-            Self::list(all, language).iter().map(|it| quote_line(it)).collect();
-        let lines = Some(lines.join("\n")).filter(|lines| !lines.is_empty())?;
+        if all.is_empty() {
+            return None;
+        }
+        let lines = quote_lines(&Self::list(all, language));
+
         // A sleeping goroutine wakes by itself, and may then release the others.
         let sleeping_count = all.iter().filter(|blocked| blocked.state == "sleep").count();
         let heading = if sleeping_count == 0 {
@@ -104,16 +106,20 @@ impl Blocked {
     }
 }
 
+fn quote_lines(lines: &[String]) -> String {
+    lines.iter().map(|line| quote_line(line)).collect::<Vec<_>>().join("\n")
+}
+
 /// What a program was doing when it failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// It had not written a message yet.
+    /// The program had not written a message yet.
     Starting,
-    /// It was handling its last input.
+    /// The program was handling its last input.
     Handling,
-    /// Its turn at this time had no message.
+    /// The program was running a timer at this time.
     Timer(u64),
-    /// It ran in real time, which has no turns.
+    /// The program ran in real time, where no turns show what it was doing.
     Unknown,
 }
 
@@ -129,9 +135,6 @@ impl Traceback {
     /// The error, the frames, advice, the input and the log, as paragraphs.
     #[must_use]
     pub fn explain(&self, last_input: Option<&str>, language: Language) -> String {
-        let quote = |lines: &[String]| {
-            lines.iter().map(|line| quote_line(line)).collect::<Vec<_>>().join("\n")
-        };
         let frames =
             self.frames.iter().enumerate().map(|(depth, Frame { file, line, source, .. })| {
                 let place = match depth {
@@ -148,19 +151,20 @@ impl Traceback {
                 };
                 format!("{place}\n{}", quote_line(source))
             });
+
         let title = language.choose(match self.activity {
             Activity::Unknown => ["The end of its log:", "La fin de sa sortie d'erreur :"],
             _ => ["What it logged in this turn:", "Sa sortie d'erreur pendant ce tour :"],
         });
         let paragraphs = [
-            quote(&self.error),
+            quote_lines(&self.error),
             frames.collect::<Vec<_>>().join("\n"),
             advice::for_traceback(self, last_input, language).unwrap_or_default(),
             self.describe_activity(last_input, language).unwrap_or_default(),
             if self.log.is_empty() {
                 String::new()
             } else {
-                format!("{title}\n{}", quote(&self.log))
+                format!("{title}\n{}", quote_lines(&self.log))
             },
         ];
         paragraphs.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n\n")
@@ -206,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sleeping_goroutine_is_not_called_a_deadlock() {
+    fn a_sleeping_goroutine_is_not_reported_as_a_deadlock() {
         assert!(explain(&["sync.Mutex.Lock"]).contains("deadlock"));
         assert!(!explain(&["sleep"]).contains("deadlock"));
         assert!(explain(&["sleep", "sync.Mutex.Lock"]).contains("keeps its locks"));

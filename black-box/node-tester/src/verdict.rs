@@ -5,7 +5,7 @@ use serde_json::Value;
 /// The result of a check. A history without a violation is valid, unless the check is undecided.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Verdict {
-    /// The guarantee that broke. If several did, it is the one that is easiest to understand.
+    /// The violated guarantee. Among several violations, the checker reports the easiest to understand.
     pub violation: Option<Violation>,
     /// Why the checker could not decide, as a sentence.
     pub undecided: Option<String>,
@@ -18,18 +18,18 @@ pub struct Verdict {
 /// A broken guarantee, explained for a beginner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Violation {
-    /// A short name for programs, such as `lost-value`. Shrinking keeps it the same.
+    /// A machine-readable name, such as `lost-value`. A shrunk run must break the same rule.
     pub rule: &'static str,
     /// The guarantee, as a sentence: "Every node must get every acknowledged value."
     pub guarantee: String,
     /// What happened, in one to three sentences.
     pub summary: String,
-    /// The few operations that show it, in the order of the argument. Each has its index in the history, and a remark
-    /// such as "it lacks 7", which may be empty. The report adds time, client, node, request and reply.
+    /// The operations that prove the violation, in the order of the explanation. Each is an index into the history and
+    /// a remark such as "it lacks 7", which may be empty. The report adds time, client, node, request and reply.
     pub evidence: Vec<(usize, String)>,
-    /// What nodes did that shows it, if it was found in their messages. The last one breaks the rule.
+    /// For a violation found in the nodes' messages: the actions that prove it. The last action breaks the rule.
     pub facts: Vec<Fact>,
-    /// The operations whose requests are among those facts, as indexes into the history.
+    /// The operations whose requests appear in `facts`, as indexes into the history.
     pub operations: Vec<usize>,
     /// A value that should have travelled between the nodes. The report shows what happened to messages that contain
     /// it.
@@ -45,22 +45,23 @@ pub struct Fact {
     pub node: usize,
     /// The number of the turn's step in the trace.
     pub step: usize,
-    /// A sentence with the values that matter, and without the time: "n1 votes for n0 in term 2." If it is empty,
-    /// the story has the messages of the turn instead.
+    /// A sentence with the relevant values, such as "n1 votes for n0 in term 2." If it is empty, the story shows the
+    /// turn's messages instead.
     pub text: String,
 }
 
-/// A measurement, such as the messages for each operation.
+/// A measurement, such as the number of messages per operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figure {
-    /// Its name for people: "median stable latency".
+    /// The display name, such as "median stable latency".
     pub name: &'static str,
-    /// Its name in JSON: `medianStableLatencyMs`.
+    /// The name in JSON, such as `medianStableLatencyMs`.
     pub key: &'static str,
-    /// The number.
+    /// The measured value.
     pub value: f64,
     /// "ms", or the empty string.
     pub unit: &'static str,
-    /// The challenges of Gossip Glomers whose options the run has, such as "3d", and the bound that each sets.
+    /// The bounds that Gossip Glomers challenges such as "3d" set for this figure, if the run's options match the
+    /// challenge.
     pub targets: Vec<(&'static str, f64)>,
 }

@@ -1,20 +1,22 @@
-//! Advice from the learner's own lines: which value is `undefined`, and which field a message does not have.
+//! Advice based on the learner's source code: which value is `undefined`, or which field is missing from a message.
 //!
-//! The lines are searched, not parsed. So each piece of advice is also checked against the error or the message.
+//! The code is searched as text rather than parsed, so each guess is also checked against the error or the message.
 
 use serde_json::Value;
 
 use super::is_misspelling;
 use crate::{language::Language, translate};
 
-/// The most lines that are quoted above a line.
+/// The maximum number of context lines that are quoted above a line.
 const ABOVE_LINES_MAX: usize = 8;
 
-/// The lines of a function down to the one with this number, each with its number.
+/// Line `number` of a program and the preceding lines of the same function, with their line numbers.
 #[must_use]
 pub fn lines_down_to(program: &str, number: usize) -> Vec<(usize, String)> {
     let lines: Vec<(usize, &str)> = (1..).zip(program.lines()).take(number).collect();
     let lines = &lines[lines.len().saturating_sub(ABOVE_LINES_MAX + 1)..];
+
+    // The last line without indentation is taken as the start of the function.
     let is_outermost =
         |(_, line): &(usize, &str)| line.starts_with(|first: char| !first.is_whitespace());
     let lines = lines[lines.iter().rposition(is_outermost).unwrap_or_default()..].iter();
@@ -25,17 +27,20 @@ pub fn lines_down_to(program: &str, number: usize) -> Vec<(usize, String)> {
     lines.filter(is_code).map(|(number, line)| (*number, line.trim_end().to_owned())).collect()
 }
 
-fn is_of_name(letter: char) -> bool {
+fn is_name_character(letter: char) -> bool {
     letter.is_alphanumeric() || letter == '_'
 }
 
 /// The names that follow each `prefix` in a line.
 fn names_after<'a>(line: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
-    let whole = line.match_indices(prefix).filter(|(at, _)| !line[..*at].ends_with(is_of_name));
-    whole.filter_map(|(at, _)| line[at + prefix.len()..].split(|letter| !is_of_name(letter)).next())
+    let whole =
+        line.match_indices(prefix).filter(|(at, _)| !line[..*at].ends_with(is_name_character));
+    whole.filter_map(|(at, _)| {
+        line[at + prefix.len()..].split(|letter| !is_name_character(letter)).next()
+    })
 }
 
-/// A line of TypeScript that reads a field where the message that is being handled does not have it.
+/// Advice for TypeScript code that reads a field which the current message lacks, or has in another place.
 pub(super) fn for_wrong_field(
     lines: &[(usize, String)],
     input: &Value,
@@ -56,6 +61,7 @@ pub(super) fn for_wrong_field(
                  corps. Écrivez `{variable}body.{name}`."
             ));
         }
+
         let name = names_after(line, "body.").find(|name| !body.contains_key(*name))?;
         Some(match body.keys().find(|field| is_misspelling(name, field)) {
             Some(similar) => translate!(
@@ -84,13 +90,21 @@ pub(super) fn for_undefined(
 ) -> Option<String> {
     let (_, property) = error.split_once("properties of undefined (reading '")?;
     let property = property.strip_suffix("')").filter(|property| *property != "body")?;
-    let (failing, above) = lines.split_last()?;
+    let ((failing_number, failing_line), above) = lines.split_last()?;
+
+    // If the line reads the property more than once, the error does not show which read failed.
     let access = format!(".{property}");
-    let reads = failing.1.match_indices(&access).map(|(at, _)| at);
-    let reads: Vec<usize> =
-        reads.filter(|at| !failing.1[at + access.len()..].starts_with(is_of_name)).collect();
+    let reads: Vec<usize> = failing_line
+        .match_indices(&access)
+        .map(|(at, _)| at)
+        .filter(|at| !failing_line[at + access.len()..].starts_with(is_name_character))
+        .collect();
     let [at] = reads[..] else { return None };
-    let value = Some(last_expression(&failing.1[..at])).filter(|value| !value.is_empty())?;
+    let value = last_expression(&failing_line[..at]);
+    if value.is_empty() {
+        return None;
+    }
+
     let assigns = |(_, line): &&(usize, String)| {
         let target = line.split_once(" = ").and_then(|(target, _)| target.split(':').next());
         target.is_some_and(|target| target.split_whitespace().next_back() == Some(value))
@@ -109,7 +123,16 @@ pub(super) fn for_undefined(
             "Cette valeur vient de la ligne {number} :\n  {line}"
         )
     }));
-    let origin = assignment.cloned().unwrap_or_else(|| (failing.0, value.to_owned()));
+
+    let origin = assignment.cloned().unwrap_or_else(|| (*failing_number, value.to_owned()));
+    let (_, expression) = &origin;
+    let lookup_advice = for_failed_lookup(expression, language).map(str::to_owned);
+    sentences.extend(for_wrong_field(&[origin], input, language).or(lookup_advice));
+    Some(sentences.join("\n"))
+}
+
+/// Advice for an `undefined` value, if `expression` looks it up in a map, a list or an object.
+fn for_failed_lookup(expression: &str, language: Language) -> Option<&'static str> {
     let of_map = [
         "The map has no such key yet. Put a value there first, or give a default with `??`, as in \
          `map.get(key) ?? new Set()`.",
@@ -120,36 +143,40 @@ pub(super) fn for_undefined(
         "The list or the object has nothing at this index. Log the index, and test it before you use it.",
         "La liste ou l'objet n'a rien à cet indice. Affichez l'indice, et testez-le avant de l'utiliser.",
     ];
-    let known =
-        [(".get(", of_map), ("[", of_list)].into_iter().find(|(sign, _)| origin.1.contains(sign));
-    let known = known.map(|(_, advice)| language.choose(advice).to_owned());
-    sentences.extend(for_wrong_field(&[origin], input, language).or(known));
-    Some(sentences.join("\n"))
+    if expression.contains(".get(") {
+        Some(language.choose(of_map))
+    } else if expression.contains('[') {
+        Some(language.choose(of_list))
+    } else {
+        None
+    }
 }
 
-/// The expression with which a text ends, without parentheses and a type around it.
+/// The expression at the end of `text`, without a surrounding cast such as `(... as string)`.
 fn last_expression(text: &str) -> &str {
+    // Scan backwards to the first character outside brackets that cannot be part of the expression.
     let mut depth = 0_usize;
     let is_outside = |(_, letter): &(usize, char)| {
         match letter {
             ')' | ']' => depth += 1,
             '(' | '[' if depth > 0 => depth -= 1,
-            _ => return depth == 0 && !is_of_name(*letter) && !".!?#$".contains(*letter),
+            _ => return depth == 0 && !is_name_character(*letter) && !".!?#$".contains(*letter),
         }
         false
     };
     let start =
         text.char_indices().rev().find(is_outside).map_or(0, |(at, letter)| at + letter.len_utf8());
     let expression = text[start..].trim_matches(['!', '.']);
+
     let inner = expression.strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
     inner.and_then(|inner| inner.split_once(" as ")).map_or(expression, |(value, _)| value)
 }
 
-/// Python's `for key, value in table:`, which takes each key apart.
+/// Advice for Python's `for key, value in table:`, which unpacks each key because `.items()` is missing.
 pub(super) fn for_missing_items(lines: &[(usize, String)], language: Language) -> Option<String> {
     lines.iter().rev().find_map(|(number, line)| {
         let (names, table) = line.trim().strip_prefix("for ")?.strip_suffix(':')?.split_once(" in ")?;
-        let is_plain = table.chars().all(|letter| is_of_name(letter) || letter == '.');
+        let is_plain = table.chars().all(|letter| is_name_character(letter) || letter == '.');
         (is_plain && names.matches(',').count() == 1).then(|| {
             translate!(
                 language,

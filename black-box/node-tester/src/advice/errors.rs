@@ -1,8 +1,8 @@
-//! The slips that end a program with an error. An error that says what to change has no entry.
+//! Common mistakes that crash a program. Errors that already say what to change are not listed.
 
 use super::Slip;
 
-/// The first one that fits is used.
+/// The first matching entry is used, so specific entries come before general ones.
 pub(super) const SLIPS: &[Slip] = &[
     // Go
     Slip {

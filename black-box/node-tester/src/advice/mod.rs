@@ -1,8 +1,8 @@
-//! Advice for the ordinary slips of a learner, in both languages.
+//! Advice for slips, the ordinary programming mistakes of a learner, in English and in French.
 //!
-//! A slip is recognized by a phrase: in the error of the interpreter or the library (`errors`), or in a warning that
-//! the library or the shim has logged (`warnings`). `code` looks at the lines that have led to it.
-//! `cli/tests/real/slips` has a program for each.
+//! A slip is recognized by a phrase, either in an error from the interpreter or the library (`errors`), or in a warning
+//! that the library or the shim has logged (`warnings`). `code` inspects the source lines that led to the slip.
+//! `cli/tests/real/slips` contains an example program for each slip.
 
 mod code;
 mod errors;
@@ -13,14 +13,14 @@ use serde_json::Value;
 pub use self::code::lines_down_to;
 use crate::{explain::quote_line, language::Language, traceback::Traceback, translate};
 
-/// Begins a line of the log in which the library or the shim describes a likely slip.
+/// The prefix of a log line in which the library or the shim reports a likely slip.
 const WARNING_MARK: &str = "warning: ";
-/// Begins the lines that [`annotate`] adds below a warning.
+/// The prefix of the lines that [`annotate`] adds below a warning.
 const NOTE_MARK: &str = "note: ";
-/// The most warnings in an explanation.
+/// The maximum number of warnings in an explanation.
 const WARNINGS_MAX: usize = 3;
 
-/// For a program that has ended, or waits, without having answered `init`.
+/// Advice for a program that exits or blocks without answering `init`.
 pub const RUN_IS_MISSING: [&str; 2] = [
     "If you use the library, the last line of your program must be `node.run()`, with its parentheses, and outside \
      any function.",
@@ -28,9 +28,9 @@ pub const RUN_IS_MISSING: [&str; 2] = [
      et hors de toute fonction.",
 ];
 
-/// A slip that a text shows.
+/// A common mistake that can be recognized from the text of an error or a warning.
 struct Slip {
-    /// The text contains one of these phrases.
+    /// The slip matches a text that contains any of these phrases.
     signs: &'static [&'static str],
     /// What to change, in English and in French.
     advice: [&'static str; 2],
@@ -41,7 +41,7 @@ fn find(slips: &[Slip], text: &str, language: Language) -> Option<&'static str> 
     Some(language.choose(slip.advice))
 }
 
-/// What to change in a program that has crashed while it handled `input`.
+/// Advice for a program that crashed while handling `input`.
 pub(crate) fn for_traceback(
     traceback: &Traceback,
     input: Option<&str>,
@@ -51,16 +51,25 @@ pub(crate) fn for_traceback(
     let source = traceback.frames.first().map_or("", |frame| &frame.source);
     let lines = traceback.frames.first().map_or(&[][..], |frame| &frame.function);
     let input = input.and_then(|input| serde_json::from_str(input).ok()).unwrap_or(Value::Null);
-    let is_of_keys = error.starts_with("ValueError: ") && error.contains("values to unpack");
+
+    // Advice that refers to the learner's own code is preferred to general advice.
+    let specific = for_missing_field(error, source, &input, language)
+        .or_else(|| code::for_undefined(error, lines, &input, language));
+    if specific.is_some() {
+        return specific;
+    }
+
+    let is_unpacking_error =
+        error.starts_with("ValueError: ") && error.contains("values to unpack");
     let failing_line = &lines[lines.len().saturating_sub(1)..];
-    for_missing_field(error, source, &input, language)
-        .or_else(|| code::for_undefined(error, lines, &input, language))
-        .or_else(|| code::for_missing_items(failing_line, language).filter(|_| is_of_keys))
-        .or_else(|| find(errors::SLIPS, error, language).map(str::to_owned))
+    if is_unpacking_error && let Some(advice) = code::for_missing_items(failing_line, language) {
+        return Some(advice);
+    }
+    find(errors::SLIPS, error, language).map(str::to_owned)
 }
 
-/// The lines to log below a warning about a line of the program, if its cause may lie above that line: the code, and
-/// what is wrong in it. `read` returns the text of a file, and `input` is the message that is being handled.
+/// Returns notes to log below a warning whose cause may lie in earlier source lines. The notes quote those lines and
+/// point out the mistake. `read` returns the text of a file, and `input` is the message being handled.
 pub fn annotate(
     line: &str,
     read: impl FnOnce(&str) -> Option<String>,
@@ -73,20 +82,23 @@ pub fn annotate(
     if !is_of_receiver && !warning.contains("is NaN") {
         return None;
     }
+
     let lines = lines_down_to(&read(file)?, number.parse().ok()?);
     let cause = if is_of_receiver {
-        code::for_missing_items(&lines, language).filter(|_| warning.contains("`n`"))
+        // Python unpacks a key such as "n1" into "n" and "1", so the receiver `n` suggests a missing `.items()`.
+        if warning.contains("`n`") { code::for_missing_items(&lines, language) } else { None }
     } else {
         input.and_then(|input| {
             code::for_wrong_field(&lines, &serde_json::from_str(input).ok()?, language)
         })
     };
+
     let quoted =
         lines.iter().map(|(number, line)| format!("{number:>4} |{}", &quote_line(line)[1..]));
     Some(quoted.chain(cause).map(|note| format!("{NOTE_MARK}{note}")).collect())
 }
 
-/// Python's `KeyError`, if the line looks for a field of the message in the wrong place or by a wrong name.
+/// Advice for a Python `KeyError` that comes from reading a message's field in the wrong place or under the wrong name.
 fn for_missing_field(
     error: &str,
     source: &str,
@@ -99,15 +111,17 @@ fn for_missing_field(
     if !source.contains(&format!("[\"{key}\"]")) {
         return None;
     }
+
     let is_read_from_body = source.contains(&format!("[\"body\"][\"{key}\"]"));
     if body.contains_key(key) {
-        return (!is_read_from_body).then(|| {
-            translate!(
-                language,
-                "The fields of a message are in its body: `message[\"body\"][\"{key}\"]`.",
-                "Les champs d'un message sont dans son corps : `message[\"body\"][\"{key}\"]`."
-            )
-        });
+        if is_read_from_body {
+            return None;
+        }
+        return Some(translate!(
+            language,
+            "The fields of a message are in its body: `message[\"body\"][\"{key}\"]`.",
+            "Les champs d'un message sont dans son corps : `message[\"body\"][\"{key}\"]`."
+        ));
     }
     if is_read_from_body && input.get(key).is_some() {
         return Some(translate!(
@@ -116,16 +130,18 @@ fn for_missing_field(
             "`{key}` se trouve à côté du corps, et non dedans : `message[\"{key}\"]`."
         ));
     }
+
     let Some(similar) = body.keys().find(|field| is_misspelling(key, field)) else {
-        return is_read_from_body.then(|| {
-            translate!(
-                language,
-                "This message has no field `{key}`. Its sender must add it, or your handler must test for it, and \
+        if !is_read_from_body {
+            return None;
+        }
+        return Some(translate!(
+            language,
+            "This message has no field `{key}`. Its sender must add it, or your handler must test for it, and \
                  answer with `node.error`.",
-                "Ce message n'a pas de champ `{key}`. Son expéditeur doit l'ajouter, ou votre gestionnaire doit le \
+            "Ce message n'a pas de champ `{key}`. Son expéditeur doit l'ajouter, ou votre gestionnaire doit le \
                  vérifier, et répondre par `node.error`."
-            )
-        });
+        ));
     };
     Some(translate!(
         language,
@@ -139,7 +155,7 @@ fn for_warning(line: &str, language: Language) -> Option<&'static str> {
     find(warnings::SLIPS, line.strip_prefix(WARNING_MARK)?, language)
 }
 
-/// True if a line of a log is a warning, or a note about one.
+/// True if a log line is a warning, or a note that [`annotate`] has added to a warning.
 pub(crate) fn is_warning(line: &str) -> bool {
     let follows_up = |note: &str| note.contains(" | ") || note.ends_with("`.");
     for_warning(line, Language::English).is_some()
@@ -158,19 +174,22 @@ pub(crate) fn explain_warnings<'a>(
     while let Some(line) = log.next()
         && given.len() < WARNINGS_MAX
     {
-        let Some(advice) = for_warning(line, language).filter(|advice| !given.contains(advice))
-        else {
+        let Some(advice) = for_warning(line, language) else { continue };
+        if given.contains(&advice) {
             continue;
-        };
+        }
         given.push(advice);
+
         let warning = quote_line(&line[WARNING_MARK.len()..]);
         let mut lines = vec![title, warning.as_str()];
         while let Some(note) = log.next_if(|line| line.starts_with(NOTE_MARK)) {
             lines.push(&note[NOTE_MARK.len()..]);
         }
-        // A note that is no quoted line names the cause, which is better than the general advice.
+        // If the last note is not quoted code, it names the exact cause, and the general advice is unnecessary.
         let has_cause = lines[2..].last().is_some_and(|note| !note.contains(" | "));
-        lines.extend((!has_cause).then_some(advice));
+        if !has_cause {
+            lines.push(advice);
+        }
         paragraphs.push(lines.join("\n"));
     }
     paragraphs
@@ -202,7 +221,7 @@ mod tests {
     use super::is_misspelling;
 
     #[test]
-    fn a_misspelling_is_close_to_the_name_and_is_not_its_reply() {
+    fn similar_names_count_as_misspellings_but_a_request_type_and_its_reply_do_not() {
         for (one, other) in
             [("gosip", "gossip"), ("requestVote", "request_vote"), ("gossip-ok", "gossip_ok")]
         {

@@ -1,9 +1,9 @@
-//! The slips of which the library or the shim warns in the log. A correct program may do the same, so they are shown
-//! only with a failure.
+//! Slips that the library or the shim reports as warnings in the log. A correct program can trigger these warnings too,
+//! so they are only shown after a failure.
 
 use super::Slip;
 
-/// The first one that fits is used.
+/// The first matching entry is used.
 pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["has returned a body"],

@@ -1,10 +1,11 @@
-//! [`LabResponder`]: responds to the page of `archipel play` with a run of the lab. `simulator/player/src/responder.rs`
-//! lists the requests; only a lab also has `sequence`.
+//! [`LabResponder`]: serves a lab's run to the player page of `archipel play`. The requests are listed in
+//! `simulator/player/src/responder.rs`. Labs additionally support `sequence`.
 //!
 //! ```text
 //!   URL ── seed and actions ──▶ a whole run ──▶ Report ──▶ Timeline ──▶ what is drawn, at any step
 //! ```
-//! A request can choose only the seed, the actions and the language. An action makes a new run, from the beginning.
+//! A request can choose only the seed, the actions and the language. Adding an action repeats the run from the
+//! beginning.
 
 mod sentences;
 mod sequence;
@@ -19,9 +20,9 @@ pub(crate) use self::sentences::describe_event;
 use self::timeline::{Importance, Timeline};
 use crate::{action::Action, language::Language, options::Options, report::Report, trace::Event};
 
-/// The most actions of a run.
+/// The maximum number of actions in a run.
 const ACTIONS_MAX: usize = 2_000;
-/// The steps of the sequence diagram before and after the current one.
+/// How many steps the sequence diagram shows before and after the current step.
 const SEQUENCE_BEFORE: usize = 40;
 const SEQUENCE_AFTER: usize = 12;
 
@@ -30,7 +31,7 @@ pub type RunPrograms = Box<dyn FnMut(&Options, u64) -> Result<Arc<Report>, Strin
 /// The command line that repeats a run.
 pub type CommandLine = Box<dyn Fn(&Options, u64) -> String>;
 
-/// One page, with the run that it has opened.
+/// Answers the requests of one player page, and holds the run that the page has opened.
 pub struct LabResponder {
     options: Options,
     seed: u64,
@@ -46,7 +47,7 @@ impl fmt::Debug for LabResponder {
 }
 
 impl LabResponder {
-    /// A responder for runs with these options. The seed is used if the page names none.
+    /// Creates a responder for runs with these options. `seed` is the default if the page does not specify a seed.
     #[must_use]
     pub fn new(
         options: Options,
@@ -57,7 +58,7 @@ impl LabResponder {
         Self { options, seed, run_programs, command_line, timeline: None }
     }
 
-    /// What the address of the page says about a run: `--seed 7 --actions 500:power-cut:n1`.
+    /// The text that identifies a run in the page's URL, such as `--seed 7 --actions 500:power-cut:n1`.
     #[must_use]
     pub fn scenario(options: &Options, seed: u64) -> String {
         let actions: Vec<String> = options.actions.iter().map(Action::to_string).collect();
@@ -83,6 +84,8 @@ impl LabResponder {
             "mutants" => return Ok(json!({ "mutants": [] })),
             _ => {}
         }
+
+        // All other requests refer to the open run.
         let timeline = self.timeline.as_ref().ok_or("no run is open")?;
         let report = &timeline.report;
         let found = report.failure.is_some().then(|| report.explain());
@@ -102,17 +105,16 @@ impl LabResponder {
             })),
             "moment" => Ok(view::moment(timeline, requested_step(timeline, request)?)),
             "next" => {
-                let (before, after) = neighbours(timeline, request, 1)?;
-                Ok(
-                    json!({ "step": if request["by"] == -1 { before.first() } else { after.first() } }),
-                )
+                let Neighbours { earlier, later } = neighbours(timeline, request, 1)?;
+                let step = if request["by"] == -1 { earlier.first() } else { later.first() };
+                Ok(json!({ "step": step }))
             }
             "told" => {
                 let count = request["count"].as_u64().unwrap_or_default().min(1_000) as usize;
                 let steps = surroundings(timeline, request, count, count)?.into_iter();
-                Ok(
-                    json!({ "steps": steps.map(|step| view::summary(timeline, step)).collect::<Vec<_>>() }),
-                )
+                let summaries: Vec<Value> =
+                    steps.map(|step| view::summary(timeline, step)).collect();
+                Ok(json!({ "steps": summaries }))
             }
             "sequence" => {
                 let steps = surroundings(timeline, request, SEQUENCE_BEFORE, SEQUENCE_AFTER)?;
@@ -140,6 +142,7 @@ impl LabResponder {
         if options.actions.len() > ACTIONS_MAX {
             return Err(format!("a run has at most {ACTIONS_MAX} actions"));
         }
+
         let report = (self.run_programs)(&options, seed)?;
         let about = json!({
             "scenario": Self::scenario(&report.options, report.seed),
@@ -157,47 +160,49 @@ impl LabResponder {
     }
 }
 
-/// A scene has no clients of its own: its script sends all requests.
+/// True if the report comes from a scene. A scene has no workload clients, because its script sends all requests.
 const fn is_scene(report: &Report) -> bool {
     report.options.concurrency == 0
 }
 
-/// The step with the requested number, or the last one up to the requested moment.
+/// The step with the requested number, or the last step at or before the requested time.
 fn requested_step(timeline: &Timeline, request: &Value) -> Result<usize, String> {
     let steps = &timeline.report.trace.steps;
-    match request["us"].as_f64() {
-        Some(us) => Ok(steps
-            .partition_point(|step| step.at_ns <= (us * 1_000.0).round() as u64)
-            .saturating_sub(1)),
-        None => {
-            let step = request["step"].as_u64().and_then(|step| usize::try_from(step).ok());
-            step.filter(|step| *step < steps.len())
-                .ok_or_else(|| "there is no such step".to_owned())
-        }
+    if let Some(us) = request["us"].as_f64() {
+        let at_ns = (us * 1_000.0).round() as u64;
+        return Ok(steps.partition_point(|step| step.at_ns <= at_ns).saturating_sub(1));
+    }
+    match request["step"].as_u64().and_then(|step| usize::try_from(step).ok()) {
+        Some(step) if step < steps.len() => Ok(step),
+        _ => Err("there is no such step".to_owned()),
     }
 }
 
-/// Up to `count` steps before and after the requested one that are important enough, the nearest first.
-fn neighbours(
-    timeline: &Timeline,
-    request: &Value,
-    count: usize,
-) -> Result<(Vec<usize>, Vec<usize>), String> {
+/// The steps on both sides of a step, nearest first.
+struct Neighbours {
+    earlier: Vec<usize>,
+    later: Vec<usize>,
+}
+
+/// Finds up to `count` steps on each side of the requested step that have at least the requested importance.
+fn neighbours(timeline: &Timeline, request: &Value, count: usize) -> Result<Neighbours, String> {
     let step = requested_step(timeline, request)?;
     let least = request["weight"].as_u64().unwrap_or(Importance::Notable as u64);
     let is_important = |step: &usize| timeline.importance[*step] as u64 >= least;
-    let after = (step + 1..timeline.importance.len()).filter(is_important).take(count).collect();
-    Ok(((0..step).rev().filter(is_important).take(count).collect(), after))
+    Ok(Neighbours {
+        earlier: (0..step).rev().filter(is_important).take(count).collect(),
+        later: (step + 1..timeline.importance.len()).filter(is_important).take(count).collect(),
+    })
 }
 
-/// The requested step with so many important ones before and after it, in order.
+/// The requested step, with up to `before` important steps before it and `after` after it, in order.
 fn surroundings(
     timeline: &Timeline,
     request: &Value,
     before: usize,
     after: usize,
 ) -> Result<Vec<usize>, String> {
-    let (earlier, later) = neighbours(timeline, request, before.max(after))?;
+    let Neighbours { earlier, later } = neighbours(timeline, request, before.max(after))?;
     let earlier = earlier.into_iter().take(before).rev();
     Ok(earlier
         .chain([requested_step(timeline, request)?])
@@ -205,8 +210,8 @@ fn surroundings(
         .collect())
 }
 
-/// The scenario with actions right after a step. Later actions are dropped: they were meant for another course of
-/// events.
+/// Builds a scenario with new actions right after the requested step. Later actions are dropped, because the run now
+/// takes a different course.
 fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     let report = &timeline.report;
     let step = requested_step(timeline, request)?;
@@ -219,19 +224,20 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     if report.trace.steps[..=step].iter().any(|step| step.event == Event::TimeLimit) {
         return Ok(json!({ "refusal": "all faults end at the time limit" }));
     }
+
     let at_ns = report.trace.steps[step].at_ns + 1;
     let mut options = report.options.clone();
     options.actions.retain(|action| action.at_ns <= at_ns);
     for text in request["action"].as_str().unwrap_or_default().split(',') {
-        options.actions.extend(translate(text)?.map(|action| Action { at_ns, ..action }));
+        options.actions.extend(parse_page_action(text)?.map(|action| Action { at_ns, ..action }));
     }
-    Ok(
-        json!({ "scenario": LabResponder::scenario(&options, report.seed), "at": view::to_us(at_ns) }),
-    )
+    let scenario = LabResponder::scenario(&options, report.seed);
+    Ok(json!({ "scenario": scenario, "at": view::to_us(at_ns) }))
 }
 
-/// Translates an action of the page, such as `power-cut:1` or `heal:0-2`. The lab's disks need no repair.
-fn translate(text: &str) -> Result<Option<Action>, String> {
+/// Parses an action in the page's syntax, such as `power-cut:1` or `heal:0-2`. Ignores `repair-disk`, because a lab's
+/// disks never break.
+fn parse_page_action(text: &str) -> Result<Option<Action>, String> {
     let (verb, target) = text.split_once(':').ok_or("an action needs a target")?;
     let names = format!("n{}", target.replace('-', "-n").replace("to", "ton"));
     let text = match verb {

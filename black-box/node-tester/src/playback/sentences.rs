@@ -1,4 +1,4 @@
-//! A step of a run as a sentence.
+//! Describes a step of a run in one sentence.
 
 use crate::{
     disk,
@@ -9,17 +9,18 @@ use crate::{
     translate,
 };
 
-/// The most kinds of messages that a sentence lists.
+/// The maximum number of message types that a sentence lists.
 const LISTED_MAX: usize = 3;
 
 /// What happens in the step with this number.
 pub(crate) fn describe_event(report: &Report, number: usize, language: Language) -> String {
     let step = &report.trace.steps[number];
     let messages = &report.trace.messages;
-    // The disk's replies are planned in the step of their request.
+    // The trace records the disk's reply in the same step as the request, but the node did not send that reply.
     let is_of_actor = |sent: &&SentMessage| sent.from != Party::Service(disk::NAME);
     let sent: Vec<&SentMessage> = messages[step.sent.clone()].iter().filter(is_of_actor).collect();
     let list = list_messages(&sent, language);
+
     match step.event {
         Event::Start(node) => translate!(language, "n{node} starts.", "n{node} démarre."),
         Event::Turn(_, Some(input)) | Event::Service(input) => {
@@ -82,7 +83,7 @@ fn describe_response(report: &Report, index: usize, language: Language) -> Strin
     }
 }
 
-/// "`append` to n1, n2; `write_ok` to c3".
+/// Summarizes messages by type and receivers, such as "append to n1, n2; write_ok to c3".
 fn list_messages(messages: &[&SentMessage], language: Language) -> String {
     let groups: Vec<_> = messages.chunk_by(|one, other| one.kind == other.kind).collect();
     let describe = |group: &&[&SentMessage]| {

@@ -1,7 +1,7 @@
 //! The sequence diagram of some steps, as JSON for `sequence.js`.
 //!
-//! Each party has a lane, and all clients share one. A step has a row for each different message that it sends, so
-//! that every arrow begins at a label. An arrow ends at the row of the step that handles it.
+//! Each node and service has a lane, and all clients share one lane. A step has a row for each distinct message that it
+//! sends, so that every arrow begins at a label. An arrow ends at the row of the step that handles its message.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,18 +20,22 @@ use crate::{
     trace::{Event, Fate, Party, SentMessage},
 };
 
-/// The most rows for the messages of one step, and the most messages of a row.
+/// The maximum number of message rows for one step.
 const GROUPS_MAX: usize = 8;
+/// The maximum number of arrows that leave one row.
 const GROUP_MESSAGES_MAX: usize = 32;
+/// If the step at one end of an arrow is not shown, that end is drawn this many rows above the next shown row.
+const HIDDEN_STEP_OFFSET: f64 = 0.6;
 
-/// What the diagram needs of a whole run.
+/// Where the messages of a run are sent and handled. This index is computed once for all diagrams of the run.
 #[derive(Debug, Default)]
 pub(super) struct Routes {
-    /// The services that have a lane, after those of the clients and the nodes.
+    /// The services that have a lane. Their lanes follow the lanes of the clients and the nodes.
     services: Vec<&'static str>,
-    /// By message: the step that handles it.
+    /// Maps each message to the step that handles it.
     handled_in: BTreeMap<usize, usize>,
-    /// The messages that a step of their sender has sent. The others come from the disk, or from a scene's clients.
+    /// The messages whose sender has a step that sends them. This excludes messages from the disk and from a scene's
+    /// clients.
     has_origin: BTreeSet<usize>,
 }
 
@@ -51,8 +55,10 @@ impl Routes {
                 _ => {}
             }
         }
+
         for (number, step) in report.trace.steps.iter().enumerate() {
             let input = match step.event {
+                // A response step does not refer to its message, so the reply is found by client and time.
                 Event::Response(index) => {
                     replies.get(&(report.history[index].client + 1, step.at_ns)).copied()
                 }
@@ -69,9 +75,9 @@ impl Routes {
 struct Diagram<'a> {
     timeline: &'a Timeline,
     rows: Vec<Value>,
-    /// By step: the row at which its input arrives.
+    /// Maps each step to the row at which its input arrives.
     arrivals: BTreeMap<usize, usize>,
-    /// By message: the row at which it leaves.
+    /// Maps each message to the row at which it leaves.
     departures: BTreeMap<usize, f64>,
 }
 
@@ -80,7 +86,10 @@ pub(super) fn diagram(timeline: &Timeline, steps: &[usize]) -> Value {
     let arrivals = BTreeMap::new();
     let departures = BTreeMap::new();
     let mut diagram = Diagram { timeline, rows: Vec::new(), arrivals, departures };
-    steps.iter().for_each(|step| diagram.add_step(*step));
+    for step in steps {
+        diagram.add_step(*step);
+    }
+
     let nodes = (0..timeline.report.options.node_count).map(|node| Party::Node(node).to_string());
     let services = timeline.routes.services.iter().map(|name| (*name).to_owned());
     let lanes: Value = ["clients".to_owned()].into_iter().chain(nodes).chain(services).collect();
@@ -94,13 +103,14 @@ impl Diagram<'_> {
             Party::Client(_) => 0,
             Party::Node(node) => 1 + node,
             Party::Service(name) => {
-                let before = self.timeline.routes.services.iter().take_while(|it| **it != name);
+                let before =
+                    self.timeline.routes.services.iter().take_while(|service| **service != name);
                 1 + self.timeline.report.options.node_count + before.count()
             }
         }
     }
 
-    /// A row without a lane is a sentence across the diagram.
+    /// Adds a row in the lane of `party`. Without a party, the row is a sentence that spans the diagram.
     fn add_row(&mut self, step: usize, party: Option<Party>, text: &str) {
         let at = to_us(self.timeline.report.trace.steps[step].at_ns);
         let lane = party.map(|party| self.lane(party));
@@ -130,20 +140,22 @@ impl Diagram<'_> {
             Some(input) if !routes.has_origin.contains(&input) => {
                 self.add_messages(number, &[input]);
             }
-            // Its sender's step is not shown.
+            // If the sending step is not shown, the arrow begins between two rows.
             Some(input) => {
-                self.departures.entry(input).or_insert(self.rows.len() as f64 - 0.6);
+                self.departures.entry(input).or_insert(self.rows.len() as f64 - HIDDEN_STEP_OFFSET);
             }
             None => {}
         }
+
         let first_row = self.rows.len();
         self.arrivals.insert(number, first_row);
         let sent: Vec<usize> =
             step.sent.clone().filter(|sent| routes.has_origin.contains(sent)).collect();
-        // With a row of its own, an arriving arrow does not merge with the answer.
+        // The arrival gets its own row, so that its arrow does not overlap the arrow of the reply.
         if let Some(input) = step.event.input() {
             self.add_row(number, Some(messages[input].to), "");
         }
+
         let sentence = describe_event(report, number, timeline.language);
         let is_told = match step.event {
             Event::Turn(..) | Event::Service(_) | Event::Request(_) => false,
@@ -157,9 +169,14 @@ impl Diagram<'_> {
         if is_told {
             self.add_row(number, None, &sentence);
         }
+
         let is_alike =
             |one: &usize, other: &usize| messages[*one].text() == messages[*other].text();
-        sent.chunk_by(is_alike).take(GROUPS_MAX).for_each(|group| self.add_messages(number, group));
+        for group in sent.chunk_by(is_alike).take(GROUPS_MAX) {
+            self.add_messages(number, group);
+        }
+
+        // Every step needs at least one row.
         if self.rows.len() == first_row {
             let actor = match step.event {
                 Event::Turn(node, _) | Event::Start(node) => Some(Party::Node(node)),
@@ -167,6 +184,7 @@ impl Diagram<'_> {
             };
             self.add_row(number, actor, "");
         }
+
         if let Event::Turn(node, _) = step.event {
             self.rows[first_row]["state"] = changed_fields(timeline, node, number).into();
         }
@@ -176,13 +194,14 @@ impl Diagram<'_> {
         }
     }
 
-    /// An arrow whose end is not shown ends between two rows. Nothing handles what a scene's node sends.
+    /// The arrow for a message. It ends between two rows if the receiving step is hidden, and is horizontal if no step
+    /// handles the message.
     fn arrow(&self, number: usize, start: f64) -> Value {
         let SentMessage { from, to, fate, .. } = self.timeline.report.trace.messages[number];
         let end = self.timeline.routes.handled_in.get(&number).map_or(start, |step| {
             match self.arrivals.range(step..).next() {
                 Some((shown, row)) if shown == step => *row as f64,
-                Some((_, row)) => *row as f64 - 0.6,
+                Some((_, row)) => *row as f64 - HIDDEN_STEP_OFFSET,
                 None => self.rows.len() as f64,
             }
         });
@@ -191,7 +210,7 @@ impl Diagram<'_> {
     }
 }
 
-/// What a step has changed in the state that its node shows: `role: "leader", term: 2`.
+/// The fields of the node's shown state that a step has changed, such as `role: "leader", term: 2`.
 fn changed_fields(timeline: &Timeline, node: usize, step: usize) -> Option<String> {
     let (shown, before) = view::shown_state(timeline, node, step);
     let before = before?;

@@ -13,17 +13,17 @@ use crate::{
     trace::{Event, Fate, SentMessage, Step},
 };
 
-/// At which steps a reader stops.
+/// How interesting a step is. The player skips steps below the level that the user has chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Importance {
-    /// Only messages like the last ones, such as heartbeats.
+    /// The step only repeats earlier messages, such as heartbeats.
     Routine,
     Notable,
     /// Faults, and the steps that show the failure.
     TurningPoint,
 }
 
-/// The values of something, each with the step from which it holds.
+/// A value that changes during a run. Each entry holds the step of a change and the new value.
 #[derive(Clone, Debug)]
 pub(super) struct Track<T>(Vec<(usize, T)>);
 
@@ -38,10 +38,8 @@ impl<T> Track<T> {
 
     /// The values up to a step, the latest first.
     pub(super) fn back_from(&self, step: usize) -> impl Iterator<Item = &T> {
-        self.0[..self.0.partition_point(|(since, _)| *since <= step)]
-            .iter()
-            .rev()
-            .map(|(_, value)| value)
+        let count = self.0.partition_point(|(since, _)| *since <= step);
+        self.0[..count].iter().rev().map(|(_, value)| value)
     }
 
     pub(super) fn at(&self, step: usize) -> Option<&T> {
@@ -54,7 +52,7 @@ pub(super) struct Timeline {
     pub(super) report: Arc<Report>,
     /// The language of the page.
     pub(super) language: Language,
-    /// [`Report::marks`].
+    /// The sentences that relate steps to the failure, from [`Report::marks`].
     pub(super) marks: BTreeMap<usize, String>,
     pub(super) routes: Routes,
     pub(super) importance: Vec<Importance>,
@@ -62,10 +60,11 @@ pub(super) struct Timeline {
     pub(super) processes: Vec<Track<&'static str>>,
     /// For each node, the step that showed its state; `None` after a start or a crash.
     pub(super) shown: Vec<Track<Option<usize>>>,
-    /// For each client, its latest operation, and whether that has ended.
+    /// For each client, the index of its latest operation, and whether that operation has ended.
     pub(super) clients: Vec<Track<(usize, bool)>>,
     pub(super) links: Track<Vec<(usize, usize, LinkAction)>>,
-    /// For each message, the latest end of the flights up to it. All before the first later one have arrived.
+    /// For each message, the time by which it and all earlier messages have arrived. This allows a binary search for
+    /// the messages in flight.
     pub(super) landed_ns: Vec<u64>,
 }
 
@@ -84,12 +83,15 @@ impl Timeline {
             landed_ns: Vec::new(),
             report: Arc::clone(&report),
         };
+
+        // Replaying the faults on a network gives the state of the links at each step.
         let mut network = Network::new(&report.options, 0);
         let is_routine = report.trace.routine_steps();
         for message in &report.trace.messages {
             let landed_ns = timeline.landed_ns.last().copied().unwrap_or_default();
             timeline.landed_ns.push(landed_ns.max(timeline.flight_end_ns(message)));
         }
+
         for (number, step) in report.trace.steps.iter().enumerate() {
             timeline.follow_nodes(number, step);
             timeline.follow_links(number, &step.event, &mut network);
@@ -113,7 +115,7 @@ impl Timeline {
         timeline
     }
 
-    /// Until when a message is drawn. One that never arrives is drawn for the usual latency.
+    /// The time until which a message is drawn in flight. A message that never arrives is drawn for the mean latency.
     pub(super) fn flight_end_ns(&self, message: &SentMessage) -> u64 {
         match message.fate {
             Fate::Delivered(at_ns) | Fate::Missed(at_ns) => at_ns,
@@ -129,8 +131,8 @@ impl Timeline {
         };
         match step.event {
             Event::Start(node) | Event::Crash(node, _) => {
-                self.processes[node]
-                    .set(number, if step.event == Event::Start(node) { "up" } else { "down" });
+                let state = if step.event == Event::Start(node) { "up" } else { "down" };
+                self.processes[node].set(number, state);
                 self.shown[node].set(number, None);
             }
             Event::FaultStart(Fault::Pause(node))
@@ -160,13 +162,10 @@ impl Timeline {
             Event::TimeLimit => network.end_actions(),
             _ => return,
         }
+
         let count = self.processes.len();
         let pairs = (0..count).flat_map(|from| (0..count).map(move |to| (from, to)));
-        self.links.set(
-            number,
-            pairs
-                .filter_map(|(from, to)| Some((from, to, network.link_fault(from, to)?)))
-                .collect(),
-        );
+        let faulty = pairs.filter_map(|(from, to)| Some((from, to, network.link_fault(from, to)?)));
+        self.links.set(number, faulty.collect());
     }
 }

@@ -10,19 +10,19 @@ use crate::{
     trace::{Fate, Party, SentMessage},
 };
 
-/// The most clients in the picture.
+/// The maximum number of clients that are drawn.
 pub(super) const CLIENTS_MAX: usize = 10;
-/// The most messages in the picture, and in the list of a step.
+/// The maximum number of messages that are drawn in flight, or listed for one step.
 const MESSAGES_MAX: usize = 300;
-/// The most entries of a shown log in the picture of Raft.
+/// The maximum number of Raft log entries that are drawn for a node.
 const ENTRIES_MAX: usize = 12;
 
-/// The page counts in microseconds.
+/// Converts to microseconds, the unit of time that the page uses.
 pub(super) fn to_us(ns: u64) -> f64 {
     ns as f64 / 1_000.0
 }
 
-/// A step with its sentence.
+/// The time, importance and description of a step.
 pub(super) fn summary(timeline: &Timeline, step: usize) -> Value {
     let event = describe_event(&timeline.report, step, timeline.language);
     let sentences: Vec<&str> =
@@ -36,7 +36,7 @@ pub(super) fn summary(timeline: &Timeline, step: usize) -> Value {
     })
 }
 
-/// The cluster at a step.
+/// The state of the nodes, clients, links and messages at a step.
 pub(super) fn moment(timeline: &Timeline, number: usize) -> Value {
     let report = &timeline.report;
     let steps = &report.trace.steps;
@@ -49,34 +49,24 @@ pub(super) fn moment(timeline: &Timeline, number: usize) -> Value {
     let first = timeline.landed_ns.partition_point(|ns| *ns <= step.at_ns);
     let flights = (first..step.sent.end).filter_map(|number| flight(timeline, number, step.at_ns));
     let links = timeline.links.at(number).into_iter().flatten();
+    let until_ns = steps.get(number + 1).map_or(report.duration_ns, |next| next.at_ns);
+    let client_count = timeline.clients.len().min(CLIENTS_MAX);
+
     let mut moment = summary(timeline, number);
-    let details = [
-        (
-            "until",
-            json!(to_us(steps.get(number + 1).map_or(report.duration_ns, |next| next.at_ns))),
-        ),
-        ("steps", json!(steps.len())),
-        ("nodes", (0..report.options.node_count).map(|id| node(timeline, id, number)).collect()),
-        (
-            "clients",
-            (0..timeline.clients.len().min(CLIENTS_MAX))
-                .map(|id| client(timeline, id, number))
-                .collect(),
-        ),
-        ("flights", flights.take(MESSAGES_MAX).collect()),
-        ("links", links.map(|(from, to, fault)| json!([from, to, fault.name()])).collect()),
-        ("told", json!([])),
-        (
-            "lines",
-            input.into_iter().chain(step.sent.clone()).take(MESSAGES_MAX).map(line).collect(),
-        ),
-        ("stderr", json!(step.log)),
-    ];
-    details.into_iter().for_each(|(name, value)| moment[name] = value);
+    moment["until"] = json!(to_us(until_ns));
+    moment["steps"] = json!(steps.len());
+    moment["nodes"] = (0..report.options.node_count).map(|id| node(timeline, id, number)).collect();
+    moment["clients"] = (0..client_count).map(|id| client(timeline, id, number)).collect();
+    moment["flights"] = flights.take(MESSAGES_MAX).collect();
+    moment["links"] = links.map(|(from, to, fault)| json!([from, to, fault.name()])).collect();
+    moment["told"] = json!([]);
+    moment["lines"] =
+        input.into_iter().chain(step.sent.clone()).take(MESSAGES_MAX).map(line).collect();
+    moment["stderr"] = json!(step.log);
     moment
 }
 
-/// A message between nodes that is on its way at this time.
+/// Describes a message if it is in flight between two nodes at `now_ns`.
 fn flight(timeline: &Timeline, number: usize, now_ns: u64) -> Option<Value> {
     let message = &timeline.report.trace.messages[number];
     let SentMessage { from: Party::Node(from), to: Party::Node(to), kind, sent_ns, .. } = message
@@ -89,12 +79,13 @@ fn flight(timeline: &Timeline, number: usize, now_ns: u64) -> Option<Value> {
         _ => "arrives",
     };
     let end_ns = timeline.flight_end_ns(message);
-    (end_ns > now_ns && from != to).then(|| {
-        json!([number, from, to, kind, message.text(), to_us(*sent_ns), to_us(end_ns), fate])
-    })
+    if end_ns <= now_ns || from == to {
+        return None;
+    }
+    Some(json!([number, from, to, kind, message.text(), to_us(*sent_ns), to_us(end_ns), fate]))
 }
 
-/// The state that a node shows at a step, and the one before if this step has changed it.
+/// The state that a node shows at a step, and its previous state if this step has changed it.
 pub(super) fn shown_state(timeline: &Timeline, id: usize, step: usize) -> (Value, Option<Value>) {
     let parse = |shown_at: &Option<usize>| {
         let text = timeline.report.trace.steps[(*shown_at)?].shown.as_ref()?;
@@ -110,11 +101,14 @@ pub(super) fn shown_state(timeline: &Timeline, id: usize, step: usize) -> (Value
 
 fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
     let (shown, before) = shown_state(timeline, id, step);
+
+    // A node that shows a role and a term is drawn as a Raft node.
     let role =
         shown["role"].as_str().filter(|role| ["leader", "candidate", "follower"].contains(role));
     let raft = role.zip(shown["term"].as_u64());
-    let log = raft.and_then(|_| raft_log(&shown));
+    let log = if raft.is_some() { raft_log(&shown) } else { None };
     let commit = shown["commit"].as_u64().unwrap_or_default();
+
     json!({
         "id": id,
         "name": Party::Node(id).to_string(),
@@ -130,18 +124,16 @@ fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
     })
 }
 
-/// The last entries of a shown `log`, each as its index, its term and a text. An entry is a term, or an object with
-/// one.
+/// The last entries of the `log` that a node shows, each as `[index, term, text]`. The node may show an entry as a bare
+/// term, or as an object with a `term`.
 fn raft_log(shown: &Value) -> Option<Vec<Value>> {
     let entries = shown["log"].as_array()?;
     let first_index = shown["first_index"].as_u64().unwrap_or(1);
     let entry = |(offset, entry): (usize, &Value)| {
         let text = if entry["op"].is_null() { String::new() } else { abbreviate(&entry["op"], 16) };
-        Some(json!([
-            first_index.saturating_add(offset as u64),
-            entry.as_u64().or_else(|| entry["term"].as_u64())?,
-            text
-        ]))
+        let index = first_index.saturating_add(offset as u64);
+        let term = entry.as_u64().or_else(|| entry["term"].as_u64())?;
+        Some(json!([index, term, text]))
     };
     entries.iter().enumerate().skip(entries.len().saturating_sub(ENTRIES_MAX)).map(entry).collect()
 }
@@ -162,6 +154,7 @@ fn client(timeline: &Timeline, id: usize, step: usize) -> Value {
             (timeline.language.choose(["timeout", "sans réponse"]).to_owned(), "unknown")
         }
     };
+
     let request = format_body(&operation.request);
     let outcome = operation.describe_outcome(timeline.language);
     json!({

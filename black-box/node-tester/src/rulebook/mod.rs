@@ -1,11 +1,12 @@
-//! [`Rulebook`]: everything with which one lab tests a program. Its scenes and its workload act, and its models judge.
+//! [`Rulebook`]: the tests and rules of one lab. Scenes and a workload drive the program, and models judge its
+//! messages.
 //!
 //! ```text
 //!   written scenes ───┐                         ┌─▶ the node's own Model     what it may say, after what it has heard
 //!   generated scenes ─┼─ each turn ─▶ Referee ──┼─▶ the invariants           what the nodes may say together
 //!   random runs ──────┘                         └─▶ Replies                  no request gets contradictory replies
 //! ```
-//! So a rule is coded once, in one of these, and holds in every kind of test.
+//! Each rule is thus implemented once, and applies in every kind of test.
 
 /// A [`RuleViolation`]: `violation!(at, ONE_VOTE, "You voted twice.", "Vous avez voté deux fois.")`.
 #[macro_export]
@@ -47,17 +48,18 @@ use crate::{
 pub struct Rulebook {
     /// The name of the lab.
     pub lab: &'static str,
-    /// Its rules, beside those of all labs. Labs may share a list.
+    /// The lab's rules, in addition to the rules common to all labs. Several labs may share a list.
     pub rules: &'static [&'static [Rule]],
-    /// Creates the model of a node; `None` if that node runs another lab's program, or the protocol is free.
+    /// Creates the model of a node. Returns `None` if the node runs another lab's program, or if the lab prescribes no
+    /// protocol.
     pub model: CreateModel,
-    /// Its own workload, if it has one, which also has the invariants of its cluster.
+    /// The lab's own workload, if any. The workload also defines the invariants of the cluster.
     pub workload: Option<WorkloadKind>,
     /// True if the programs of different authors can form a cluster. `lab serve` then checks the invariants too.
     pub mixes_programs: bool,
-    /// Its written scenes. They need only what this lab and the earlier ones have built.
+    /// The lab's written scenes. They only test features from this lab and earlier labs.
     pub scenes: &'static [Scene],
-    /// The suite and the group under which `lab scenes` offers them.
+    /// The suite and the group under which `lab scenes` lists the scenes.
     pub group: (&'static str, &'static str),
     /// Plays the peers and clients of a node with random steps.
     pub generator: Option<Generator>,
@@ -70,13 +72,13 @@ impl Rulebook {
         self.workload?.invariants()
     }
 
-    /// The rules of all labs, and then its own.
+    /// The rules common to all labs, followed by this lab's rules.
     pub fn all_rules(&self) -> impl Iterator<Item = &'static Rule> + use<> {
         let common: [&[Rule]; 3] = [scenes::RULES, &[REPLY], replies::RULES];
         common.into_iter().chain(self.rules.iter().copied()).flatten()
     }
 
-    /// A copy of a scene that this rulebook judges. Like a lab, it is never freed.
+    /// Returns a copy of `scene` that is judged by this rulebook. The copy is leaked, like the lab that it belongs to.
     #[must_use]
     pub fn judging(&'static self, scene: &Scene) -> &'static Scene {
         Box::leak(Box::new(Scene { rulebook: Some(self), ..*scene }))
@@ -100,7 +102,7 @@ impl Eq for Rulebook {}
 /// Something that every correct program does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
-    /// A short name for programs, such as `one-vote`.
+    /// A machine-readable name, such as `one-vote`.
     pub name: &'static str,
     /// The rule and its reason, in one or two sentences, in English and in French.
     pub text: [&'static str; 2],

@@ -1,13 +1,14 @@
-//! [`Model`]: rules, as a judge of every message that a node sends.
+//! [`Model`]: checks every message that a node sends against the rules of a lab.
 //!
-//! What a node has received and flushed determines what it may say. A model follows that, and the first message that
-//! is not justified is the failure.
+//! What a node has received and flushed determines what it may send. A model tracks this state, and reports the first
+//! message that the state does not justify.
 //!
 //! ```text
 //!   for each turn:  begin_turn ─▶ receive, if it has a message ─▶ send, for each message ─▶ end_turn
 //! ```
-//! A node may queue its input, so only what it sends shows what it has handled. That is also why a model works in real
-//! time, where a message may be read long after it was written. A model sees neither `init` nor the disk's messages.
+//! A node may queue its input, so only its output proves that it has handled a message. Models therefore also work in
+//! real time, where a node may read a message long after it was sent. A model sees neither `init` nor the disk's
+//! messages.
 
 use std::{any::Any, collections::BTreeMap};
 
@@ -30,19 +31,19 @@ pub trait Model: Any + Send {
     /// Judges a message of the node.
     ///
     /// # Errors
-    /// If nothing justifies it.
+    /// If the message breaks a rule.
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation>;
 
-    /// A turn has ended, or time has passed in a scene without one.
+    /// Called at the end of a turn, and when time has passed in a scene without any turn.
     ///
     /// # Errors
-    /// If something is overdue.
+    /// If the node has missed a deadline.
     fn end_turn(&mut self, _at: &Moment) -> Result<(), RuleViolation> {
         Ok(())
     }
 
-    /// In the invariants: what the model of a node is shown in place of this message. So a lab can add a message whose
-    /// meaning depends on what other nodes have sent.
+    /// Lets the invariants substitute another message before a node's model sees `message`. A lab needs this for a
+    /// message whose meaning depends on what other nodes have sent.
     fn restate(&self, _at: &Moment, _message: &Message) -> Option<Message> {
         None
     }
@@ -50,7 +51,7 @@ pub trait Model: Any + Send {
     /// The node starts again after the last of its [`Moment::power_cuts`].
     fn restart(&mut self, _at: &Moment) {}
 
-    /// What the node could do better, although it has broken no rule. It is asked for at the end of a scene.
+    /// Suggestions for a node that has broken no rule. Called at the end of a scene.
     fn advice(&self) -> Vec<&'static str> {
         Vec::new()
     }
@@ -59,23 +60,24 @@ pub trait Model: Any + Send {
 /// The kind of test in which a node is judged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Setting {
-    /// A written or generated scene. The lab plays all other nodes, and nothing delays this one.
+    /// A written or generated scene. The lab plays all other nodes, and the node under test is never paused.
     Scene,
     /// A random run, in which a pause or a wrong clock excuses a node that is late or early.
     Run,
     /// The final requests of a random run, long after all faults have ended.
     FinalPhase,
-    /// `lab serve`. The invariants are shown the messages between one node and its peers since that node's start, each
-    /// by [`Model::send`] in the name of its sender. They go on after a violation, and must keep their memory bounded.
+    /// A node under `lab serve`. The invariants see only the messages between this node and its peers since the node
+    /// started, each through [`Model::send`] on behalf of its sender. They keep running after a violation, and must use
+    /// bounded memory.
     Served,
 }
 
-/// A power cut, as its node's disk has seen it.
+/// A power cut, and its effect on the node's disk.
 #[derive(Clone, Copy, Debug)]
 pub struct PowerCut {
     /// When the node started again.
     pub restarted_ns: u64,
-    /// When the node had appended the first record that was erased, if any was.
+    /// When the first lost record had been appended; `None` if no record was lost.
     pub erased_since_ns: Option<u64>,
     /// The number of records that the node itself had deleted by then.
     pub deleted: usize,
@@ -90,20 +92,20 @@ pub struct Moment {
     pub names: Vec<String>,
     /// The time since the test began.
     pub now_ns: u64,
-    /// The number of the last message that was shown to a model, by which a violation cites it. The numbers grow.
+    /// The sequence number of the last message shown to a model. Violations cite messages by this number.
     pub event: usize,
-    /// The number of records on its disk, with the deleted ones.
+    /// The number of records on the node's disk, including deleted records.
     pub appended: usize,
-    /// How many of them are flushed.
+    /// The number of flushed records, including deleted records.
     pub durable: usize,
-    /// How many of them it has deleted.
+    /// The number of records that the node has deleted.
     pub deleted: usize,
-    /// Its power cuts so far, the earliest first.
+    /// The node's power cuts so far, oldest first.
     pub power_cuts: Vec<PowerCut>,
-    /// True if one of its timers may run in this turn.
+    /// True if one of the node's timers may fire in this turn.
     pub is_timer_due: bool,
-    /// True if the program runs by the wall clock. It then takes time to compute, and its turns say nothing about
-    /// what has caused a message. Only a deadline with a wide margin can be judged.
+    /// True if the program runs in real time. Computation then takes time, and turns do not show what caused a message,
+    /// so only generous deadlines can be enforced.
     pub is_real_time: bool,
     /// The kind of test.
     pub setting: Setting,
@@ -143,25 +145,25 @@ impl Moment {
         self.power_cuts.iter().find(|cut| cut.restarted_ns >= earlier_ns)
     }
 
-    /// True if the invariants are shown all that every node has ever sent.
+    /// True if the invariants see every message of every node since the test began.
     #[must_use]
     pub const fn sees_all_nodes(&self) -> bool {
         matches!(self.setting, Setting::Run | Setting::FinalPhase)
     }
 }
 
-/// The messages on which a violation relies, by [`Moment::event`]. Each may have a sentence that a random run tells in
-/// place of its body, such as "n1 votes for n0 in term 2."
+/// The messages that prove a violation, keyed by [`Moment::event`]. An optional sentence, such as "n1 votes for n0 in
+/// term 2.", replaces the message's body in the story of a random run.
 pub type Citations = BTreeMap<usize, Option<String>>;
 
-/// A broken rule. The macro `violation!` makes one.
+/// A broken rule, usually created with the `violation!` macro.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RuleViolation {
     /// The rule.
     pub rule: Rule,
     /// What the node has sent or left undone, and why that is wrong. It addresses the node as "you".
     pub sentence: String,
-    /// The story tells these messages, and may leave out all others.
+    /// The messages that the story must include. It may omit all others.
     pub citations: Citations,
     /// True if the message lacks a field or has a wrong one, so that a correct receiver may crash on it.
     pub is_malformed: bool,
@@ -174,7 +176,7 @@ impl RuleViolation {
         Self { rule, sentence, citations: Citations::new(), is_malformed: false }
     }
 
-    /// Adds earlier messages on which it relies.
+    /// Cites earlier messages as evidence.
     #[must_use]
     pub fn citing(mut self, events: impl IntoIterator<Item = usize>) -> Self {
         for event in events {
@@ -183,7 +185,7 @@ impl RuleViolation {
         self
     }
 
-    /// Adds such a message, with a sentence about it that names its nodes.
+    /// Cites an earlier message, with a sentence that describes it and names the nodes involved.
     #[must_use]
     pub fn citing_as(mut self, event: usize, sentence: String) -> Self {
         self.citations.insert(event, Some(sentence));

@@ -25,12 +25,12 @@ pub(crate) struct Turn<'a> {
 
 struct JudgedNode {
     at: Moment,
-    /// The lab's model comes first, because it can say more about a wrong reply.
+    /// The lab's model, followed by [`Replies`]. The lab's model comes first because it explains a wrong reply better.
     models: Vec<Box<dyn Model>>,
     wake_ns: Option<u64>,
-    /// The event of the message that it is handling.
+    /// The event number of the message that the node is handling.
     input: Option<usize>,
-    /// When each record on its disk was appended.
+    /// When each record on the node's disk was appended.
     appended_ns: Vec<u64>,
 }
 
@@ -38,7 +38,7 @@ struct JudgedNode {
 pub(crate) struct Referee {
     rulebook: Option<&'static Rulebook>,
     invariants: Option<Box<dyn Model>>,
-    /// What all nodes have in common.
+    /// The parts of a [`Moment`] that are the same for all nodes.
     common: Moment,
     nodes: BTreeMap<usize, JudgedNode>,
     /// The first violation, with the situation of the node that has broken the rule.
@@ -55,7 +55,7 @@ impl Referee {
         Self { rulebook, invariants, common, nodes: BTreeMap::new(), found: None }
     }
 
-    /// True if it has rules to judge, and none is broken yet.
+    /// True if there are rules to check and no rule has been broken yet.
     pub(crate) const fn is_judging(&self) -> bool {
         (self.rulebook.is_some() || self.invariants.is_some()) && self.found.is_none()
     }
@@ -69,7 +69,7 @@ impl Referee {
         models.flat_map(|model| model.advice()).collect()
     }
 
-    /// The node's model, or the invariants, if one of them has this type.
+    /// Finds the model of type `M` among the node's models and the invariants.
     pub(crate) fn model<M: Model>(&self, node: usize) -> Option<&M> {
         let own = self.nodes.get(&node).into_iter().flat_map(|node| &node.models);
         own.chain(&self.invariants).find_map(|model| (model.as_ref() as &dyn Any).downcast_ref())
@@ -79,7 +79,7 @@ impl Referee {
         self.common.setting = Setting::FinalPhase;
     }
 
-    /// Drops the models of a node, so that its next start is a first one.
+    /// Drops the models of a node, so that its next start counts as a first start rather than a restart.
     pub(crate) fn forget(&mut self, node: usize) {
         self.nodes.remove(&node);
     }
@@ -87,6 +87,7 @@ impl Referee {
     /// A node starts, for the first time or after a power cut.
     pub(crate) fn start(&mut self, turn: Turn<'_>) {
         if let Some(node) = self.nodes.get_mut(&turn.node) {
+            // `appended_ns` still includes the records that the power cut has erased.
             let erased_since_ns = node.appended_ns.get(turn.disk.record_count()).copied();
             node.at.power_cuts.push(PowerCut {
                 restarted_ns: turn.now_ns,
@@ -99,6 +100,7 @@ impl Referee {
                 Ok(())
             });
         }
+
         let name = self.common.names[turn.node].clone();
         let at = Moment { name, now_ns: turn.now_ns, ..self.common.clone() };
         let mut models = Vec::from_iter(self.rulebook.and_then(|rulebook| (rulebook.model)(&at)));
@@ -110,55 +112,63 @@ impl Referee {
         );
     }
 
-    /// `input` is the turn's message, with the number by which it is cited.
+    /// Begins a turn. `input` is the received message, if any, and its event number.
     pub(crate) fn begin_turn(&mut self, turn: Turn<'_>, input: Option<(usize, &Message)>) {
         let Some(node) = self.nodes.get_mut(&turn.node) else { return };
         // An interpreter may round the time of a timer to milliseconds.
         node.at.is_timer_due = input.is_none()
             || node.at.is_real_time
             || node.wake_ns.is_some_and(|wake_ns| wake_ns <= turn.now_ns + MILLISECOND_NS);
+
         let input = input.filter(|(_, message)| is_judged(&message.src));
         node.input = input.map(|(event, _)| event);
         self.common.event = input.map_or(self.common.event, |(event, _)| event);
         self.consult(turn, input.map(|(_, message)| message), |model, at, message| {
             model.begin_turn(at);
-            message.inspect(|message| model.receive(at, message));
+            if let Some(message) = message {
+                model.receive(at, message);
+            }
             Ok(())
         });
     }
 
+    /// Judges a sent message. A violation automatically cites this message and the input of the turn.
     pub(crate) fn send(&mut self, turn: Turn<'_>, event: usize, message: &Message) {
-        if is_judged(&message.dest) {
-            self.common.event = event;
-            let input = self.nodes.get(&turn.node).and_then(|node| node.input);
-            self.consult(turn, Some(message), |model, at, shown| {
-                model
-                    .send(at, shown.unwrap_or(message))
-                    .map_err(|it| it.citing([event]).citing(input))
-            });
+        if !is_judged(&message.dest) {
+            return;
         }
+        self.common.event = event;
+        let input = self.nodes.get(&turn.node).and_then(|node| node.input);
+        self.consult(turn, Some(message), |model, at, shown| {
+            let result = model.send(at, shown.unwrap_or(message));
+            result.map_err(|violation| violation.citing([event]).citing(input))
+        });
     }
 
     pub(crate) fn end_turn(&mut self, turn: Turn<'_>, wake_ns: Option<u64>) {
         self.consult(turn, None, |model, at, _| model.end_turn(at));
         if let Some(node) = self.nodes.get_mut(&turn.node) {
-            (node.wake_ns, node.at.is_timer_due) = (wake_ns, node.at.is_real_time);
+            node.wake_ns = wake_ns;
+            node.at.is_timer_due = node.at.is_real_time;
         }
     }
 
-    /// After a violation the models no longer describe the nodes, so they are not asked again.
+    /// Updates the node's [`Moment`], and calls `ask` for its models and the invariants until one reports a violation.
     fn consult(
         &mut self,
         turn: Turn<'_>,
         message: Option<&Message>,
         mut ask: impl FnMut(&mut dyn Model, &Moment, Option<&Message>) -> Result<(), RuleViolation>,
     ) {
-        let is_judging = self.is_judging();
-        let Some(JudgedNode { at, models, appended_ns, .. }) =
-            self.nodes.get_mut(&turn.node).filter(|_| is_judging)
+        // After a violation, the models no longer match the state of the nodes.
+        if !self.is_judging() {
+            return;
+        }
+        let Some(JudgedNode { at, models, appended_ns, .. }) = self.nodes.get_mut(&turn.node)
         else {
             return;
         };
+
         at.now_ns = turn.now_ns;
         at.event = self.common.event;
         at.setting = self.common.setting;
@@ -166,6 +176,8 @@ impl Referee {
         at.durable = at.appended - turn.disk.unflushed();
         appended_ns.resize(at.appended, at.now_ns);
         at.deleted = turn.disk.deleted();
+
+        // The node's models see the restated message, while the invariants see the original.
         let restated = message.and_then(|message| self.invariants.as_ref()?.restate(at, message));
         let own = models.iter_mut().map(|model| (model, restated.as_ref().or(message)));
         let mut all = own.chain(self.invariants.iter_mut().map(|model| (model, message)));

@@ -1,7 +1,7 @@
-//! [`Replies`]: the rule of all labs that a request never gets two contradictory replies.
+//! [`Replies`]: checks, in every lab, that a request never gets two contradictory replies.
 //!
-//! A node may repeat a reply, and may follow an error that leaves the outcome unknown with the result. A request that
-//! has arrived several times may get as many different replies.
+//! A node may repeat a reply, and may send the result after an indefinite error. A request that arrived several times
+//! may get a different reply for each arrival.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{Model, Moment, RuleViolation};
 use crate::{explain::format_body, message::Message};
 
-/// The errors after which a request may have been carried out, or not: a timeout and a crash.
+/// The codes of the errors that leave the outcome of a request unknown: timeout and crash.
 const INDEFINITE_CODES: [i64; 2] = [0, 13];
 
 rules! {
@@ -31,9 +31,10 @@ struct Exchange {
 
 /// The requests that one node has received, and its replies.
 pub(super) struct Replies {
-    /// Where the protocol is free, the replies between nodes mean whatever their program says.
+    /// Whether replies to peers are checked too. They are not if each program may define its own protocol between
+    /// nodes.
     includes_peers: bool,
-    /// By the sender and the `msg_id` of the request.
+    /// The exchanges, keyed by the sender and the `msg_id` of the request.
     exchanges: BTreeMap<(String, u64), Exchange>,
 }
 
@@ -43,7 +44,7 @@ impl Replies {
     }
 }
 
-/// What a reply says about the outcome; `None` if it says nothing.
+/// The outcome that a reply reports, in a comparable form; `None` if it reports no definite outcome.
 fn outcome(reply: &Message, request_kind: &str) -> Option<Value> {
     if reply.kind() == "error" {
         let code = reply.body["code"].as_i64().filter(|code| !INDEFINITE_CODES.contains(code))?;
@@ -75,11 +76,16 @@ impl Model for Replies {
         };
         let is_new = |outcome: &Value| replies.iter().all(|(_, earlier)| earlier != outcome);
         let Some(outcome) = outcome(message, kind).filter(is_new) else { return Ok(()) };
-        let Some((event, first)) = replies.last().filter(|_| replies.len() >= arrivals.len())
-        else {
-            replies.push((at.event, outcome));
-            return Ok(());
+
+        // Each arrival of the request permits one distinct reply.
+        let (event, first) = match replies.last() {
+            Some(last) if replies.len() >= arrivals.len() => last,
+            _ => {
+                replies.push((at.event, outcome));
+                return Ok(());
+            }
         };
+
         let src = &message.dest;
         let first = format_body(first);
         let second = format_body(&outcome);
@@ -100,7 +106,7 @@ mod tests {
     use super::{Message, Model, Moment, Replies};
     use crate::{language::Language, rulebook::Setting};
 
-    /// True if a node may send these replies to a `take` that has arrived so often.
+    /// True if a node may send these replies to a `take` request that has arrived `arrivals` times.
     fn is_legal(src: &str, arrivals: usize, replies: &[Value]) -> bool {
         let at =
             Moment::new("n0", &["n0", "n1"].map(String::from), Setting::Run, Language::English);
@@ -109,7 +115,8 @@ mod tests {
             judge.receive(&at, &Message::new(src, "n0", json!({ "type": "take", "msg_id": 7 })));
         }
         replies.iter().cloned().zip(1..).all(|(mut body, msg_id)| {
-            (body["msg_id"], body["in_reply_to"]) = (json!(msg_id), json!(7));
+            body["msg_id"] = json!(msg_id);
+            body["in_reply_to"] = json!(7);
             judge.send(&at, &Message::new("n0", src, body)).is_ok()
         })
     }

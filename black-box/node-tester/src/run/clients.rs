@@ -1,11 +1,11 @@
-//! [`Clients`]: when requests begin, which client sends them, and how they end. Each client has one request open.
+//! [`Clients`]: when requests begin, which client sends them, and how they end. A client has at most one open request.
 
 use std::collections::VecDeque;
 
 use kernel::Rng;
 use serde_json::Value;
 
-use super::{Phase, Planned, Run};
+use super::{EventKey, Phase, Planned, Run};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
     history::{Moment, Operation, Outcome},
@@ -17,9 +17,9 @@ use crate::{
 
 /// How long the final requests may go on.
 const FINAL_PHASE_NS: u64 = 10 * SECOND_NS;
-/// In a run with bursts, one of so many requests is sent together with the one before it.
+/// In a run with bursts, one in this many requests is sent at the same time as the previous request.
 const BURST_PERIOD: u64 = 4;
-/// The code of an error that has none: a crash, whose outcome is unknown.
+/// The code that replaces an invalid error code. It means "crash", which leaves the outcome unknown.
 const CRASH: i64 = 13;
 
 #[derive(Debug)]
@@ -28,11 +28,13 @@ pub(super) struct Clients {
     rng: Rng,
     /// When requests began.
     pub(super) began_ns: u64,
-    /// The number and the time of the next planned request.
-    next: (u64, u64),
-    /// True if that request is sent together with the one before it.
+    /// The number of the next planned request.
+    next_number: u64,
+    /// When the next planned request is due.
+    next_ns: u64,
+    /// True if the next planned request is sent at the same time as the previous request.
     continues_burst: bool,
-    /// The client that the last planned request was offered to first.
+    /// The preferred client of the last planned request.
     last_client: usize,
     /// Planned requests that wait for a free client, with their random numbers.
     backlog: VecDeque<(u64, Rng)>,
@@ -46,10 +48,17 @@ pub(super) struct Clients {
 #[derive(Clone, Debug, Default)]
 struct Client {
     msg_id: u64,
-    /// The index of its open operation, and the key of its timeout among the planned events.
-    open: Option<(usize, (u64, u64))>,
-    /// True while it may have more final requests.
+    open: Option<OpenOperation>,
+    /// True while the client may still send final requests.
     is_finishing: bool,
+}
+
+/// An operation that is waiting for its reply.
+#[derive(Clone, Copy, Debug)]
+struct OpenOperation {
+    /// The operation's index in the history.
+    index: usize,
+    timeout: EventKey,
 }
 
 impl Clients {
@@ -58,7 +67,8 @@ impl Clients {
             clients: vec![Client::default(); count],
             rng,
             began_ns: 0,
-            next: (0, 0),
+            next_number: 0,
+            next_ns: 0,
             continues_burst: false,
             last_client: 0,
             backlog: VecDeque::new(),
@@ -70,13 +80,13 @@ impl Clients {
 
     /// The indexes of the operations that have not ended.
     pub(super) fn open_operations(&self) -> impl Iterator<Item = usize> {
-        self.clients.iter().filter_map(|client| Some(client.open?.0))
+        self.clients.iter().filter_map(|client| Some(client.open?.index))
     }
 
-    /// Notes in the open operations of a node that it has crashed or is paused.
+    /// Marks the open operations at a node as interrupted, because the node has crashed or is paused.
     pub(super) fn interrupt(&mut self, node: usize) {
-        for (index, _) in self.clients.iter().filter_map(|client| client.open) {
-            let operation = &mut self.history[index];
+        for open in self.clients.iter().filter_map(|client| client.open) {
+            let operation = &mut self.history[open.index];
             operation.is_interrupted |= operation.node == node;
         }
     }
@@ -90,7 +100,9 @@ impl Clients {
 impl Run {
     pub(super) fn plan_first_request(&mut self) {
         self.clients.began_ns = self.now_ns;
-        self.clients.next = (self.options.races * REQUESTS_PER_RACE, self.now_ns);
+        // The lowest numbers are reserved for the requests of races.
+        self.clients.next_number = self.options.races * REQUESTS_PER_RACE;
+        self.clients.next_ns = self.now_ns;
         if self.options.rate > 0.0 {
             self.plan_request();
         }
@@ -108,41 +120,47 @@ impl Run {
         }
     }
 
-    /// Computing takes no virtual time, so requests overlap in a node only if they arrive together. That takes two
-    /// clients of one node.
+    /// True if some requests reach a node simultaneously, which is the only way for them to overlap in virtual time.
+    /// Bursts need at least two clients on one node.
     pub(super) const fn has_bursts(&self) -> bool {
         self.options.has_bursts && self.options.concurrency > self.options.node_count
     }
 
-    /// Intervals are uniform, as in Maelstrom. They count from the planned times, so a late loop keeps the rate.
+    /// Plans the next request after a uniformly distributed interval, as Maelstrom does. The interval starts at the
+    /// previous planned time, so processing delays do not lower the rate.
     fn plan_request(&mut self) {
         let mut rate = self.options.rate;
         if self.has_bursts() {
             self.clients.continues_burst = self.clients.rng.ratio(1, BURST_PERIOD);
+
+            // Requests within a burst have no interval, so the other intervals must be longer.
             rate -= rate / BURST_PERIOD as f64;
         }
         if !self.clients.continues_burst {
             let interval_ns_max = (2.0 * SECOND_NS as f64 / rate) as u64;
-            self.clients.next.1 += self.clients.rng.between(1, interval_ns_max.max(1));
+            self.clients.next_ns += self.clients.rng.between(1, interval_ns_max.max(1));
         }
-        self.plan(self.clients.next.1, Planned::Request);
+        self.plan(self.clients.next_ns, Planned::Request);
     }
 
     pub(super) fn begin_planned_request(&mut self) {
         if self.phase != Phase::Requests {
             return;
         }
-        let number = self.clients.next.0;
+
+        // The random draws also happen for a request that shrinking has removed, so that other requests stay the same.
+        let number = self.clients.next_number;
         let mut rng = self.clients.rng.fork();
-        self.clients.next.0 += 1;
-        let first = self.offer_request(&mut rng);
+        self.clients.next_number += 1;
+        let first = self.choose_preferred_client(&mut rng);
         self.plan_request();
         if !self.options.requests.contains(number) {
             return;
         }
+
         let clients = &self.clients.clients;
-        match (first..clients.len()).chain(0..first).find(|client| clients[*client].open.is_none())
-        {
+        let mut candidates = (first..clients.len()).chain(0..first);
+        match candidates.find(|client| clients[*client].open.is_none()) {
             Some(client) => self.begin_numbered_request(client, number, rng),
             // A short backlog evens out the intervals. A long one would become a burst after a timeout.
             None if (self.clients.backlog.len() as f64) < self.options.rate / 10.0 => {
@@ -152,8 +170,8 @@ impl Run {
         }
     }
 
-    /// The client that gets the planned request if it is free: any, or in a burst the next one of the same node.
-    fn offer_request(&mut self, rng: &mut Rng) -> usize {
+    /// Chooses the preferred client for a request: a random client, or within a burst the next client of the same node.
+    fn choose_preferred_client(&mut self, rng: &mut Rng) -> usize {
         let clients = &mut self.clients;
         let node_count = self.nodes.len();
         let any = rng.below(clients.clients.len() as u64) as usize;
@@ -175,15 +193,19 @@ impl Run {
         let index = self.clients.history.len();
         let node = client % self.nodes.len();
         let timeout_ns = self.now_ns + self.workload.timeout_ns();
-        self.plan(timeout_ns, Planned::RequestTimeout { operation: index });
+        let timeout =
+            self.plan_cancellable(timeout_ns, Planned::RequestTimeout { operation: index });
         let state = &mut self.clients.clients[client];
         state.msg_id += 1;
-        state.open = Some((index, (timeout_ns, self.planned_count)));
+        state.open = Some(OpenOperation { index, timeout });
+
         let from = Party::Client(client + 1);
         let message =
             Self::numbered(&from.to_string(), &self.names[node], request.clone(), state.msg_id);
         let start = self.clients.moment(self.now_ns);
         let is_final = self.phase > Phase::Draining;
+
+        // The outcome and the end are placeholders until the operation ends.
         let outcome = Outcome::Timeout;
         self.clients.history.push(Operation {
             client,
@@ -196,11 +218,12 @@ impl Run {
             is_interrupted: self.nodes[node].is_stopped(),
         });
         self.clients.origins.push(RequestOrigin { number, message: self.trace.messages.len() });
+
         self.trace.add_step(self.now_ns, Event::Request(index));
-        self.send((from, Party::Node(node)), message, None);
+        self.send(from, Party::Node(node), message, None);
     }
 
-    /// A client ignores everything but the reply to its open request.
+    /// Handles a message to a client, which ignores everything except the reply to its open request.
     pub(super) fn handle_reply(&mut self, client: usize, reply: Message) {
         let Some(Client { msg_id, open: Some(_), .. }) = self.clients.clients.get(client) else {
             return;
@@ -208,6 +231,7 @@ impl Run {
         if reply.in_reply_to() != Some(*msg_id) {
             return;
         }
+
         let outcome = if reply.kind() == "error" {
             let text = reply.body["text"].as_str().unwrap_or_default().to_owned();
             Outcome::Error { code: code::of(&reply.body).unwrap_or(CRASH), text }
@@ -226,7 +250,7 @@ impl Run {
     }
 
     fn end_operation(&mut self, client: usize, outcome: Outcome) {
-        let (index, timeout) =
+        let OpenOperation { index, timeout } =
             self.clients.clients[client].open.take().expect("an operation ends once");
         self.events.remove(&timeout);
         let end = self.clients.moment(self.now_ns);
@@ -234,6 +258,7 @@ impl Run {
         operation.outcome = outcome;
         operation.end = end;
         self.trace.add_step(self.now_ns, Event::Response(index));
+
         if let Some(request) = self.workload.follow_up(operation) {
             return self.begin_operation(client, request, self.clients.origins[index].number);
         }
@@ -277,7 +302,8 @@ impl Run {
     pub(super) fn begin_final_request(&mut self, client: usize) {
         let has_time =
             matches!(self.phase, Phase::FinalRequests { until_ns } if self.now_ns < until_ns);
-        match has_time.then(|| self.workload.final_request(client)).flatten() {
+        let request = if has_time { self.workload.final_request(client) } else { None };
+        match request {
             Some(request) => self.begin_operation(client, request, None),
             None => {
                 self.clients.clients[client].is_finishing = false;

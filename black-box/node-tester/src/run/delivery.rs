@@ -1,6 +1,6 @@
-//! The way of a message from its sender to a node, a client, a service or the disk.
+//! Delivers messages to nodes, clients, services and disks.
 
-use super::{NodeState, Planned, Run};
+use super::{NodeState, Planned, Run, network::Transit};
 use crate::{
     MILLISECOND_NS,
     disk::{self, Disk, DiskReply},
@@ -10,20 +10,20 @@ use crate::{
     translate,
 };
 
-/// How long the disk takes for what needs no flush.
+/// How long the disk takes to answer a request other than a flush.
 const DISK_LATENCY_NS: u64 = MILLISECOND_NS / 10;
 
 /// A message that has not been handled yet.
 #[derive(Debug)]
 pub(super) struct InFlight {
-    /// Its number in the trace.
+    /// The message's number in the trace.
     pub(super) number: usize,
     pub(super) from: Party,
     pub(super) to: Party,
     pub(super) message: Message,
     pub(super) bytes: usize,
-    /// Between a node and a service, and for `init`: the incarnation of the node. Its successor must not get the reply,
-    /// because it numbers its requests from the beginning.
+    /// For `init` and for messages to or from a service: the node's incarnation. A restarted node reuses `msg_id`s, so
+    /// it must not get replies meant for an earlier incarnation.
     incarnation: Option<u64>,
 }
 
@@ -42,6 +42,7 @@ impl Run {
         (self.names.get(node)? == name).then_some(Party::Node(node))
     }
 
+    /// Routes a node's message, or ends the run if its `src` or `dest` is invalid.
     pub(super) fn send_from_node(&mut self, node: usize, message: Message, cause: Option<usize>) {
         match (self.party(&message.src), self.party(&message.dest)) {
             (Some(Party::Node(_) | Party::Client(_)), Some(Party::Service(disk::NAME))) => {
@@ -50,62 +51,65 @@ impl Run {
             (_, Some(Party::Service(name)))
                 if name != disk::NAME && !self.options.services.contains(name) =>
             {
-                let sentence = translate!(
-                    self.options.language,
-                    "n{node} has sent a message to the service `{name}`, which this lab does not offer. Such a service \
-                     never fails and is never cut off, so it would solve the lab's problem in place of your nodes. Use \
-                     only what the lab's page names.",
-                    "n{node} a envoyé un message au service `{name}`, que ce TP ne propose pas. Un tel service n'est \
-                     jamais en panne ni isolé : il résoudrait le problème du TP à la place de vos nœuds. \
-                     N'utilisez que ce que cite la page du TP."
-                );
-                self.blame(node, "no-such-service", sentence);
+                self.blame_unavailable_service(node, name);
             }
             (Some(Party::Node(_) | Party::Client(_)), Some(to)) => {
-                self.send((Party::Node(node), to), message, cause);
+                self.send(Party::Node(node), to, message, cause);
             }
-            (_, to) => {
-                let (field, name) =
-                    if to.is_none() { ("dest", message.dest) } else { ("src", message.src) };
-                let name = abbreviate(&name.into(), 40);
-                let last = self.nodes.len() - 1;
-                let offered =
-                    services::NAMES.into_iter().filter(|it| self.options.services.contains(it));
-                let services = offered.chain([disk::NAME]).collect::<Vec<_>>().join(", ");
-                let sentence = translate!(
-                    self.options.language,
-                    "n{node} has sent a message whose `{field}` is {name}, but nobody has that name. The nodes are n0 \
-                     to n{last}, and the services are: {services}.",
-                    "n{node} a envoyé un message dont `{field}` vaut {name}, mais personne ne porte ce nom. Les nœuds \
-                     vont de n0 à n{last}, et les services sont : {services}."
-                );
-                self.blame(node, "bad-line", sentence);
-            }
+            (_, None) => self.blame_unknown_name(node, "dest", &message.dest),
+            (_, Some(_)) => self.blame_unknown_name(node, "src", &message.src),
         }
     }
 
+    fn blame_unavailable_service(&mut self, node: usize, name: &str) {
+        let sentence = translate!(
+            self.options.language,
+            "n{node} has sent a message to the service `{name}`, which this lab does not offer. Such a service \
+                     never fails and is never cut off, so it would solve the lab's problem in place of your nodes. Use \
+                     only what the lab's page names.",
+            "n{node} a envoyé un message au service `{name}`, que ce TP ne propose pas. Un tel service n'est \
+                     jamais en panne ni isolé : il résoudrait le problème du TP à la place de vos nœuds. \
+                     N'utilisez que ce que cite la page du TP."
+        );
+        self.blame(node, "no-such-service", sentence);
+    }
+
+    fn blame_unknown_name(&mut self, node: usize, field: &str, name: &str) {
+        let name = abbreviate(&name.into(), 40);
+        let last = self.nodes.len() - 1;
+        let offered =
+            services::NAMES.into_iter().filter(|service| self.options.services.contains(service));
+        let services = offered.chain([disk::NAME]).collect::<Vec<_>>().join(", ");
+        let sentence = translate!(
+            self.options.language,
+            "n{node} has sent a message whose `{field}` is {name}, but nobody has that name. The nodes are n0 \
+                     to n{last}, and the services are: {services}.",
+            "n{node} a envoyé un message dont `{field}` vaut {name}, mais personne ne porte ce nom. Les nœuds \
+                     vont de n0 à n{last}, et les services sont : {services}."
+        );
+        self.blame(node, "bad-line", sentence);
+    }
+
     /// Sends a message through the network.
-    pub(super) fn send(
-        &mut self,
-        (from, to): (Party, Party),
-        message: Message,
-        cause: Option<usize>,
-    ) {
+    pub(super) fn send(&mut self, from: Party, to: Party, message: Message, cause: Option<usize>) {
         let is_of_client = matches!((from, to), (Party::Client(_), _) | (_, Party::Client(_)));
         self.server_messages += u64::from(!is_of_client);
         let is_link = matches!((from, to), (Party::Node(_), Party::Node(_))) && from != to;
         let ns_left =
             (self.clients.began_ns + self.options.time_limit_ns).saturating_sub(self.now_ns);
-        match self.network.send((from, to), message.kind(), ns_left) {
-            Ok((latency_ns, _)) if is_link && self.scheduler.is_in_charge() => {
-                self.schedule((from, to), message, cause, latency_ns);
+
+        match self.network.send(from, to, message.kind(), ns_left) {
+            Ok(transit) if is_link && self.scheduler.is_in_charge() => {
+                self.schedule(from, to, message, cause, transit.latency_ns);
             }
-            Ok((latency_ns, Some(copy_ns))) if self.workload.may_copy(&message) => {
-                self.plan_arrival((from, to), message.clone(), cause, latency_ns);
-                self.plan_arrival((from, to), message, cause, copy_ns);
+            Ok(Transit { latency_ns, copy_latency_ns: Some(copy_ns) })
+                if self.workload.may_copy(&message) =>
+            {
+                self.plan_arrival(from, to, message.clone(), cause, latency_ns);
+                self.plan_arrival(from, to, message, cause, copy_ns);
                 self.trace.messages.last_mut().expect("it was just added").is_copy = true;
             }
-            Ok((latency_ns, _)) => self.plan_arrival((from, to), message, cause, latency_ns),
+            Ok(transit) => self.plan_arrival(from, to, message, cause, transit.latency_ns),
             Err(fate) => {
                 let (number, _) = self.trace.add_message((from, to), &message, self.now_ns, cause);
                 self.trace.messages[number].fate = fate;
@@ -116,19 +120,21 @@ impl Run {
 
     pub(super) fn plan_arrival(
         &mut self,
-        link: (Party, Party),
+        from: Party,
+        to: Party,
         message: Message,
         cause: Option<usize>,
         after_ns: u64,
     ) {
-        let in_flight = self.launch(link, message, cause);
+        let in_flight = self.launch(from, to, message, cause);
         self.plan(self.now_ns + after_ns, Planned::Arrival(in_flight));
     }
 
-    /// Records a message as sent. The caller plans its arrival, or finishes it.
+    /// Records a message as sent. The caller must either plan its arrival or call [`Self::finish_message`].
     pub(super) fn launch(
         &mut self,
-        (from, to): (Party, Party),
+        from: Party,
+        to: Party,
         message: Message,
         cause: Option<usize>,
     ) -> InFlight {
@@ -141,7 +147,9 @@ impl Run {
             _ => None,
         };
         self.usage.add_in_flight(bytes);
-        if let (Party::Node(node), Party::Node(_), false) = (from, to, self.options.is_real_time) {
+        if let (Party::Node(node), Party::Node(_)) = (from, to)
+            && !self.options.is_real_time
+        {
             self.check_repetition(node, number);
         }
         InFlight { number, from, to, message, bytes, incarnation }
@@ -153,12 +161,14 @@ impl Run {
     }
 
     pub(super) fn arrive(&mut self, in_flight: InFlight) {
+        // An action or the scheduler may have dropped the message while it was in flight.
         if self.trace.messages[in_flight.number].fate == Fate::Lost {
             return self.finish_message(&in_flight, Fate::Lost);
         }
         if let Party::Node(node) = in_flight.to {
             return self.arrive_at_node(node, in_flight);
         }
+
         self.finish_message(&in_flight, Fate::Delivered(self.now_ns));
         match (in_flight.from, in_flight.to) {
             (Party::Node(node), Party::Client(0)) => {
@@ -184,7 +194,7 @@ impl Run {
         }
     }
 
-    /// True if this is a request, and another one reaches the node at the same moment.
+    /// True if `message` is a client request, and another request reaches the node at the same moment.
     pub(super) fn is_inside_burst(&self, node: usize, message: &Message) -> bool {
         let is_request = |event: &Planned| match event {
             Planned::Arrival(InFlight { from: Party::Client(1..), to, .. }) => {
@@ -194,7 +204,11 @@ impl Run {
         };
         self.has_bursts()
             && matches!(self.party(&message.src), Some(Party::Client(1..)))
-            && self.events.range(..=(self.now_ns, u64::MAX)).any(|(_, event)| is_request(event))
+            && self
+                .events
+                .iter()
+                .take_while(|(key, _)| key.at_ns <= self.now_ns)
+                .any(|(_, event)| is_request(event))
     }
 
     fn call_service(&mut self, request: &InFlight) {
@@ -207,22 +221,25 @@ impl Run {
         if let Some(to) = self.party(&reply.dest)
             && !is_caller_gone
         {
-            self.send((request.to, to), reply, Some(request.number));
+            self.send(request.to, to, reply, Some(request.number));
         }
     }
 
-    /// The disk is part of the node's machine: it gets requests at once and in order, and no fault cuts it off.
+    /// Passes a request to the node's disk. The disk is local, so requests arrive immediately and network faults do not
+    /// apply.
     fn use_disk(&mut self, index: usize, request: &Message, cause: Option<usize>) {
         let node_party = Party::Node(index);
         let disk_party = Party::Service(disk::NAME);
         let (number, _) =
             self.trace.add_message((node_party, disk_party), request, self.now_ns, cause);
         self.trace.messages[number].fate = Fate::Delivered(self.now_ns);
+
         let node = &mut self.nodes[index];
         let (reply, at_ns) = match node.disk.handle(request) {
             DiskReply::None => return self.check_messages(),
             DiskReply::Now(reply) => (reply, self.now_ns + DISK_LATENCY_NS),
             DiskReply::Flush { through, reply } => {
+                // Flushes finish in order, even if a later flush draws a shorter duration.
                 node.flushed_at_ns =
                     node.flushed_at_ns.max(self.now_ns + Disk::flush_ns(&mut node.rng));
                 let at_ns = node.flushed_at_ns;
@@ -231,7 +248,7 @@ impl Run {
                 (reply, at_ns)
             }
         };
-        self.plan_arrival((disk_party, node_party), reply, Some(number), at_ns - self.now_ns);
+        self.plan_arrival(disk_party, node_party, reply, Some(number), at_ns - self.now_ns);
         self.check_messages();
     }
 

@@ -1,4 +1,4 @@
-//! Shows the turns of a run to its [`Referee`], and tells a violation by the messages that it cites.
+//! Shows the turns of a run to its [`Referee`], and converts a broken rule into the run's [`Violation`].
 
 use super::{Run, delivery::InFlight};
 use crate::{
@@ -15,9 +15,9 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(super) struct JudgedMessage {
     node: usize,
-    /// The step in which the node has received or sent it.
+    /// The step in which the node received or sent the message.
     step: usize,
-    /// Its number in the trace.
+    /// The message's number in the trace.
     number: usize,
     is_input: bool,
 }
@@ -32,10 +32,8 @@ pub(super) fn new_referee(options: &Options, names: &[String]) -> Referee {
 impl Run {
     fn consult(&mut self, node: usize, show: impl FnOnce(&mut Referee, Turn<'_>)) {
         if self.referee.is_judging() {
-            show(
-                &mut self.referee,
-                Turn { node, now_ns: self.now_ns, disk: &self.nodes[node].disk },
-            );
+            let turn = Turn { node, now_ns: self.now_ns, disk: &self.nodes[node].disk };
+            show(&mut self.referee, turn);
         }
     }
 
@@ -75,6 +73,7 @@ impl Run {
         let time = format_time(at.now_ns);
         let sentence = &violation.sentence;
         let node = self.names.iter().position(|other| other == name)?;
+
         let citations = violation.citations.clone();
         let is_now = |step: usize| self.trace.steps[step].at_ns == at.now_ns;
         let operation_of = |event: &usize| {
@@ -84,12 +83,15 @@ impl Run {
         let operations = citations.keys().filter_map(operation_of).collect();
         let mut facts: Vec<Fact> =
             citations.into_iter().filter_map(|(event, text)| self.fact(event, text)).collect();
+
+        // A missed deadline cites no message at the time of the violation, so the timer's turn is cited instead.
         if !facts.last().is_some_and(|last| is_now(last.step)) {
             let is_turn =
                 |step: &Step| step.at_ns == at.now_ns && step.event == Event::Turn(node, None);
             let step = self.trace.steps.iter().rposition(is_turn);
             facts.extend(step.map(|step| Fact { node, step, text: String::new() }));
         }
+
         Some(Violation {
             facts,
             operations,
@@ -108,10 +110,11 @@ impl Run {
         let JudgedMessage { node, step, number, is_input } = *self.judged.get(event)?;
         let message = self.trace.messages.get(number)?;
         let language = self.options.language;
-        let describe = || match is_input {
-            true => message.describe_arrival(language),
-            false => message.describe(language),
+        let text = match text {
+            Some(text) => text,
+            None if is_input => message.describe_arrival(language),
+            None => message.describe(language),
         };
-        Some(Fact { node, step, text: text.unwrap_or_else(describe) })
+        Some(Fact { node, step, text })
     }
 }

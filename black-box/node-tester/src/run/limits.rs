@@ -1,4 +1,4 @@
-//! The limits of a run: on its options, and on programs that send messages without end.
+//! Validates the options of a run, and stops programs that send messages endlessly.
 
 use std::collections::BTreeMap;
 
@@ -20,14 +20,14 @@ const REQUESTS_MAX: f64 = 1e6;
 const TIME_NS_MAX: u64 = 3_600 * SECOND_NS;
 const IN_FLIGHT_MAX: usize = 100_000;
 const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
-/// The number of latest messages among which the one that repeats is looked for.
+/// How many recent messages are examined to find the source of a flood.
 const SAMPLE: usize = 10_000;
-/// How often nodes may answer a message with the same one, or with the one that it answers, in virtual time.
+/// In virtual time, how many times in a row nodes may bounce identical messages back and forth.
 const REPETITIONS_MAX: u32 = 1_000;
-/// So many messages for each node may end a chain of at least `CHAIN_LENGTH`, in which each has caused the next.
+/// The maximum number of messages per node whose chain of causes is at least [`CHAIN_LENGTH`] messages long.
 const CHAINED_MAX: u64 = 4_000;
 const CHAIN_LENGTH: u32 = 50;
-/// After a node has broken a rule, a run may have so many more turns and messages, and some for each request.
+/// How many more turns or messages a run may use after a violation, in addition to an allowance per request.
 const WORK_AFTER_VIOLATION: u64 = 10_000;
 const WORK_AFTER_VIOLATION_PER_REQUEST: u64 = 30;
 
@@ -87,26 +87,36 @@ fn requests(options: &Options) -> f64 {
     options.rate * options.time_limit_ns as f64 / SECOND_NS as f64 + of_races
 }
 
-/// What a run has used.
+/// Detects identical messages that nodes bounce back and forth.
+#[derive(Clone, Copy, Debug, Default)]
+struct Repetition {
+    /// The [`content_hash`] of a message.
+    hash: u32,
+    /// The number of consecutive repetitions that end with this message.
+    count: u32,
+}
+
+/// The turns and messages that a run has used so far.
 #[derive(Debug)]
 pub(super) struct Usage {
     turns: u64,
-    /// The most turns, and the most messages. It leaves room for nodes that poll every millisecond, and for a hundred
-    /// messages for each node and request.
+    /// The limit on turns, which also applies to messages. It allows nodes to poll every millisecond, and each node to
+    /// send a hundred messages per request.
     budget: u64,
     /// The [`Run::work`] when the referee found a violation.
     work_at_violation: Option<u64>,
-    /// True if the run has ended early, because the nodes did too much after that.
+    /// True if the run was ended early because the nodes did too much work after a violation.
     pub(super) is_cut_short: bool,
     in_flight: usize,
     in_flight_bytes: usize,
-    /// By the number of a message between nodes: a hash of its content, and the length of the chain of repetitions
-    /// that ends with it.
-    repetitions: Vec<(u32, u32)>,
-    /// Only the runs of the course have one, and a limit on chains. Others may be load tests.
+    /// Indexed by message number. Only the entries of messages between nodes are filled in.
+    repetitions: Vec<Repetition>,
+    /// Limits the message rate, and enables the limit on chains. Only the course's runs have a gauge, because other
+    /// runs may be load tests.
     gauge: Option<FloodGauge>,
-    /// By the number of a message: the length of its chain of causes.
+    /// The length of each message's chain of causes, indexed by message number.
     chains: Vec<u32>,
+    /// The number of messages whose chain has reached [`CHAIN_LENGTH`].
     chained: u64,
 }
 
@@ -146,13 +156,13 @@ impl Usage {
 }
 
 impl Run {
-    /// The number of its turns so far, or that of its messages if it has more.
+    /// The number of turns or of messages so far, whichever is larger.
     #[must_use]
     pub fn work(&self) -> u64 {
         self.usage.turns.max(self.trace.messages.len() as u64)
     }
 
-    /// A run goes on after a violation, for its history and its figures. But a flood must not delay the verdict.
+    /// Ends a run that floods after a violation. Other runs continue, to complete their history and figures.
     fn limit_work_after_violation(&mut self) {
         if self.referee.found().is_none() {
             return;
@@ -174,7 +184,7 @@ impl Run {
         self.usage.gauge.as_ref().is_some_and(|gauge| gauge.overflows(self.now_ns))
     }
 
-    /// Counts what a node sends in the turn for this message, or for a timer.
+    /// Counts the messages of a turn against the flood limits. `input` is `None` in a timer's turn.
     pub(super) fn count_output(&mut self, input: Option<usize>, messages: usize) {
         let Usage { gauge: Some(gauge), chains, chained, .. } = &mut self.usage else { return };
         gauge.add_turn(self.now_ns, input.is_none(), messages);
@@ -202,21 +212,24 @@ impl Run {
         }
     }
 
-    /// Finds an endless exchange long before it has used the budget, which could take minutes.
+    /// Detects an endless exchange of identical messages early. Waiting for the budget to run out could take minutes.
     pub(super) fn check_repetition(&mut self, node: usize, number: usize) {
         let messages = &self.trace.messages;
         let repetitions = &mut self.usage.repetitions;
         let message = &messages[number];
         let hash = content_hash(&message.body);
-        repetitions.resize(number, (0, 0));
+        repetitions.resize(number, Repetition::default());
+
+        // A message is a repetition if it equals its cause (an echo) or its cause's cause (a ping-pong).
         let count = message.cause.map_or(0, |cause| {
-            let is_same = |earlier: usize| repetitions[earlier].0 == hash;
+            let is_same = |earlier: usize| repetitions[earlier].hash == hash;
             let repeats = is_same(cause) || messages[cause].cause.is_some_and(is_same);
-            if repeats { repetitions[cause].1 + 1 } else { 0 }
+            if repeats { repetitions[cause].count + 1 } else { 0 }
         });
-        repetitions.push((hash, count));
+        repetitions.push(Repetition { hash, count });
+
         if count == REPETITIONS_MAX {
-            let mut requests = messages.iter().filter(|it| matches!(it.from, Party::Client(_)));
+            let mut requests = messages.iter().filter(|sent| matches!(sent.from, Party::Client(_)));
             let is_forwarded = requests.any(|request| request.kind == message.kind);
             let advice = if is_forwarded { FORWARDING_ADVICE } else { FLOOD_ADVICE };
             let text = message.text();
@@ -233,13 +246,16 @@ impl Run {
         }
     }
 
+    /// Ends the run if its messages exceed any of the limits.
     pub(super) fn check_messages(&mut self) {
+        if self.phase == Phase::Ended {
+            return;
+        }
+
         let Usage { budget, in_flight, in_flight_bytes, chained, .. } = self.usage;
         let language = self.options.language;
         let megabytes = in_flight_bytes >> 20;
-        let excess = if self.phase == Phase::Ended {
-            return;
-        } else if in_flight > IN_FLIGHT_MAX || in_flight_bytes > IN_FLIGHT_BYTES_MAX {
+        let excess = if in_flight > IN_FLIGHT_MAX || in_flight_bytes > IN_FLIGHT_BYTES_MAX {
             translate!(
                 language,
                 "{in_flight} messages with {megabytes} MB are in flight",
@@ -267,14 +283,14 @@ impl Run {
         self.blame_busiest_sender(&excess, FLOOD_ADVICE);
     }
 
-    /// Follows the time without requests and faults before the final phase. Traffic that has kept growing then would
-    /// make the long runs of the lab take minutes.
+    /// Ends the run if traffic kept growing during the quiet period before the final phase. Such growth would make the
+    /// lab's long runs take minutes.
     pub(super) fn check_growth_at_rest(&mut self) {
         if self.usage.gauge.is_none() || self.referee.found().is_some() {
             return;
         }
         let rest_ns = self.now_ns - self.workload.settling_ns()..self.now_ns;
-        let sent_before = |ns| self.trace.messages.partition_point(|it| it.sent_ns < ns) as u64;
+        let sent_before = |ns| self.trace.messages.partition_point(|sent| sent.sent_ns < ns) as u64;
         if let Some((first, last)) = steady_growth(rest_ns, self.nodes.len(), sent_before) {
             let excess = translate!(
                 self.options.language,
@@ -296,6 +312,7 @@ impl Run {
         let Some(((node, to, kind), _)) = counts.into_iter().max_by_key(|(_, count)| *count) else {
             return;
         };
+
         let advice = language.choose(advice);
         let sentence = translate!(
             language,

@@ -4,9 +4,9 @@
 //!   Starting ── all nodes are ready ──▶ Requests and faults ── time limit: faults end ──▶ Draining
 //!   Draining ── no request is open ──▶ Ended, or: Settling ── 10 s ──▶ Final requests ──▶ Ended
 //! ```
-//! The run keeps planned events in the order of their times. [`Run::poll`] handles them until one needs a program, and
-//! returns that as a [`Command`]. So the same run works in virtual time, where the caller jumps to the next event, and
-//! in real time, where it waits for it.
+//! The run keeps a queue of planned events, ordered by time. [`Run::poll`] handles events until a program has to act,
+//! and then returns a [`Command`]. The same code thus works in virtual time, where the caller jumps to the next event,
+//! and in real time, where the caller waits.
 
 mod clients;
 mod delivery;
@@ -51,8 +51,7 @@ pub struct Run {
     seed: u64,
     now_ns: u64,
     phase: Phase,
-    /// The planned events by their time, and then by the order of their planning.
-    events: BTreeMap<(u64, u64), Planned>,
+    events: BTreeMap<EventKey, Planned>,
     planned_count: u64,
     commands: VecDeque<Command>,
     names: Vec<String>,
@@ -84,14 +83,21 @@ enum Phase {
     Ended,
 }
 
-/// An event that is planned. Those of a node name its incarnation, and are dropped if it has crashed since.
+/// The position of a planned event in the queue. Simultaneous events happen in the order in which they were planned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct EventKey {
+    at_ns: u64,
+    sequence: u64,
+}
+
+/// A future event. An event with an `incarnation` is ignored if its node has crashed since the event was planned.
 #[derive(Debug)]
 enum Planned {
     Arrival(delivery::InFlight),
     Timer {
         node: usize,
     },
-    /// The node handles the next message that has waited for it.
+    /// The node handles the next message in its inbox.
     Inbox {
         node: usize,
     },
@@ -135,6 +141,8 @@ impl Run {
         limits::check_options(options)?;
         let mut rng = Rng::new(seed);
         let names: Vec<String> = (0..options.node_count).map(node_name).collect();
+        let is_swarm = options.first_swarm_seed.is_some_and(|first| seed >= first);
+        // The fields draw from `rng` in this order, so reordering them would change the run of every seed.
         let mut run = Self {
             options: options.clone(),
             seed,
@@ -147,11 +155,7 @@ impl Run {
             workload: workloads::create(options)?,
             network: Network::new(options, rng.next()),
             services: Services::new(rng.next()),
-            faults: fault::plan(
-                options,
-                rng.next(),
-                options.first_swarm_seed.is_some_and(|first| seed >= first),
-            ),
+            faults: fault::plan(options, rng.next(), is_swarm),
             nodes: (0..options.node_count).map(|_| Node::new(rng.fork())).collect(),
             scheduler: Scheduler::new(rng.next()),
             armed_kill: None,
@@ -163,11 +167,13 @@ impl Run {
             judged: Vec::new(),
             names,
         };
-        options
-            .actions
-            .iter()
-            .for_each(|action| run.plan(action.at_ns, Planned::Action(action.kind)));
-        (0..options.node_count).for_each(|node| run.start_node(node));
+
+        for action in &options.actions {
+            run.plan(action.at_ns, Planned::Action(action.kind));
+        }
+        for node in 0..options.node_count {
+            run.start_node(node);
+        }
         Ok(run)
     }
 
@@ -177,27 +183,30 @@ impl Run {
         if self.phase == Phase::Ended {
             None
         } else if self.commands.is_empty() {
-            self.events.first_key_value().map(|((at_ns, _), _)| *at_ns)
+            self.events.first_key_value().map(|(key, _)| key.at_ns)
         } else {
             Some(self.now_ns)
         }
     }
 
-    /// Handles the events that are due at `now_ns`, until one of them needs a program.
+    /// Handles the events that are due at `now_ns`, and returns as soon as there is a command for the caller.
     pub fn poll(&mut self, now_ns: u64) -> Option<Command> {
         self.now_ns = self.now_ns.max(now_ns);
         while self.phase != Phase::Ended {
             if let Some(command) = self.commands.pop_front() {
                 return Some(command);
             }
-            let event =
-                self.events.first_entry().filter(|event| event.key().0 <= self.now_ns)?.remove();
+            let next = self.events.first_entry()?;
+            if next.key().at_ns > self.now_ns {
+                return None;
+            }
+            let event = next.remove();
             self.handle(event);
         }
         None
     }
 
-    /// Takes what a node has written. In virtual time, each [`Command::Turn`] must be followed by exactly one call.
+    /// Processes a node's output. In virtual time, each [`Command::Turn`] must be followed by exactly one call.
     pub fn receive(&mut self, node: usize, now_ns: u64, output: Output) {
         self.now_ns = self.now_ns.max(now_ns);
         if self.phase != Phase::Ended && self.nodes[node].state != NodeState::Down {
@@ -216,6 +225,7 @@ impl Run {
         let Some(now_ns) = self.next_ns() else { return false };
         let result = match self.poll(now_ns) {
             Some(Command::Start { node, seed, clock }) => nodes.start(node, seed, clock),
+            // The requests of a burst are queued, and the node receives all of them with the last request.
             Some(Command::Turn { node, message: Some(message), .. })
                 if self.is_inside_burst(node, &message) && nodes.hold(node, &message) =>
             {
@@ -230,11 +240,13 @@ impl Run {
             }
             Some(Command::Pause(_) | Command::Resume(_)) | None => Ok(()),
         };
-        result.unwrap_or_else(|misbehaviour| self.fail(misbehaviour));
+        if let Err(misbehaviour) = result {
+            self.fail(misbehaviour);
+        }
         true
     }
 
-    /// Runs to the end in virtual time, and ends the nodes.
+    /// Completes the run in virtual time, and kills the nodes.
     pub fn finish_with(mut self, nodes: &mut (impl Nodes + ?Sized)) -> Report {
         while self.step_with(nodes) {}
         let mut report = self.into_report();
@@ -243,7 +255,7 @@ impl Run {
         report
     }
 
-    /// Like [`Self::finish_with`], but the run is given up as soon as `goes_on` returns false for it.
+    /// Like [`Self::finish_with`], but abandons the run and returns `None` as soon as `goes_on` returns false.
     pub fn finish_while(
         mut self,
         nodes: &mut (impl Nodes + ?Sized),
@@ -290,24 +302,26 @@ impl Run {
         if self.usage.is_cut_short {
             return (self.broken_rule().map(Failure::Violation), Verdict::default());
         }
+
         let mut verdict = self.workload.check(&self.clients.history, self.server_messages);
-        // A message that breaks a rule is the cause of whatever the clients have seen.
+        // A message that breaks a rule takes precedence, because it is the root cause of any anomaly in the history.
         if let Some(violation) = self.broken_rule() {
             verdict.violation = Some(violation);
             verdict.undecided = None;
         }
+
         let wants_faults =
             !self.options.nemeses.is_empty() && self.options.faults == Selection::All;
-        if wants_faults
-            && !self.trace.steps.iter().any(|step| matches!(step.event, Event::FaultStart(_)))
-        {
+        let had_fault =
+            self.trace.steps.iter().any(|step| matches!(step.event, Event::FaultStart(_)));
+        if wants_faults && !had_fault {
             let note = "No fault has happened. Choose a shorter --nemesis-interval, or more nodes.";
             verdict.notes.push(note.to_owned());
         }
         (verdict.violation.take().map(Failure::Violation), verdict)
     }
 
-    /// True if the messages of the nodes so far show this violation, without any request of a client.
+    /// True if the nodes' messages so far are enough to show this violation, regardless of the clients' history.
     pub(crate) fn has_observed(&self, violation: &Violation) -> bool {
         let mut found = self.workload.check(&[], 0).violation.into_iter().chain(self.broken_rule());
         found.any(|found| found.summary == violation.summary)
@@ -320,8 +334,15 @@ impl Run {
     }
 
     fn plan(&mut self, at_ns: u64, event: Planned) {
+        self.plan_cancellable(at_ns, event);
+    }
+
+    /// Plans an event, and returns the key with which it can be removed from `events`.
+    fn plan_cancellable(&mut self, at_ns: u64, event: Planned) -> EventKey {
         self.planned_count += 1;
-        self.events.insert((at_ns, self.planned_count), event);
+        let key = EventKey { at_ns, sequence: self.planned_count };
+        self.events.insert(key, event);
+        key
     }
 
     fn handle(&mut self, event: Planned) {
@@ -359,7 +380,7 @@ impl Run {
     }
 
     fn reach_time_limit(&mut self) {
-        // A run that has only races ends with the last one.
+        // A run that consists only of races has already left this phase after its last race.
         if self.phase != Phase::Requests {
             return;
         }
@@ -369,7 +390,7 @@ impl Run {
         self.end_phase_if_idle();
     }
 
-    /// The body of a request with its number.
+    /// Builds a request with the given `msg_id`.
     fn numbered(src: &str, dest: &str, mut body: serde_json::Value, msg_id: u64) -> Message {
         body["msg_id"] = msg_id.into();
         Message::new(src, dest, body)

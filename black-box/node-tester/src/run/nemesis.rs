@@ -1,4 +1,4 @@
-//! Carries out the planned faults, and the actions of a reader.
+//! Carries out the planned faults and the user's actions.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::{
     trace::{Event, Fate, Party},
 };
 
-/// How long a power cut waits for the worst moment.
+/// The longest time that a power cut waits for a node to send a message before flushing.
 const KILL_DELAY_NS_MAX: u64 = SECOND_NS;
 
 impl Run {
@@ -41,32 +41,36 @@ impl Run {
         self.network.begin(planned.number, planned.fault);
     }
 
-    /// A rare type is chosen as often as a frequent one. Before the first message, the losses are random.
+    /// Chooses a message type to drop, uniformly among the types sent so far. Falls back to random loss if nothing has
+    /// been sent.
     fn choose_type_loss(&self, seed: u64) -> Fault {
         let on_links = self.trace.messages.iter().filter(
-            |it| matches!((it.from, it.to), (Party::Node(from), Party::Node(to)) if from != to),
+            |sent| matches!((sent.from, sent.to), (Party::Node(from), Party::Node(to)) if from != to),
         );
-        let kinds: BTreeSet<&str> = on_links.map(|it| &*it.kind).collect();
-        Rng::new(seed)
-            .pick(&Vec::from_iter(kinds))
-            .map_or(Fault::Loss(40), |kind| Fault::TypeLoss((*kind).to_owned()))
+        let kinds: BTreeSet<&str> = on_links.map(|sent| &*sent.kind).collect();
+        match Rng::new(seed).pick(&Vec::from_iter(kinds)) {
+            Some(kind) => Fault::TypeLoss((*kind).to_owned()),
+            None => Fault::Loss(40),
+        }
     }
 
     /// Lets an armed power cut happen now, if it concerns this node.
     pub(super) fn trigger_kill(&mut self, node: usize) {
-        let concerns_node = |index: &usize| match &self.faults[*index].fault {
-            Fault::PowerCut(nodes) => nodes.contains(&node),
-            _ => false,
-        };
-        if let Some(index) = self.armed_kill.filter(concerns_node) {
+        if let Some(index) = self.armed_kill
+            && let Fault::PowerCut(nodes) = &self.faults[index].fault
+            && nodes.contains(&node)
+        {
             self.plan(self.now_ns, Planned::Kill(index));
         }
     }
 
     pub(super) fn cut_power(&mut self, index: usize) {
-        if self.armed_kill.take_if(|armed| *armed == index).is_none() {
+        // The power cut may already have been triggered early, or cancelled by the time limit.
+        if self.armed_kill != Some(index) {
             return;
         }
+        self.armed_kill = None;
+
         let planned = self.faults[index].clone();
         self.trace.add_step(self.now_ns, Event::FaultStart(planned.fault.clone()));
         if let Fault::PowerCut(nodes) = &planned.fault {
@@ -97,8 +101,9 @@ impl Run {
         }
     }
 
-    /// After the time limit the cluster must be left alone, or a correct program could fail its final requests.
+    /// Carries out a user's action.
     pub(super) fn perform(&mut self, action: ActionKind) {
+        // After the time limit, a fault could make a correct program fail its final requests.
         if self.phase > Phase::Requests {
             return;
         }
@@ -110,8 +115,8 @@ impl Run {
             ActionKind::Node(NodeAction::Resume, node) => self.set_paused(node, false),
             ActionKind::Links(action, links) => self.network.perform(action, links),
             ActionKind::Drop(number) => {
-                if let Some(message) =
-                    self.trace.messages.get_mut(number).filter(|sent| sent.is_droppable())
+                if let Some(message) = self.trace.messages.get_mut(number)
+                    && message.is_droppable()
                 {
                     message.fate = Fate::Lost;
                 }

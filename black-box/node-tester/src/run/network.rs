@@ -15,8 +15,15 @@ use crate::{
 /// In virtual time every message takes some time, or two nodes that answer each other forever would stop the clock.
 const NODE_LATENCY_NS_MIN: u64 = MILLISECOND_NS;
 const SERVICE_LATENCY_NS_MIN: u64 = MILLISECOND_NS / 10;
-/// The additional time on a link that a reader has made slow.
+/// The additional latency of a link that an action has slowed down.
 const SLOW_NS: u64 = 100 * MILLISECOND_NS;
+
+/// How long a message takes to arrive.
+pub(super) struct Transit {
+    pub(super) latency_ns: u64,
+    /// The latency of the duplicate, if the network duplicates the message.
+    pub(super) copy_latency_ns: Option<u64>,
+}
 
 #[derive(Debug)]
 pub(crate) struct Network {
@@ -29,7 +36,7 @@ pub(crate) struct Network {
     rngs: BTreeMap<(Party, Party), Rng>,
     /// The planned faults that have begun and not ended, by their numbers.
     pub(crate) faults: BTreeMap<u64, Fault>,
-    /// What readers have done to links. It overrides the planned cuts of that time.
+    /// The last action on each link. Healing a link overrides the planned faults that are active at that time.
     actions: BTreeMap<(usize, usize), LinkAction>,
 }
 
@@ -53,19 +60,22 @@ impl Network {
         self.rngs.clear();
     }
 
-    /// Draws how long a message takes, and how long its copy takes if there is one. A late copy arrives within
-    /// `ns_left`, after which there are no faults.
+    /// Draws the latency of a message, and decides whether it is lost or duplicated. A late duplicate is delayed by at
+    /// most `ns_left`, the time until all faults end.
     ///
     /// # Errors
     /// The [`Fate`] of a message that never arrives.
-    pub(crate) fn send(
+    pub(super) fn send(
         &mut self,
-        (from, to): (Party, Party),
+        from: Party,
+        to: Party,
         kind: &str,
         ns_left: u64,
-    ) -> Result<(u64, Option<u64>), Fate> {
+    ) -> Result<Transit, Fate> {
         let link = match (from, to) {
-            (Party::Client(_), _) | (_, Party::Client(_)) => return Ok((0, None)),
+            (Party::Client(_), _) | (_, Party::Client(_)) => {
+                return Ok(Transit { latency_ns: 0, copy_latency_ns: None });
+            }
             (Party::Node(from), Party::Node(to)) if from != to => Some((from, to)),
             _ => None,
         };
@@ -75,11 +85,17 @@ impl Network {
             Rng::new(seed ^ u64::from(kernel::checksum::crc32c(format!("{from} {to}").as_bytes())))
                 .fork()
         });
+
         let latency_ns_min =
             if link.is_some() { NODE_LATENCY_NS_MIN } else { SERVICE_LATENCY_NS_MIN };
         let mut latency_ns = draw_latency_ns(self.mean_ns, self.distribution, rng);
         if !self.is_real_time {
             latency_ns = latency_ns.max(latency_ns_min);
+        }
+
+        // Faults only affect messages between two different nodes.
+        if link.is_none() {
+            return Ok(Transit { latency_ns, copy_latency_ns: None });
         }
         match link_fault {
             Some(LinkAction::Cut) => return Err(Fate::Cut),
@@ -87,8 +103,9 @@ impl Network {
             Some(LinkAction::Slow) => latency_ns += SLOW_NS,
             _ => {}
         }
+
         let mut copy_after_ns = None;
-        for fault in self.faults.values().filter(|_| link.is_some()) {
+        for fault in self.faults.values() {
             match *fault {
                 Fault::Loss(percent) if rng.ratio(percent, 100) => return Err(Fate::Lost),
                 Fault::TypeLoss(ref lost) if lost == kind => return Err(Fate::Lost),
@@ -105,7 +122,8 @@ impl Network {
                 _ => {}
             }
         }
-        Ok((latency_ns, copy_after_ns.map(|after_ns| latency_ns + after_ns)))
+        let copy_latency_ns = copy_after_ns.map(|after_ns| latency_ns + after_ns);
+        Ok(Transit { latency_ns, copy_latency_ns })
     }
 
     pub(crate) fn link_fault(&self, from: usize, to: usize) -> Option<LinkAction> {
@@ -118,6 +136,8 @@ impl Network {
 
     pub(crate) fn begin(&mut self, number: u64, fault: Fault) {
         self.faults.retain(|_, other| !(fault.is_of_race() && other.is_of_race()));
+
+        // A new fault also cuts the links that an earlier action has healed.
         self.actions
             .retain(|(from, to), action| *action != LinkAction::Heal || !fault.cuts(*from, *to));
         self.faults.insert(number, fault);
@@ -127,7 +147,7 @@ impl Network {
         self.actions.extend(links.list(self.node_count).into_iter().map(|link| (link, action)));
     }
 
-    /// Ends what readers have done.
+    /// Undoes all actions on links.
     pub(crate) fn end_actions(&mut self) {
         self.actions.clear();
     }
@@ -137,25 +157,35 @@ fn draw_latency_ns(mean_ns: u64, distribution: LatencyDistribution, rng: &mut Rn
     match distribution {
         LatencyDistribution::Constant => mean_ns,
         LatencyDistribution::Uniform => rng.between(0, 2 * mean_ns),
-        // Von Neumann's method needs no logarithm, whose last bit differs between machines: a uniform fraction is
-        // accepted if the falling sequence that it begins has an odd length, and each rejection adds one mean.
-        LatencyDistribution::Exponential => {
-            let mut whole = 0;
-            loop {
-                let fraction = rng.next();
-                let mut last = fraction;
-                let mut length = 1;
-                while let Some(next) = Some(rng.next()).filter(|next| *next < last) {
-                    last = next;
-                    length += 1;
-                }
-                if length % 2 == 1 {
-                    let part_ns = (u128::from(fraction) * u128::from(mean_ns)) >> 64;
-                    return whole * mean_ns + u64::try_from(part_ns).expect("it is below the mean");
-                }
-                whole += 1;
+        LatencyDistribution::Exponential => draw_exponential_ns(mean_ns, rng),
+    }
+}
+
+/// Draws from an exponential distribution by von Neumann's method. The usual method needs a logarithm, whose last bit
+/// differs between machines.
+fn draw_exponential_ns(mean_ns: u64, rng: &mut Rng) -> u64 {
+    let mut rejections = 0;
+    loop {
+        // Measure the decreasing sequence of random numbers that starts with `fraction`.
+        let fraction = rng.next();
+        let mut last = fraction;
+        let mut length = 1;
+        loop {
+            let next = rng.next();
+            if next >= last {
+                break;
             }
+            last = next;
+            length += 1;
         }
+
+        // An odd length accepts the fraction. Each rejection adds one mean to the result.
+        if length % 2 == 1 {
+            let part_ns = (u128::from(fraction) * u128::from(mean_ns)) >> 64;
+            return rejections * mean_ns
+                + u64::try_from(part_ns).expect("a fraction of the mean fits");
+        }
+        rejections += 1;
     }
 }
 
@@ -166,21 +196,17 @@ mod tests {
     use super::{LatencyDistribution, draw_latency_ns};
 
     #[test]
-    fn latencies_have_their_mean_and_their_tail() {
+    fn each_latency_distribution_has_the_expected_mean_and_tail() {
         let rng = &mut Rng::new(1);
-        // Of an exponential distribution, 13.5 % are above twice the mean.
+        // In an exponential distribution, 13.5 % of the values exceed twice the mean.
         for (distribution, tail) in LatencyDistribution::ALL.iter().zip([0..1, 0..1, 1_250..1_450])
         {
             let latencies: Vec<u64> =
                 (0..10_000).map(|_| draw_latency_ns(1_000, *distribution, rng)).collect();
-            assert!(
-                (970..1_030).contains(&(latencies.iter().sum::<u64>() / 10_000)),
-                "{distribution:?}"
-            );
-            assert!(
-                tail.contains(&latencies.iter().filter(|ns| **ns > 2_000).count()),
-                "{distribution:?}"
-            );
+            let mean_ns = latencies.iter().sum::<u64>() / 10_000;
+            let slow_count = latencies.iter().filter(|ns| **ns > 2_000).count();
+            assert!((970..1_030).contains(&mean_ns), "{distribution:?}");
+            assert!(tail.contains(&slow_count), "{distribution:?}");
         }
     }
 }

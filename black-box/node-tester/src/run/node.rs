@@ -1,16 +1,17 @@
-//! The life of a [`Node`] in a run.
+//! The life cycle of a [`Node`] in a run.
 //!
 //! ```text
 //!   Down ── start ──▶ Initializing ── init_ok ──▶ SettingUp ── topology_ok ──▶ Ready ── crash ──▶ Down
 //! ```
-//! Until a node is ready, the messages of peers and clients wait in its inbox. So do all messages while it is paused.
+//! Messages from peers and clients wait in a node's inbox until the node is ready. All messages wait while it is
+//! paused.
 
 use std::collections::VecDeque;
 
 use kernel::Rng;
 use serde_json::Value;
 
-use super::{Planned, Run, delivery::InFlight};
+use super::{EventKey, Planned, Run, delivery::InFlight};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
     disk::Disk,
@@ -23,23 +24,24 @@ use crate::{
 /// How long a node may take to answer `init`. In real time, that includes the start of many interpreters.
 const START_TIMEOUT_NS: u64 = 10 * SECOND_NS;
 const REAL_START_TIMEOUT_NS: u64 = 60 * SECOND_NS;
-/// The least time between a turn and the timer that it asks for, so that the clock always moves.
+/// The minimum delay of a timer, which ensures that the clock advances.
 const TIMER_NS_MIN: u64 = MILLISECOND_NS / 20;
-/// Each node starts about this long after the one before it. Programs seed their random numbers with the time.
+/// The approximate gap between the starts of two nodes. Programs that seed their random numbers from the clock thus get
+/// different seeds.
 const START_GAP_NS: u64 = MILLISECOND_NS / 10;
-/// The lines of standard error that are shown with a misbehaviour.
+/// How many lines of standard error are shown with a misbehaviour.
 pub(crate) const LOG_END_LINES: usize = 10;
 
-/// How far a node has started.
+/// The progress of a node's startup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NodeState {
-    /// It has no process.
+    /// The node has no process.
     Down,
-    /// It has not answered `init`.
+    /// The node has not answered `init` yet.
     Initializing,
-    /// It has not answered the request that follows `init`.
+    /// The node has not yet answered the workload's setup request, such as `topology`.
     SettingUp,
-    /// It gets all messages.
+    /// The node receives all messages.
     Ready,
 }
 
@@ -47,21 +49,21 @@ pub(super) enum NodeState {
 pub(super) struct Node {
     pub(super) state: NodeState,
     pub(super) is_paused: bool,
-    /// The number of its starts.
+    /// How many times the node has been started.
     pub(super) incarnation: u64,
     pub(super) disk: Disk,
-    /// When its last flush ends. Flushes end in order.
+    /// When the node's latest flush finishes.
     pub(super) flushed_at_ns: u64,
     pub(super) skew_ms: i64,
     pub(super) rng: Rng,
     pub(super) inbox: VecDeque<InFlight>,
-    /// The key of its timer among the planned events.
-    timer: Option<(u64, u64)>,
-    /// The message of its last turn.
+    /// The planned event for the node's next timer.
+    timer: Option<EventKey>,
+    /// The number of the message that the last turn handled; `None` after a timer's turn.
     input: Option<usize>,
     last_message: Option<usize>,
     log_end: VecDeque<String>,
-    /// True once it has been ready, or has been killed.
+    /// True once the node has been ready or has been killed, so that the run no longer waits for its startup.
     has_started: bool,
 }
 
@@ -92,13 +94,14 @@ impl Node {
         self.state == NodeState::Down || self.is_paused
     }
 
-    /// True if it can handle a message from this sender now.
+    /// True if the node can handle a message from this sender now.
     pub(super) fn accepts(&self, from: Party) -> bool {
         let is_for_start = matches!(from, Party::Client(0) | Party::Service(_));
         !self.is_paused && (self.state == NodeState::Ready || is_for_start)
     }
 
-    /// The `msg_id` of the request that it has to answer next in order to start.
+    /// The `msg_id` of the pending startup request. Each incarnation uses two ids, for `init` and for the setup
+    /// request.
     fn setup_msg_id(&self) -> u64 {
         2 * self.incarnation - u64::from(self.state == NodeState::Initializing)
     }
@@ -119,12 +122,14 @@ impl Run {
         if node.state != NodeState::Down {
             return;
         }
+
         node.state = NodeState::Initializing;
         node.incarnation += 1;
         let seed = node.rng.next();
         let delay_ns = index as u64 * START_GAP_NS + seed % (START_GAP_NS / 2);
         let clock =
             Clock { monotonic_ns: now.monotonic_ns + delay_ns, wall_ns: now.wall_ns + delay_ns };
+
         self.judge_start(index);
         self.commands.push_back(Command::Start { node: index, seed, clock });
         self.trace.add_step(self.now_ns, Event::Start(index));
@@ -135,7 +140,7 @@ impl Run {
     fn send_setup(&mut self, node: usize, body: Value, after_ns: u64) {
         let request =
             Self::numbered("c0", &self.names[node], body, self.nodes[node].setup_msg_id());
-        self.plan_arrival((Party::Client(0), Party::Node(node)), request, None, after_ns);
+        self.plan_arrival(Party::Client(0), Party::Node(node), request, None, after_ns);
     }
 
     fn plan_start_timeout(&mut self, node: usize) {
@@ -147,13 +152,14 @@ impl Run {
         );
     }
 
-    /// The type of the request that a node has to answer next in order to start.
+    /// The type of the startup request that a node must answer next.
     fn setup_kind(&self, node: usize) -> String {
-        let setup =
-            self.workload.setup().filter(|_| self.nodes[node].state == NodeState::SettingUp);
+        let is_setting_up = self.nodes[node].state == NodeState::SettingUp;
+        let setup = if is_setting_up { self.workload.setup() } else { None };
         setup.as_ref().and_then(|body| body["type"].as_str()).unwrap_or("init").to_owned()
     }
 
+    /// Handles the startup timeout, which ends the run if the node is still starting.
     pub(super) fn check_started(&mut self, index: usize, incarnation: u64) {
         let node = &self.nodes[index];
         if node.incarnation != incarnation
@@ -161,9 +167,12 @@ impl Run {
         {
             return;
         }
+
+        // A paused node cannot answer, so it gets more time.
         if node.is_paused {
             return self.plan_start_timeout(index);
         }
+
         let kind = self.setup_kind(index);
         let language = self.options.language;
         let sentence = translate!(
@@ -174,7 +183,9 @@ impl Run {
              le `msg_id` de la requête, et vider son tampon."
         );
         let last_sent = self.trace.messages.iter().rfind(|sent| sent.from == Party::Node(index));
-        let hint = last_sent.map(|sent| (sent.to, &sent.body)).map(|(to, body)| {
+        let hint = last_sent.map(|sent| {
+            let to = sent.to;
+            let body = &sent.body;
             translate!(
                 language,
                 " Its last message went to {to}: {body:.200}",
@@ -184,27 +195,28 @@ impl Run {
         self.blame(index, "no-init", sentence + &hint.unwrap_or_default());
     }
 
-    /// Handles a message to the client that starts the nodes.
+    /// Handles a message to `c0`, the client that sends the startup requests.
     pub(super) fn handle_setup_reply(&mut self, index: usize, reply: &Message) {
         let node = &self.nodes[index];
         let is_starting = matches!(node.state, NodeState::Initializing | NodeState::SettingUp);
         if !is_starting || reply.in_reply_to() != Some(node.setup_msg_id()) {
             return;
         }
+
         let kind = self.setup_kind(index);
         if reply.kind() != format!("{kind}_ok") {
             let body = abbreviate(&reply.body, 200);
-            return self.blame(
-                index,
-                "no-init",
-                translate!(
-                    self.options.language,
-                    "n{index} has answered `{kind}` with {body}, not `{kind}_ok`.",
-                    "n{index} a répondu à `{kind}` par {body}, et non par `{kind}_ok`."
-                ),
+            let sentence = translate!(
+                self.options.language,
+                "n{index} has answered `{kind}` with {body}, not `{kind}_ok`.",
+                "n{index} a répondu à `{kind}` par {body}, et non par `{kind}_ok`."
             );
+            return self.blame(index, "no-init", sentence);
         }
-        match self.workload.setup().filter(|_| node.state == NodeState::Initializing) {
+
+        let setup =
+            if node.state == NodeState::Initializing { self.workload.setup() } else { None };
+        match setup {
             Some(body) => {
                 self.nodes[index].state = NodeState::SettingUp;
                 self.send_setup(index, body, 0);
@@ -226,10 +238,13 @@ impl Run {
         node.state = NodeState::Down;
         node.is_paused = false;
         node.has_started = true;
+
+        // Usually all unflushed records are lost, but a prefix may have reached the disk.
         let unflushed = node.disk.unflushed();
         let kept =
             if node.rng.ratio(2, 3) { 0 } else { node.rng.between(0, unflushed as u64) as usize };
         node.disk.crash(kept);
+
         for waiting in std::mem::take(&mut node.inbox) {
             self.finish_message(&waiting, Fate::Missed(self.now_ns));
         }
@@ -251,9 +266,10 @@ impl Run {
             self.commands.push_back(Command::Pause(index));
             return self.begin_if_ready();
         }
+
         self.commands.push_back(Command::Resume(index));
         self.plan(self.now_ns, Planned::Inbox { node: index });
-        // The turn fires the timers that became due during the pause, and tells the next one.
+        // This extra turn fires the timers that expired during the pause, and reports the node's next timer.
         if !self.options.is_real_time && self.nodes[index].state == NodeState::Ready {
             self.set_timer(index, Some(self.now_ns));
         }
@@ -264,14 +280,13 @@ impl Run {
             self.events.remove(&key);
         }
         if let Some(at_ns) = at_ns {
-            self.plan(at_ns, Planned::Timer { node });
-            self.nodes[node].timer = Some((at_ns, self.planned_count));
+            self.nodes[node].timer = Some(self.plan_cancellable(at_ns, Planned::Timer { node }));
         }
     }
 
     pub(super) fn fire_timer(&mut self, node: usize) {
         if self.nodes[node].is_paused {
-            // A node that was paused while it started gets no other turn for this timer.
+            // Try again later: if the node was paused during its startup, resuming it does not fire its timers.
             self.set_timer(node, Some(self.now_ns + 100 * MILLISECOND_NS));
         } else {
             self.give_turn(node, None);
@@ -303,16 +318,17 @@ impl Run {
     }
 
     pub(super) fn handle_output(&mut self, index: usize, output: Output) {
-        self.set_timer(
-            index,
-            output.wake_ns.map(|wake_ns| wake_ns.max(self.now_ns + TIMER_NS_MIN)),
-        );
         let wake_ns = output.wake_ns;
+        self.set_timer(index, wake_ns.map(|wake_ns| wake_ns.max(self.now_ns + TIMER_NS_MIN)));
         self.count_output(self.nodes[index].input, output.messages.len());
+
+        // A turn without output adds nothing to the trace.
         if output.messages.is_empty() && output.log.is_empty() && output.shown.is_none() {
             return self.judge_end_of_turn(index, wake_ns);
         }
-        // In real time, other steps can come between a message and what its receiver writes.
+
+        // A timer's turn has no step yet. In real time, other steps may also have come between the input and this
+        // output.
         let cause = self.nodes[index].input;
         if cause.is_none()
             || self.trace.steps.last().is_none_or(|step| step.event != Event::Turn(index, cause))
@@ -323,6 +339,7 @@ impl Run {
         let log_end = &mut self.nodes[index].log_end;
         log_end.extend(output.log);
         log_end.drain(..log_end.len().saturating_sub(LOG_END_LINES));
+
         let tells_others = output.messages.iter().any(|message| message.dest != crate::disk::NAME);
         for message in output.messages {
             self.workload.observe(index, self.now_ns, &message);
@@ -330,6 +347,8 @@ impl Run {
             self.send_from_node(index, message, cause);
         }
         self.judge_end_of_turn(index, wake_ns);
+
+        // Right after a message that precedes its flush, a power cut is most likely to expose a bug.
         if tells_others && self.nodes[index].disk.unflushed() > 0 {
             self.trigger_kill(index);
             self.note_message_before_flush(index);

@@ -1,9 +1,9 @@
-//! [`Race`]: the random choices of the scheduler, for a few nodes that compete.
+//! [`Race`]: a random schedule in which a few nodes compete to handle concurrent requests.
 //!
-//! Probabilistic concurrency testing (Burckhardt, Kothari, Musuvathi and Nagarakatte 2010) lets one thread run at a
-//! time, and changes that thread at a few random steps, because most bugs need only a few events in the wrong order.
-//! Here one node runs with a bare majority, and is interrupted when it sends a new type of message. Counting types
-//! instead of messages finds the phases of any protocol, however often it repeats itself.
+//! Probabilistic concurrency testing (Burckhardt, Kothari, Musuvathi and Nagarakatte 2010) runs one thread at a time
+//! and switches threads at a few random steps, because most bugs need only a few events in the wrong order. Here, one
+//! node at a time can reach a bare majority, and is interrupted when it sends a new type of message. Counting types
+//! instead of messages finds the phases of any protocol, regardless of retries.
 //!
 //! ```text
 //!   move 0   n0 with n2, interrupted     its last messages are held back
@@ -11,7 +11,8 @@
 //!   move 2   n0 with n2 again            its old messages arrive
 //!   move 3   n2 with n0 or n1            and so on, until three nodes have answered
 //! ```
-//! The last quarter of the races begins with an [`Opening`]: a fixed order of moves that chance would seldom find.
+//! In the last quarter of a run, each race begins with an [`Opening`]: a fixed sequence of moves that would rarely
+//! occur by chance.
 
 use std::collections::BTreeSet;
 
@@ -19,12 +20,14 @@ use kernel::Rng;
 
 use crate::options::REQUESTS_PER_RACE;
 
-/// Two nodes compete, and a third shows what has come of it.
+/// The number of nodes that get requests in a race: two compete, and a third reveals the result.
 const CONTENDERS: usize = 3;
-/// In one of so many races, the second node gets the replies of all others after those of its majority.
+/// In one of this many races, the second node hears from its majority first, and gets late replies from all other
+/// nodes.
 const LATE_REPLIES_PERIOD: u64 = 5;
 
-/// The parts in an [`Opening`]. In a larger cluster, `A` and `B` each have half of the further nodes on their side.
+/// The roles in an [`Opening`]. In a cluster of more than three nodes, the extra nodes are split between the sides of
+/// `A` and `B`.
 const A: usize = 0;
 const B: usize = 1;
 const C: usize = 2;
@@ -32,48 +35,75 @@ const C: usize = 2;
 /// The first moves of a race.
 #[derive(Debug)]
 struct Opening {
-    /// Who moves, whom it reaches with its first and with its second type of message, and whether it is interrupted
-    /// in between.
-    moves: &'static [(usize, [usize; 2], bool)],
-    /// The move with the power cut, if there may be one, and the victim.
-    crash: (usize, usize),
-    /// True if the victim is the node that moves, and loses power at the moment when it is interrupted. Its last
-    /// messages get through. It has also started anew before the race, so that it begins both attempts alike.
+    /// The moves, in order.
+    moves: &'static [OpeningMove],
+    /// The index of the move with the power cut, if the run allows power cuts.
+    crash_in: usize,
+    /// The role that loses power.
+    victim: usize,
+    /// True if the victim is the moving node, and loses power as soon as it is interrupted. Its last messages get
+    /// through. It is also restarted before the race, so that both its attempts start from the same state.
     is_sudden: bool,
 }
 
-/// `B` relies on a node that has missed the first question of `A`, and has answered the second.
-const LATECOMER: Opening =
-    Opening { moves: &[(A, [B, C], false), (B, [C, C], false)], crash: (0, C), is_sudden: false };
-/// `A` misses a decision, restarts with its unfinished attempt, and is asked about it.
-const SLEEPER: Opening = Opening {
-    moves: &[(A, [C, C], true), (B, [C, C], false), (C, [A, A], false)],
-    crash: (1, A),
+/// One move of an [`Opening`], in terms of roles.
+#[derive(Clone, Copy, Debug)]
+struct OpeningMove {
+    mover: usize,
+    /// The roles that the mover reaches with its first and with its second type of message.
+    partners: [usize; 2],
+    /// True if the move ends when the mover sends its second type of message.
+    is_interrupted: bool,
+}
+
+const fn complete(mover: usize, partners: [usize; 2]) -> OpeningMove {
+    OpeningMove { mover, partners, is_interrupted: false }
+}
+
+const fn interrupted(mover: usize, partners: [usize; 2]) -> OpeningMove {
+    OpeningMove { mover, partners, is_interrupted: true }
+}
+
+/// `B` relies on a node that missed the first phase of `A`'s attempt, but took part in the second phase.
+const LATECOMER: Opening = Opening {
+    moves: &[complete(A, [B, C]), complete(B, [C, C])],
+    crash_in: 0,
+    victim: C,
     is_sudden: false,
 };
-/// The value of `A` reaches a majority in two attempts, with one of `B` in between, as in figure 8 of the Raft paper.
+/// `A` misses a decision, restarts with an unfinished attempt, and is then asked for its state.
+const SLEEPER: Opening = Opening {
+    moves: &[interrupted(A, [C, C]), complete(B, [C, C]), complete(C, [A, A])],
+    crash_in: 1,
+    victim: A,
+    is_sudden: false,
+};
+/// `A`'s value reaches a majority in two attempts, with an attempt by `B` in between, as in figure 8 of the Raft paper.
 const FIGURE_8: Opening = Opening {
     moves: &[
-        (A, [C, C], true),
-        (B, [C, C], true),
-        (C, [A, A], true),
-        (C, [A, A], false),
-        (B, [A, A], false),
+        interrupted(A, [C, C]),
+        interrupted(B, [C, C]),
+        interrupted(C, [A, A]),
+        complete(C, [A, A]),
+        complete(B, [A, A]),
     ],
-    crash: (2, C),
+    crash_in: 2,
+    victim: C,
     is_sudden: false,
 };
-/// Only `C` hears the end of an attempt of `A`, which forgets it and makes another one with `B`. Then `B` and `C`
-/// compare the two, at the request of either.
+/// Only `C` receives the last phase of `A`'s attempt. `A` crashes, loses the attempt, and makes a new attempt with `B`.
+/// Then either `B` or `C` gets a request, and must choose between the two attempts.
 const AMNESIA: [Opening; 2] = [
     Opening {
-        moves: &[(A, [C, C], true), (A, [B, B], false), (C, [B, B], false)],
-        crash: (0, A),
+        moves: &[interrupted(A, [C, C]), complete(A, [B, B]), complete(C, [B, B])],
+        crash_in: 0,
+        victim: A,
         is_sudden: true,
     },
     Opening {
-        moves: &[(A, [C, C], true), (A, [B, B], false), (B, [C, C], false)],
-        crash: (0, A),
+        moves: &[interrupted(A, [C, C]), complete(A, [B, B]), complete(B, [C, C])],
+        crash_in: 0,
+        victim: A,
         is_sudden: true,
     },
 ];
@@ -88,57 +118,59 @@ pub(super) struct Race {
     pub(super) moves: Vec<Move>,
     /// The nodes at which a request of this race has succeeded.
     pub(super) answered: BTreeSet<usize>,
-    /// The index of the move with a power cut, until that has happened.
+    /// The index of the move with a power cut; `None` once the power cut has happened.
     pub(super) crash_in: Option<usize>,
-    /// True if its first three moves are certainly those of the diagram, with both nodes interrupted. A restart costs
-    /// as much as a race, and shows most when two nodes still rely on what the victim has told them.
+    /// True if the first three moves follow the module's diagram exactly, with both nodes interrupted. A restart is as
+    /// expensive as a race, and exposes the most bugs while two nodes rely on the victim's replies.
     is_duel: bool,
-    /// With the nodes in the order of their parts.
+    /// The opening, if any, and the nodes in the order of their roles.
     opening: Option<(&'static Opening, Vec<usize>)>,
 }
 
-/// A time in which one node gets a request, and reaches only some others.
+/// A phase of a race in which one node gets a request and can reach only some other nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Move {
     pub(super) node: usize,
-    /// The nodes that reach each other, in order and with [`Self::node`].
+    /// The nodes that can reach each other, sorted and including [`Self::node`].
     pub(super) group: Vec<usize>,
-    /// The group from the node's second type of message on, if that is another one. If it is all nodes, they
-    /// then also get the messages that they have missed.
+    /// A group that replaces `group` when the node sends its second type of message. If it contains all nodes, the
+    /// messages that they have missed are delivered too.
     pub(super) later_group: Option<Vec<usize>>,
-    /// True if only those messages get through that this node has caused.
+    /// True if only messages caused by the moving node get through.
     pub(super) is_solo: bool,
     pub(super) backlog: Backlog,
     pub(super) interruption: Option<Interruption>,
-    /// True if nothing gets through afterwards for long enough that nodes try again.
+    /// True if the network stays blocked after the move for long enough that nodes retry.
     pub(super) ends_with_silence: bool,
-    /// What the messages between nodes take, in mean latencies, beside their own.
+    /// The additional delay of messages between nodes, as a multiple of the mean latency.
     pub(super) extra_latencies: u64,
 }
 
 /// What happens to the messages within a group that were held back earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Backlog {
-    /// All arrive, in their order.
+    /// All messages arrive, in order.
     InOrder,
-    /// The oldest between each two nodes arrives, and the others are lost.
+    /// The oldest message between each pair of nodes arrives, and the others are lost.
     Oldest,
-    /// Half of them arrive, in any order.
+    /// Half of the messages arrive, in random order.
     Shuffled,
     Lost,
 }
 
-/// A move ends when its node has sent so many types of messages, not counting replies.
+/// Ends a move when its node has sent `type_count` different types of messages, not counting replies.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Interruption {
     pub(super) type_count: usize,
-    /// True if those last messages get through, and only their replies are held back.
+    /// True if the messages that trigger the interruption get through, and only their replies are held back.
     pub(super) is_after: bool,
 }
 
 impl Race {
+    /// Creates race `number` of a run with `count` races.
     pub(super) fn new(
-        (number, count): (u64, u64),
+        number: u64,
+        count: u64,
         seed: u64,
         node_count: usize,
         may_crash: bool,
@@ -153,12 +185,13 @@ impl Race {
             (_, true) => Some(&SLEEPER),
             (_, false) => Some(&FIGURE_8),
         };
-        let crash_in = may_crash.then_some(opening.map_or(crash_in, |opening| opening.crash.0));
+        let crash_in = may_crash.then_some(opening.map_or(crash_in, |opening| opening.crash_in));
         let opening = opening.map(|opening| {
             let mut nodes: Vec<usize> = (0..node_count).collect();
             nodes.sort_by_cached_key(|_| rng.next());
             (opening, nodes)
         });
+
         Self {
             number,
             rng,
@@ -178,10 +211,18 @@ impl Race {
         if is_decided || index as u64 == REQUESTS_PER_RACE {
             return None;
         }
-        if let Some(next) = self.opening_move(index) {
+
+        let next = self.opening_move(index);
+        if let Some(next) = next {
             self.moves.push(next);
-            return self.moves.last();
+        } else {
+            self.add_random_move(index);
+            self.add_late_replies();
         }
+        self.moves.last()
+    }
+
+    fn add_random_move(&mut self, index: usize) {
         let (node, mut group) = self.draw_return().unwrap_or_else(|| {
             let node = self.draw_node();
             (node, self.draw_group(node))
@@ -189,6 +230,7 @@ impl Race {
         let first_group = self.draw_first_group(node, &group);
         let later_group = first_group.map(|first| std::mem::replace(&mut group, first));
         let interruption = self.draw_interruption();
+
         let rng = &mut self.rng;
         let backlogs = [
             (7, Backlog::InOrder),
@@ -206,6 +248,10 @@ impl Race {
             ends_with_silence: index < CONTENDERS && rng.ratio(1, 4),
             extra_latencies: 0,
         });
+    }
+
+    /// In some races, changes the second move so that nodes outside its majority reply late.
+    fn add_late_replies(&mut self) {
         let has_late_replies = self.number % LATE_REPLIES_PERIOD == LATE_REPLIES_PERIOD - 1;
         if let [_, second] = &mut self.moves[..]
             && has_late_replies
@@ -217,15 +263,15 @@ impl Race {
             second.backlog = Backlog::InOrder;
             second.interruption = None;
         }
-        self.moves.last()
     }
 
     fn opening_move(&self, index: usize) -> Option<Move> {
         let (opening, nodes) = self.opening.as_ref()?;
-        let &(mover, partners, is_interrupted) = opening.moves.get(index)?;
-        let part = |position: usize| if position <= C { position } else { (position - C - 1) % 2 };
+        let OpeningMove { mover, partners, is_interrupted } = *opening.moves.get(index)?;
+        let role = |position: usize| if position <= C { position } else { (position - C - 1) % 2 };
         let [group, later_group] = partners.map(|partner| {
-            let positions = (0..nodes.len()).filter(|it| [mover, partner].contains(&part(*it)));
+            let positions =
+                (0..nodes.len()).filter(|position| [mover, partner].contains(&role(*position)));
             Vec::from_iter(positions.map(|position| nodes[position]).collect::<BTreeSet<_>>())
         });
         Some(Move {
@@ -237,22 +283,25 @@ impl Race {
             interruption: is_interrupted
                 .then_some(Interruption { type_count: 2, is_after: opening.is_sudden }),
             ends_with_silence: self.crash_in == Some(index) && !opening.is_sudden,
-            // The node hears its own reply first, so the two variants show both ways of breaking a tie.
+            // The delay makes the node's own reply arrive first, so the two `AMNESIA` variants test both ways of
+            // breaking a tie.
             extra_latencies: if opening.is_sudden && index == 2 { 3 } else { 0 },
         })
     }
 
-    /// The node that starts anew before the race, and loses power as soon as it is interrupted.
+    /// The node that is restarted before the race, and loses power as soon as it is interrupted.
     pub(super) fn sudden_victim(&self) -> Option<usize> {
         let (opening, nodes) = self.opening.as_ref()?;
-        opening.is_sudden.then(|| nodes[opening.crash.1])
+        opening.is_sudden.then(|| nodes[opening.victim])
     }
 
-    /// The node that loses power after the last move: mostly one on which two contenders rely.
+    /// Chooses the node that loses power after the current move, preferring a node in the majorities of both
+    /// contenders.
     pub(super) fn draw_victim(&mut self) -> usize {
         if let Some((opening, nodes)) = &self.opening {
-            return nodes[opening.crash.1];
+            return nodes[opening.victim];
         }
+
         let (last, earlier) = self.moves.split_last().expect("a power cut follows a move");
         let prefers_shared = self.is_duel || self.rng.ratio(3, 4);
         let is_shared = |node: usize| {
@@ -263,7 +312,7 @@ impl Race {
         nodes[0]
     }
 
-    /// Often the third move lets the first node continue, as if nothing had happened in between.
+    /// Decides whether the third move returns to the first node and its group, as if nothing had happened in between.
     fn draw_return(&mut self) -> Option<(usize, Vec<usize>)> {
         let [first, _] = &self.moves[..] else { return None };
         let returns =
@@ -271,28 +320,31 @@ impl Race {
         returns.then(|| (first.node, first.group.clone()))
     }
 
-    /// A node that has not answered yet. The second one has mostly heard nothing of the first.
+    /// Chooses the next node to move, preferring nodes that have not answered. The second node is usually outside the
+    /// first group.
     fn draw_node(&mut self) -> usize {
         let contenders: BTreeSet<usize> = self.moves.iter().map(|made| made.node).collect();
         let prefers_outsider = self.moves.len() == 1 && (self.is_duel || self.rng.ratio(4, 5));
         let last = self.moves.last();
+        // Each criterion counts against a node, in order of importance. Ties are broken at random.
         let rank = |node: &usize| {
-            (
-                self.answered.contains(node),
-                contenders.len() >= CONTENDERS && !contenders.contains(node),
-                last.is_some_and(|last| last.node == *node),
-                prefers_outsider && last.is_some_and(|last| last.group.contains(node)),
-                self.rng.next(),
-            )
+            let has_answered = self.answered.contains(node);
+            let is_extra = contenders.len() >= CONTENDERS && !contenders.contains(node);
+            let has_just_moved = last.is_some_and(|last| last.node == *node);
+            let is_insider = prefers_outsider && last.is_some_and(|last| last.group.contains(node));
+            (has_answered, is_extra, has_just_moved, is_insider, self.rng.next())
         };
         (0..self.node_count).min_by_key(rank).expect("a cluster has a node")
     }
 
-    /// A bare majority, or sometimes one node too few. The second one mostly shares a single node with the first.
+    /// Draws a bare majority that includes `node`, or sometimes one node fewer. The second group usually overlaps the
+    /// first in a single node.
     fn draw_group(&mut self, node: usize) -> Vec<usize> {
         let is_short = self.node_count > 3 && self.rng.ratio(1, 8);
         let avoids = self.moves.len() == 1 && (self.is_duel || self.rng.ratio(4, 5));
-        let avoided = self.moves.last().filter(|_| avoids);
+        let avoided = if avoids { self.moves.last() } else { None };
+
+        // The node itself sorts first, and the members of the avoided group sort last.
         let mut group: Vec<usize> = (0..self.node_count).collect();
         group.sort_by_cached_key(|other| {
             let overlap = avoided.map(|first| (first.node == *other, first.group.contains(other)));
@@ -303,12 +355,14 @@ impl Race {
         group
     }
 
-    /// Sometimes the second node begins with another group, so that a member misses its first question.
+    /// Sometimes lets the second move start with a different group, so that one member of `group` misses the first
+    /// phase.
     fn draw_first_group(&mut self, node: usize, group: &[usize]) -> Option<Vec<usize>> {
         let [first] = &self.moves[..] else { return None };
         if self.is_duel || !self.rng.ratio(2, 5) {
             return None;
         }
+
         let members = group.iter().copied().filter(|member| *member != node);
         let late = members.max_by_key(|member| first.group.contains(member))?;
         let outsiders = (0..self.node_count).filter(|other| !group.contains(other));
@@ -319,7 +373,8 @@ impl Race {
         Some(nodes)
     }
 
-    /// Early moves leave work half done. Later ones run to the end, so that clients see the result.
+    /// Draws when the next move is interrupted. Early moves leave work half done, and later moves finish so that
+    /// clients see the result.
     fn draw_interruption(&mut self) -> Option<Interruption> {
         let before = |type_count| Some(Interruption { type_count, is_after: false });
         let after = |type_count| Some(Interruption { type_count, is_after: true });
@@ -335,7 +390,7 @@ impl Race {
     }
 }
 
-/// One of the choices, each of which has a weight.
+/// Picks one of the choices at random, in proportion to its weight.
 fn choose<T: Copy>(rng: &mut Rng, choices: &[(u64, T)]) -> T {
     let mut ticket = rng.below(choices.iter().map(|(weight, _)| weight).sum());
     for (weight, choice) in choices {

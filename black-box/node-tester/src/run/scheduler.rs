@@ -4,14 +4,14 @@
 //!   Moving ── the node is interrupted, answers, or takes too long ──▶ Holding ── perhaps a power cut ──▶ Moving
 //!   Holding ── the race is over ──▶ Calm ── its requests have ended ──▶ Moving, in the next race
 //! ```
-//! It reads only the `type` of a message and whether that is a reply, so it suits any protocol. It does only what the
-//! nemeses of the run allow: `reorder` holds a message back, `loss`, `partition` and `one-way` lose it, `duplicate`
-//! copies it, and `power-cut` cuts the power.
+//! The scheduler only looks at a message's `type` and at whether it is a reply, so it works with any protocol. It only
+//! injects faults that the run's nemeses allow: `reorder` holds messages back, `loss`, `partition` and `one-way` drop
+//! them, `duplicate` copies them, and `power-cut` crashes nodes.
 
 use std::{collections::BTreeSet, iter, mem};
 
 use super::{
-    Planned, Run,
+    EventKey, Planned, Run,
     delivery::InFlight,
     race::{Backlog, Move, Race},
 };
@@ -24,15 +24,15 @@ use crate::{
     trace::{Event, Fate, Party},
 };
 
-/// How long a move or the calm after a race may last, beside the latencies. It allows for a few retries.
+/// The maximum duration of a move or of the calm period after a race, excluding latencies. It allows for a few retries.
 const WAIT_NS_MAX: u64 = 1_500 * MILLISECOND_NS;
-/// A time in which most programs repeat a message.
+/// Most programs retry an unanswered message within this time.
 const RETRY_NS: u64 = 550 * MILLISECOND_NS;
 const POLL_NS: u64 = 50 * MILLISECOND_NS;
-/// The turns for each node and race after which a run that has only races ends. A program that polls gets fewer
-/// races instead of a long check.
+/// The budget of turns per node and race, in a run that consists only of races. A program that polls thus gets fewer
+/// races instead of a slower check.
 const TURNS_MAX: u64 = 100;
-/// How far the causes of a message are followed.
+/// How many steps the chain of causes of a message is followed.
 const CAUSES_MAX: usize = 32;
 
 #[derive(Debug, Default)]
@@ -44,12 +44,12 @@ pub(super) struct Scheduler {
     state: State,
     /// The messages that are held back, the oldest first.
     held: Vec<InFlight>,
-    /// Messages of earlier races that arrive only when the last one is over.
+    /// Messages from earlier races that are held back until all races are over.
     stragglers: Vec<InFlight>,
-    /// What the trace says about the network.
+    /// The network fault that was last recorded in the trace.
     fault: Option<Fault>,
-    /// The key of its timer among the planned events.
-    timer: Option<(u64, u64)>,
+    /// The planned event for the scheduler's timer.
+    timer: Option<EventKey>,
 }
 
 #[derive(Debug, Default)]
@@ -62,7 +62,7 @@ enum State {
         kinds: Vec<String>,
         has_traffic: bool,
     },
-    /// Nothing gets through, except perhaps what the interrupted node sends at this moment.
+    /// All messages are held back, except those that the interrupted node sends at `passes_at_ns`.
     Holding {
         passes_at_ns: Option<u64>,
     },
@@ -75,6 +75,7 @@ enum State {
 #[derive(Debug)]
 pub(super) enum Cue {
     Timer,
+    /// Records a fault in the trace.
     Tell(Fault),
     Crash(usize),
     /// A crash in which the node also loses what it has just sent to itself.
@@ -86,7 +87,7 @@ impl Scheduler {
         Self { seed, ..Self::default() }
     }
 
-    /// True if it decides about the messages between nodes.
+    /// True if the scheduler currently controls the delivery of messages between nodes.
     pub(super) const fn is_in_charge(&self) -> bool {
         matches!(self.state, State::Moving { .. } | State::Holding { .. })
     }
@@ -130,16 +131,19 @@ impl Run {
             (Cue::Tell(fault), _) => self.tell_network(Some(fault)),
             (Cue::Crash(node), _) => self.restart_node(node),
             (Cue::Forget(node), _) => {
-                let own = Party::Node(node);
-                let now_ns = self.now_ns;
-                let latest =
-                    self.trace.messages.iter_mut().rev().take_while(|it| it.sent_ns == now_ns);
-                for sent in
-                    latest.filter(|it| (it.from, it.to, it.fate) == (own, own, Fate::InFlight))
-                {
-                    sent.fate = Fate::Lost;
-                }
+                self.drop_latest_messages_to_self(node);
                 self.restart_node(node);
+            }
+        }
+    }
+
+    /// Drops the messages that a node has sent to itself at the current time.
+    fn drop_latest_messages_to_self(&mut self, node: usize) {
+        let own = Party::Node(node);
+        let now_ns = self.now_ns;
+        for sent in self.trace.messages.iter_mut().rev().take_while(|sent| sent.sent_ns == now_ns) {
+            if sent.from == own && sent.to == own && sent.fate == Fate::InFlight {
+                sent.fate = Fate::Lost;
             }
         }
     }
@@ -148,8 +152,8 @@ impl Run {
         if let Some(key) = self.scheduler.timer.take() {
             self.events.remove(&key);
         }
-        self.plan(self.now_ns + after_ns, Planned::Scheduler(Cue::Timer));
-        self.scheduler.timer = Some((self.now_ns + after_ns, self.planned_count));
+        let timer = self.plan_cancellable(self.now_ns + after_ns, Planned::Scheduler(Cue::Timer));
+        self.scheduler.timer = Some(timer);
     }
 
     const fn wait_ns_max(&self) -> u64 {
@@ -162,21 +166,32 @@ impl Run {
     }
 
     fn is_of_race(&self, operation: usize) -> bool {
-        let race = self.clients.origins[operation].number.map(|it| it / REQUESTS_PER_RACE);
+        let race =
+            self.clients.origins[operation].number.map(|request| request / REQUESTS_PER_RACE);
         self.scheduler.race.as_ref().is_some_and(|current| race == Some(current.number))
     }
 
-    fn begin_race(&mut self) {
+    /// The number of the next selected race; `None` if the run should have no more races.
+    fn next_race(&self) -> Option<u64> {
         let Options { races, node_count, rate, .. } = self.options;
         let first = self.scheduler.begun.last().map_or(0, |last| last + 1);
         let is_affordable =
             rate > 0.0 || self.usage.turns() < TURNS_MAX * races * node_count as u64;
-        let next = (first..races).find(|number| self.options.faults.contains(*number));
-        let Some(number) = next.filter(|_| is_affordable && self.referee.found().is_none()) else {
+        if !is_affordable || self.referee.found().is_some() {
+            return None;
+        }
+        (first..races).find(|number| self.options.faults.contains(*number))
+    }
+
+    fn begin_race(&mut self) {
+        let Options { races, node_count, rate, .. } = self.options;
+        let Some(number) = self.next_race() else {
+            // Without other requests, there is no reason to wait for the time limit.
             return if rate > 0.0 { self.end_races() } else { self.reach_time_limit() };
         };
+
         let may_crash = self.options.nemeses.contains(&Nemesis::PowerCut);
-        let mut race = Race::new((number, races), self.scheduler.seed, node_count, may_crash);
+        let mut race = Race::new(number, races, self.scheduler.seed, node_count, may_crash);
         self.network.reseed(race.rng.next());
         self.scheduler.begun.push(number);
         if let Some(victim) = race.sudden_victim() {
@@ -191,6 +206,7 @@ impl Run {
         let request = race.number * REQUESTS_PER_RACE + race.moves.len() as u64;
         let Some(next) = race.add_move().cloned() else { return self.begin_calm() };
         let rng = race.rng.fork();
+
         self.scheduler.state = State::Moving { kinds: Vec::new(), has_traffic: false };
         self.tell_network(Some(Fault::Group(next.group.clone())));
         self.release_backlog(&next);
@@ -198,6 +214,7 @@ impl Run {
         self.begin_request_at(next.node, request, rng);
     }
 
+    /// Delivers or drops the held messages that the move `next` lets through.
     fn release_backlog(&mut self, next: &Move) {
         let held = mem::take(&mut self.scheduler.held);
         let (mut backlog, rest): (Vec<_>, _) =
@@ -208,6 +225,7 @@ impl Run {
             backlog.sort_by_cached_key(|_| rng.next());
             self.scheduler.held.extend(backlog.split_off(backlog.len().div_ceil(2)));
         }
+
         let mut pairs = BTreeSet::new();
         for in_flight in backlog {
             let pair = (in_flight.from.min(in_flight.to), in_flight.from.max(in_flight.to));
@@ -220,7 +238,8 @@ impl Run {
         }
     }
 
-    /// Delivers a message that was held back. It is lost instead if that is wanted and allowed.
+    /// Releases a held message. It is dropped if `arrives` is false and the run allows message loss, and delivered
+    /// otherwise.
     fn release(&mut self, in_flight: InFlight, arrives: bool) {
         if arrives || !may_lose(&self.options) {
             self.plan(self.now_ns, Planned::Arrival(in_flight));
@@ -237,7 +256,7 @@ impl Run {
             && (!current.is_solo || self.origin(in_flight.number) == Some(current.node))
     }
 
-    /// The node whose timer or client has begun the chain of messages that leads to this one.
+    /// The node at which a timer or a client request started the chain of causes of message `number`.
     fn origin(&self, number: usize) -> Option<usize> {
         let messages = &self.trace.messages;
         let chain = iter::successors(Some(&messages[number]), |sent| Some(&messages[sent.cause?]));
@@ -248,23 +267,28 @@ impl Run {
         nodes.last()
     }
 
-    /// Decides about a message from one node to another.
+    /// Delivers, holds back or duplicates a message between two nodes, according to the current move.
     pub(super) fn schedule(
         &mut self,
-        link: (Party, Party),
+        from: Party,
+        to: Party,
         message: Message,
         cause: Option<usize>,
         latency_ns: u64,
     ) {
-        let is_of_mover = link.0 == Party::Node(self.scheduler.current().node);
+        let is_of_mover = from == Party::Node(self.scheduler.current().node);
         if is_of_mover && message.in_reply_to().is_none() {
             self.count_kind(message.kind());
         }
+
         let may_copy =
             self.options.nemeses.contains(&Nemesis::Duplicate) && self.workload.may_copy(&message);
         let rng = &mut self.scheduler.race().rng;
-        let copy = (may_copy && rng.ratio(1, 10)).then(|| (message.clone(), rng.ratio(1, 2)));
-        let in_flight = self.launch(link, message, cause);
+        let is_copied = may_copy && rng.ratio(1, 10);
+        let is_copy_late = is_copied && rng.ratio(1, 2);
+        let copy = is_copied.then(|| message.clone());
+
+        let in_flight = self.launch(from, to, message, cause);
         let is_open = match self.scheduler.state {
             State::Holding { passes_at_ns } => is_of_mover && passes_at_ns == Some(self.now_ns),
             _ => true,
@@ -273,21 +297,25 @@ impl Run {
         if !is_open || !self.is_within(&current, &in_flight) {
             return self.hold(in_flight, latency_ns);
         }
+
         if let State::Moving { has_traffic, .. } = &mut self.scheduler.state {
             *has_traffic = true;
         }
         let latency_ns = latency_ns + current.extra_latencies * self.options.latency_ns;
         self.plan(self.now_ns + latency_ns, Planned::Arrival(in_flight));
-        let Some((message, is_late)) = copy else { return };
-        let in_flight = self.launch(link, message, cause);
+
+        let Some(copy) = copy else { return };
+        let in_flight = self.launch(from, to, copy, cause);
         self.trace.messages[in_flight.number].is_copy = true;
-        if is_late {
+        if is_copy_late {
             self.hold(in_flight, latency_ns);
         } else {
             self.plan(self.now_ns + latency_ns, Planned::Arrival(in_flight));
         }
     }
 
+    /// Holds a message back. If the run forbids reordering, drops the message instead, or delivers it if loss is
+    /// forbidden too.
     fn hold(&mut self, in_flight: InFlight, latency_ns: u64) {
         if self.options.nemeses.contains(&Nemesis::Reorder) {
             self.scheduler.held.push(in_flight);
@@ -298,7 +326,7 @@ impl Run {
         }
     }
 
-    /// Notes the type of a message that the moving node sends of its own accord.
+    /// Records the type of a request that the moving node sends. A new type may change the group or interrupt the move.
     fn count_kind(&mut self, kind: &str) {
         let State::Moving { kinds, .. } = &mut self.scheduler.state else { return };
         if kinds.iter().any(|known| known == kind) {
@@ -306,8 +334,10 @@ impl Run {
         }
         kinds.push(kind.to_owned());
         let count = kinds.len();
+
+        // The second type of message marks the second phase of the protocol.
         let current = self.scheduler.current();
-        let later_group = current.later_group.take_if(|_| count == 2);
+        let later_group = if count == 2 { current.later_group.take() } else { None };
         if let Some(group) = &later_group {
             current.group.clone_from(group);
         }
@@ -315,22 +345,24 @@ impl Run {
         if later_group.as_ref().is_some_and(|group| group.len() == self.nodes.len()) {
             self.release_backlog(&current);
         }
-        let fault = match current.interruption.filter(|it| it.type_count == count) {
-            Some(interruption) => {
-                let node = current.node;
-                let kind = kind.chars().take(40).collect();
-                self.end_move(interruption.is_after);
-                Some(Fault::Interruption { node, kind, is_after: interruption.is_after })
-            }
-            None => later_group.map(Fault::Group),
-        };
-        if let Some(fault) = fault {
-            let is_sudden = matches!(fault, Fault::Interruption { .. })
-                && self.scheduler.race().sudden_victim().is_some();
-            self.plan(self.now_ns, Planned::Scheduler(Cue::Tell(fault)));
-            if is_sudden && self.take_crash() {
-                self.plan(self.now_ns, Planned::Scheduler(Cue::Forget(current.node)));
-            }
+
+        if let Some(interruption) = current.interruption
+            && interruption.type_count == count
+        {
+            self.interrupt_move(current.node, kind, interruption.is_after);
+        } else if let Some(group) = later_group {
+            self.plan(self.now_ns, Planned::Scheduler(Cue::Tell(Fault::Group(group))));
+        }
+    }
+
+    fn interrupt_move(&mut self, node: usize, kind: &str, is_after: bool) {
+        self.end_move(is_after);
+
+        // The node's turn is still being recorded, so the fault and the crash are planned as separate events.
+        let fault = Fault::Interruption { node, kind: kind.chars().take(40).collect(), is_after };
+        self.plan(self.now_ns, Planned::Scheduler(Cue::Tell(fault)));
+        if self.scheduler.race().sudden_victim().is_some() && self.take_crash() {
+            self.plan(self.now_ns, Planned::Scheduler(Cue::Forget(node)));
         }
     }
 
@@ -338,7 +370,7 @@ impl Run {
         self.scheduler.state =
             State::Holding { passes_at_ns: lets_last_pass.then_some(self.now_ns) };
         let silence_ns = if self.scheduler.current().ends_with_silence { RETRY_NS } else { 0 };
-        // What is on its way still arrives, and is flushed.
+        // Leave time for the messages in flight to arrive, and for their effects to be flushed.
         self.wake_scheduler(silence_ns + 2 * self.options.latency_ns + 10 * MILLISECOND_NS);
     }
 
@@ -352,23 +384,24 @@ impl Run {
         if matches!(operation.outcome, Outcome::Reply(_)) {
             self.scheduler.race().answered.insert(node);
         }
+
         let is_of_mover = node == self.scheduler.current().node;
         match self.scheduler.state {
             State::Moving { has_traffic: true, .. } if is_of_mover => self.end_move(false),
-            // A node that answers by itself may tell the others later.
+            // A node that replies without contacting its peers may still replicate in the background.
             State::Moving { .. } if is_of_mover => self.wake_scheduler(RETRY_NS),
             _ => {}
         }
     }
 
-    /// A node has sent something before its flush. A power cut that is planned for this move comes at once.
+    /// Called when a node sends a message before flushing. If this move has a power cut, it hits that node immediately.
     pub(super) fn note_message_before_flush(&mut self, node: usize) {
         if self.scheduler.is_in_charge() && self.take_crash() {
             self.plan(self.now_ns, Planned::Scheduler(Cue::Crash(node)));
         }
     }
 
-    /// True if the power cut of this race is due in the current move. It happens once.
+    /// Claims the race's only power cut, if it is due in the current move.
     fn take_crash(&mut self) -> bool {
         let race = self.scheduler.race();
         let count = race.moves.len();
@@ -388,6 +421,8 @@ impl Run {
     fn begin_calm(&mut self) {
         self.scheduler.state = State::Calm { until_ns: self.now_ns + self.wait_ns_max() };
         self.tell_network(None);
+
+        // Most held messages are dropped. A few arrive now, and a few after the last race.
         for in_flight in mem::take(&mut self.scheduler.held) {
             match self.scheduler.race().rng.below(32) {
                 0 => self.scheduler.stragglers.push(in_flight),
@@ -397,7 +432,7 @@ impl Run {
         self.wake_scheduler(POLL_NS);
     }
 
-    /// Leaves the network alone from now on. All messages that are still held back arrive.
+    /// Stops controlling the network, and delivers all messages that are still held back.
     pub(super) fn end_races(&mut self) {
         self.tell_network(None);
         let scheduler = &mut self.scheduler;
@@ -406,13 +441,14 @@ impl Run {
         if let Some(key) = scheduler.timer.take() {
             self.events.remove(&key);
         }
+
         let held = mem::take(&mut scheduler.held);
         for in_flight in mem::take(&mut scheduler.stragglers).into_iter().chain(held) {
             self.release(in_flight, true);
         }
     }
 
-    /// Records which messages get through from now on; `None` stands for all.
+    /// Records the current network fault in the trace. `None` means that all messages get through.
     fn tell_network(&mut self, fault: Option<Fault>) {
         if !may_lose(&self.options) && !self.options.nemeses.contains(&Nemesis::Reorder) {
             return;

@@ -1,4 +1,4 @@
-//! Whole runs, with small programs that are functions of this process.
+//! Tests of whole runs, with small in-process programs as nodes.
 
 use std::sync::Arc;
 
@@ -18,24 +18,24 @@ use crate::{
     workloads::WorkloadKind,
 };
 
-/// How the set of [`Sets`] behaves.
+/// The behaviour of the nodes in [`Sets`]: correct, or with one specific bug.
 #[derive(Clone, Copy, PartialEq)]
 enum Style {
-    /// It flushes an element before it replies, and sends its set to all peers twice a second.
+    /// Flushes an element before replying, and sends the set to all peers twice a second.
     Correct,
-    /// It tells its peers once.
+    /// Sends each update to the peers only once.
     NoRetries,
-    /// It replies before the flush.
+    /// Replies without flushing.
     EarlyReply,
-    /// It sends every message of a peer back, twice.
+    /// Answers every message from a peer with two messages.
     Endless,
-    /// It sends every message of a peer back with a new number.
+    /// Sends every message from a peer back with a new `msg_id`.
     PingPong,
-    /// It never answers `init`.
+    /// Never answers `init`.
     Mute,
-    /// It sends to a node that does not exist.
+    /// Sends to a node that does not exist.
     WrongName,
-    /// It passes each element to `lin-kv`.
+    /// Calls the `lin-kv` service for each element.
     AsksService,
 }
 
@@ -43,7 +43,7 @@ enum Style {
 struct Set {
     is_running: bool,
     elements: Vec<Value>,
-    /// The requests that wait for the disk, by the `msg_id` of the request to it.
+    /// The requests that wait for the disk, indexed by the `msg_id` of the disk request.
     waiting: Vec<Message>,
     gossip_at_ns: u64,
 }
@@ -79,10 +79,12 @@ impl Sets {
                 set.elements.push(element.clone());
             }
         }
+
         let msg_id = set.waiting.len();
         let append = json!({ "type": "append", "record": message.body["element"] });
         let flush = [to("disk", append), to("disk", json!({ "type": "flush", "msg_id": msg_id }))];
         set.waiting.push(message.clone());
+
         match (message.kind(), self.style) {
             ("init", Style::Mute) => Vec::new(),
             ("init", _) => vec![to("disk", json!({ "type": "load", "msg_id": msg_id }))],
@@ -125,17 +127,13 @@ impl Nodes for Sets {
         let mut messages = message.map(|message| self.handle(node, message)).unwrap_or_default();
         if self.sets[node].gossip_at_ns <= clock.monotonic_ns {
             self.sets[node].gossip_at_ns = clock.monotonic_ns + SECOND_NS / 2;
-            messages.extend(if self.style == Style::NoRetries {
-                Vec::new()
-            } else {
-                self.gossip(node)
-            });
+            if self.style != Style::NoRetries {
+                messages.extend(self.gossip(node));
+            }
         }
-        let log = message
-            .filter(|message| message.kind() == "add")
-            .map(|_| "adding".to_owned())
-            .into_iter()
-            .collect();
+
+        let is_adding = message.is_some_and(|message| message.kind() == "add");
+        let log = if is_adding { vec!["adding".to_owned()] } else { Vec::new() };
         let shown = Some(json!({ "count": self.sets[node].elements.len() }));
         Ok(Output { messages, log, shown, wake_ns: Some(self.sets[node].gossip_at_ns) })
     }
@@ -164,18 +162,21 @@ fn rule(report: &Report) -> Option<&str> {
 }
 
 #[test]
-fn a_correct_program_is_valid_under_all_faults_and_a_seed_decides_its_run() {
+fn a_correct_program_passes_under_all_faults_and_each_seed_is_reproducible() {
     let options = options(Nemesis::ALL);
     let reports: Vec<Report> = (0..20).map(|seed| run(Style::Correct, &options, seed)).collect();
     for report in &reports {
         assert_eq!(rule(report), None, "seed {}: {}", report.seed, report.explain());
         assert_eq!(report.history.iter().filter(|operation| operation.is_final).count(), 3);
     }
+
     assert_eq!(run(Style::Correct, &options, 0).hash, reports[0].hash);
     assert!(reports[0].first_difference(&reports[0]).is_none());
     assert!(
         reports[0].hash != reports[1].hash && reports[0].first_difference(&reports[1]).is_some()
     );
+
+    // Every kind of network fault has occurred, and only messages between nodes were lost.
     let messages = || reports.iter().flat_map(|report| &report.trace.messages);
     assert!(
         messages().any(|sent| sent.fate == Fate::Cut)
@@ -195,6 +196,7 @@ fn a_paused_node_gets_no_turn_and_a_skewed_clock_is_wrong_only_during_its_fault(
     let options = options(&[Nemesis::Pause, Nemesis::Clock]);
     let mut nodes = Sets::new(Style::Correct, 3);
     let report = Run::new(&options, 1).unwrap().finish_with(&mut nodes);
+
     let steps = &report.trace.steps;
     let mut skewed_turns = 0;
     for (index, start) in steps.iter().enumerate() {
@@ -219,20 +221,17 @@ fn a_paused_node_gets_no_turn_and_a_skewed_clock_is_wrong_only_during_its_fault(
             skewed_turns += 1;
         }
     }
+
     let wrong = nodes.turns.iter().filter(|(_, clock)| *clock != Clock::at(clock.monotonic_ns));
     assert!(skewed_turns > 0 && wrong.count() == skewed_turns);
     assert!(steps.iter().any(|step| matches!(step.event, Event::FaultStart(Fault::Pause(_)))));
 }
 
 #[test]
-fn messages_take_the_chosen_latency_also_after_the_faults() {
+fn messages_take_the_configured_latency_during_and_after_partitions() {
     let options = Options { latency_ns: 100 * MILLISECOND_NS, ..options(&[Nemesis::Partition]) };
-    for sent in run(Style::Correct, &options, 1)
-        .trace
-        .messages
-        .iter()
-        .filter(|sent| &*sent.kind == "gossip")
-    {
+    let report = run(Style::Correct, &options, 1);
+    for sent in report.trace.messages.iter().filter(|sent| &*sent.kind == "gossip") {
         let is_on_time = sent.fate == Fate::Delivered(sent.sent_ns + options.latency_ns);
         assert!(is_on_time || matches!(sent.fate, Fate::Cut | Fate::InFlight), "{sent:?}");
     }
@@ -246,6 +245,7 @@ fn a_reply_before_the_flush_is_caught_and_the_story_names_the_lost_record() {
         .filter(|report| report.failure.is_some())
         .collect();
     assert!(failed.len() >= 5, "{}", failed.len());
+
     let first = failed[0].clone();
     let story =
         shrink(first, |options| Some(run(Style::EarlyReply, options, failed[0].seed))).explain();
@@ -259,6 +259,7 @@ fn a_failure_shrinks_to_one_request_and_one_fault_and_shows_the_lost_message() {
     let failed = reports.find(|report| report.failure.is_some()).unwrap();
     let seed = failed.seed;
     let shrunk = shrink(failed.clone(), |options| Some(run(Style::NoRetries, options, seed)));
+
     assert_eq!(rule(&shrunk), rule(&failed));
     assert_eq!(shrunk.history.iter().filter(|operation| !operation.is_final).count(), 1);
     assert_eq!(shrunk.fault_numbers.len(), 1);
@@ -268,7 +269,7 @@ fn a_failure_shrinks_to_one_request_and_one_fault_and_shows_the_lost_message() {
 }
 
 #[test]
-fn shrinking_counts_its_attempts_and_its_part_repeats_the_run_without_another_search() {
+fn shrinking_stops_at_the_attempt_limit_and_a_replay_is_not_shrunk_again() {
     let whole = Options { rate: 50.0, ..options(&[Nemesis::PowerCut]) };
     let mut reports = (0..10).map(|seed| run(Style::EarlyReply, &whole, seed));
     let failed = reports.find(|report| report.failure.is_some()).unwrap();
@@ -280,10 +281,12 @@ fn shrinking_counts_its_attempts_and_its_part_repeats_the_run_without_another_se
         Some(run(Style::Correct, &Options { time_limit_ns: 1, ..whole.clone() }, seed))
     });
     assert_eq!(attempts, ATTEMPTS);
+
     let part: Part = Part::of(&kept.options).to_string().parse().unwrap();
     let again = run(Style::EarlyReply, &part.apply(whole), seed);
     assert_eq!(again.hash, failed.hash);
     shrink(again, |_| panic!("a part is not shrunk again"));
+
     for text in ["", "2/3", "2/3/4/5", "x/all/all", "2/4-3/none", "-1/all/all"] {
         assert!(text.parse::<Part>().is_err(), "{text}");
     }
@@ -294,11 +297,12 @@ fn races(nemeses: &[Nemesis]) -> Options {
 }
 
 #[test]
-fn races_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them() {
+fn races_inject_only_enabled_faults_and_a_correct_program_survives_them() {
     for nemesis in [Nemesis::Loss, Nemesis::Reorder, Nemesis::Duplicate, Nemesis::PowerCut] {
         let report = run(Style::Correct, &races(&[nemesis]), 1);
         assert_eq!((rule(&report), report.fault_numbers.len()), (None, 12), "{nemesis:?}");
         assert_eq!(report.hash, run(Style::Correct, &report.options, 1).hash);
+
         let messages = || report.trace.messages.iter().filter(|sent| &*sent.kind == "gossip");
         let is_late =
             |fate, sent_ns| matches!(fate, Fate::Delivered(ns) if ns > sent_ns + SECOND_NS);
@@ -308,7 +312,7 @@ fn races_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them() 
             (Nemesis::Duplicate, messages().any(|sent| sent.is_copy)),
             (
                 Nemesis::PowerCut,
-                report.trace.steps.iter().any(|it| matches!(it.event, Event::Crash(..))),
+                report.trace.steps.iter().any(|step| matches!(step.event, Event::Crash(..))),
             ),
         ];
         assert!(seen.iter().all(|(kind, is_seen)| *is_seen == (*kind == nemesis)), "{seen:?}");
@@ -331,7 +335,7 @@ fn a_story_says_that_a_killed_node_starts_again_when_the_faults_end() {
 }
 
 #[test]
-fn a_service_that_is_not_offered_ends_the_run() {
+fn calling_a_service_that_the_lab_does_not_offer_fails_the_run() {
     let offered = run(Style::AsksService, &options(&[]), 1);
     assert_ne!(rule(&offered), Some("no-such-service"));
     let refused = run(Style::AsksService, &Options { services: [].into(), ..options(&[]) }, 1);
@@ -341,7 +345,7 @@ fn a_service_that_is_not_offered_ends_the_run() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
-fn a_node_that_breaks_the_protocol_is_named() {
+fn a_protocol_violation_is_reported_with_its_kind_and_the_last_input() {
     for (style, kind, text) in [
         (Style::Mute, "no-init", "n0 has not answered `init`"),
         (Style::WrongName, "bad-line", "`dest` is \"n9\""),
@@ -379,7 +383,7 @@ fn options_beyond_the_limits_are_refused() {
 }
 
 #[test]
-fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
+fn the_player_can_add_faults_to_a_run_but_a_url_cannot_choose_the_program() {
     let run_programs = |options: &Options, seed| Ok(Arc::new(run(Style::NoRetries, options, seed)));
     let mut responder = LabResponder::new(
         options(&[]),
@@ -390,6 +394,7 @@ fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
     let mut ask = |request: Value| {
         serde_json::from_str::<Value>(&responder.respond(&request.to_string())).unwrap()
     };
+
     let refused = ask(json!({ "ask": "open", "scenario": "--bin other.py" }));
     assert_eq!(refused["error"], "a link can only choose the seed and the actions");
     assert_eq!(ask(json!({ "ask": "open", "scenario": "" }))["scenario"], "--seed 5");
@@ -398,12 +403,8 @@ fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
 
     let moments = (0..200).map(|step| ask(json!({ "ask": "moment", "step": step })));
     let adding = moments.into_iter().find(|moment| moment["stderr"] == json!(["adding"])).unwrap();
-    let changed = adding["nodes"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .find(|node| !node["lab"]["before"].is_null())
-        .unwrap();
+    let nodes = adding["nodes"].as_array().unwrap();
+    let changed = nodes.iter().find(|node| !node["lab"]["before"].is_null()).unwrap();
     assert_eq!(changed["lab"], json!({ "before": { "count": 0 }, "shown": { "count": 1 } }));
     assert_eq!(adding["flights"].as_array().unwrap().len(), 2);
 
@@ -419,6 +420,8 @@ fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
         (&json!([[0, 1, "cut"]]), &json!("paused"))
     );
     assert!(ask(json!({ "ask": "whole" }))["found"].is_string());
+
+    // At the time limit, the added faults end and no further action is accepted.
     let last = ask(json!({ "ask": "moment", "us": 1e9 }));
     assert_eq!((&last["links"], &last["nodes"][2]["state"]), (&json!([]), &json!("up")));
     assert!(

@@ -1,7 +1,7 @@
 //! `g-counter` and `pn-counter`: clients add to a counter, and in the end every node has the sum.
 //!
-//! An addition without an acknowledgement may count or not. As in Maelstrom, that includes those that got a definite
-//! error. Reads before the final phase may return anything: the counter is only eventually consistent.
+//! An unacknowledged addition may or may not take effect. As in Maelstrom, this includes additions that got a definite
+//! error. Reads before the final phase may return anything, because the counter is only eventually consistent.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::{
     verdict::{Verdict, Violation},
 };
 
-/// If a run has at most so many additions, a violation shows them all.
+/// A violation lists the additions of a run only if there are at most this many.
 const ADDITIONS_SHOWN_MAX: usize = 6;
 
 pub(super) struct Counter {
@@ -33,7 +33,7 @@ impl Counter {
         Self { workload: options.workload, final_reads: FinalReads::new(options) }
     }
 
-    /// Compares the final reads, given by index and value, with the additions.
+    /// Checks that each final read, given as its index and its value, is a possible sum of the additions.
     fn check_sum(&self, history: &[Operation], reads: &[(usize, i64)]) -> Option<Violation> {
         let mut sum = 0;
         let mut uncertain = Vec::new();
@@ -48,10 +48,12 @@ impl Counter {
                 evidence.push((index, "it may count or not".to_owned()));
             }
         }
+
         let ranges = possible_sums(sum, &uncertain);
         let is_possible =
             |value: &i64| ranges.iter().any(|(low, high)| (low..=high).contains(&value));
         let (read, value) = *reads.iter().find(|(_, value)| !is_possible(value))?;
+
         let node = node_name(history[read].node);
         let mut summary = format!(
             "The acknowledged additions sum to {sum}, but the final read of {node} returned {value}."
@@ -62,6 +64,7 @@ impl Counter {
                 " No choice among the {additions} without an acknowledgement explains the difference."
             );
         }
+
         if evidence.len() > ADDITIONS_SHOWN_MAX {
             evidence.clear();
         }
@@ -132,41 +135,46 @@ fn find_disagreement(history: &[Operation], reads: &[(usize, i64)]) -> Option<Vi
              addition without an acknowledgement may count or not, but all nodes must treat it alike."
         ),
         evidence: vec![(first, String::new()), (second, String::new())],
-        traced: None,
-        facts: Vec::new(),
-        operations: Vec::new(),
         stricter: Some(
             "Maelstrom judges each final read alone, and each of these is possible.".to_owned(),
         ),
+        ..Violation::default()
     })
 }
 
-/// The sums of `certain` and any subset of `uncertain`, as ascending ranges that include both ends.
+/// All values of `certain` plus the sum of a subset of `uncertain`, as sorted inclusive ranges.
 pub(super) fn possible_sums(certain: i64, uncertain: &[i64]) -> Vec<(i64, i64)> {
     let mut counts: BTreeMap<i64, i64> = BTreeMap::new();
     for delta in uncertain {
         *counts.entry(*delta).or_default() += 1;
     }
+
     let mut ranges = vec![(certain, certain)];
     for (delta, mut count) in counts {
-        // Equal deltas are taken in groups of 1, 2, 4 and so on, from which every number of them can be formed.
+        // Equal deltas are added in groups of 1, 2, 4 and so on. Any count is a sum of such groups, so few passes
+        // suffice.
         let mut group = 1;
         while count > 0 {
             let shift = delta * group.min(count);
             let shifted: Vec<_> =
                 ranges.iter().map(|(low, high)| (low + shift, high + shift)).collect();
             ranges.extend(shifted);
-            ranges.sort();
-            ranges.dedup_by(|next, kept| {
-                let is_joined = next.0 <= kept.1 + 1;
-                if is_joined {
-                    kept.1 = kept.1.max(next.1);
-                }
-                is_joined
-            });
+            merge_ranges(&mut ranges);
             count -= group;
             group *= 2;
         }
     }
     ranges
+}
+
+/// Sorts inclusive ranges, and merges those that overlap or touch.
+fn merge_ranges(ranges: &mut Vec<(i64, i64)>) {
+    ranges.sort();
+    ranges.dedup_by(|(next_low, next_high), (_, kept_high)| {
+        let is_joined = *next_low <= *kept_high + 1;
+        if is_joined {
+            *kept_high = (*kept_high).max(*next_high);
+        }
+        is_joined
+    });
 }

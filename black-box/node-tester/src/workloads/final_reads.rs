@@ -10,7 +10,7 @@ use crate::{
     verdict::Violation,
 };
 
-/// How often a client tries its final read.
+/// The maximum number of attempts that a client makes at its final read.
 const ATTEMPTS: usize = 3;
 
 /// The progress of the final reads.
@@ -43,12 +43,13 @@ impl FinalReads {
         }
     }
 
-    /// Finds a node that was asked for a final read and answered none.
+    /// Finds a node at which every final read failed.
     pub(super) fn check(&self, history: &[Operation]) -> Option<Violation> {
         let reads = || history.iter().enumerate().filter(|(_, operation)| operation.is_final);
         let answered = reads().filter(|(_, read)| reply(self.workload, read).is_some());
         let answering: BTreeSet<usize> = answered.map(|(_, read)| read.node).collect();
         let (index, read) = reads().find(|(_, read)| !answering.contains(&read.node))?;
+
         let language = self.language;
         let node = node_name(read.node);
         Some(Violation {
@@ -67,14 +68,12 @@ impl FinalReads {
                 index,
                 translate!(language, "this is a final read", "c'est une lecture finale"),
             )],
-            traced: None,
-            facts: Vec::new(),
-            operations: Vec::new(),
             stricter: Some(translate!(
                 language,
                 "Maelstrom ignores final reads that fail.",
                 "Maelstrom ignore les lectures finales qui échouent."
             )),
+            ..Violation::default()
         })
     }
 }

@@ -19,12 +19,12 @@ use crate::{
     verdict::{Figure, Verdict, Violation},
 };
 
-/// So many failures of one kind of request, without a success, are not put down to faults or to an election.
+/// If this many requests of one type fail and none succeeds, faults or an election no longer excuse the failures.
 const CONCLUSIVE_FAILURES: usize = 10;
 /// Fewer failures than this say nothing about a program whose other requests succeed.
 const SUSPICIOUS_FAILURES: usize = 3;
 
-/// A workload whose verdict also covers the general rules.
+/// Wraps a workload, and adds the shared rules and figures to its verdict.
 pub(super) struct WithGeneralRules {
     pub(super) workload: Box<dyn Workload>,
     pub(super) options: Options,
@@ -77,6 +77,7 @@ impl Workload for WithGeneralRules {
         if verdict.violation.is_some() {
             verdict.undecided = None;
         }
+
         if self.options.rate == 0.0 && self.options.races == 0 {
             verdict.notes.push(translate!(
                 self.options.language,
@@ -92,14 +93,15 @@ impl Workload for WithGeneralRules {
 }
 
 impl WithGeneralRules {
-    /// In `lin-kv`, "the key does not exist" and "it has another value" are answers, which the checker verifies.
+    /// True if the request got a valid answer. In `lin-kv`, that includes the errors for a missing key and a failed
+    /// comparison.
     fn is_success(&self, operation: &Operation) -> bool {
         let workload = self.options.workload;
         reply(workload, operation).is_some()
             || (lin_kv::has_refusals(workload) && lin_kv::is_refusal(operation))
     }
 
-    /// "2 `read` requests".
+    /// Formats a count, such as "2 `read` requests".
     fn count_requests(&self, count: usize, kind: &str) -> String {
         let s = if count == 1 { "" } else { "s" };
         translate!(
@@ -109,16 +111,18 @@ impl WithGeneralRules {
         )
     }
 
-    /// Looks for a kind of request that never succeeded. It replaces the workload's own violation, which is then
-    /// usually a consequence. A node that was down or paused owes no reply.
+    /// Looks for a request type that never succeeded. Such a violation replaces the workload's own, which is usually
+    /// just a consequence.
     fn check_kinds(&self, history: &[Operation], successes: &[bool], verdict: &mut Verdict) {
         let mut kinds: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, operation) in history.iter().enumerate() {
+            // A timeout does not count if the node was down or paused.
             if !(operation.is_interrupted && operation.outcome == Outcome::Timeout) {
                 kinds.entry(operation.kind()).or_default().push(index);
             }
         }
         kinds.retain(|_, indexes| !indexes.iter().any(|index| successes[*index]));
+
         let language = self.options.language;
         let has_faults =
             !self.options.nemeses.is_empty() && self.options.faults != Selection::Only(Vec::new());
@@ -133,32 +137,11 @@ impl WithGeneralRules {
                 || (is_suspicious && is_ignored)
             {
                 let example = *misunderstood.unwrap_or(&indexes[indexes.len() - 1]);
-                let failure = describe_failure(self.options.workload, &history[example], language);
-                let others = if successes.contains(&true) {
-                    ""
-                } else {
-                    language.choose([
-                        " No request of any kind has succeeded, at any node.",
-                        " Aucune requête n'a réussi, quels que soient son type et le nœud.",
-                    ])
-                };
-                verdict.violation = Some(Violation {
-                    rule: "never-succeeded",
-                    guarantee: translate!(
-                        language,
-                        "Every kind of request must succeed at least once.",
-                        "Chaque type de requête doit réussir au moins une fois."
-                    ),
-                    summary: translate!(
-                        language,
-                        "Clients sent {requests}, without any success. In this example, {failure}.{others}",
-                        "Les clients ont envoyé {requests}, sans aucun succès. Dans cet exemple, {failure}.{others}"
-                    ),
-                    evidence: vec![(example, String::new())],
-                    ..Violation::default()
-                });
+                verdict.violation =
+                    Some(self.never_succeeded(history, successes, example, &requests));
                 return;
             }
+
             let sentence = translate!(
                 language,
                 "Clients sent only {requests}, without any success. A longer run shows whether that is chance.",
@@ -173,14 +156,49 @@ impl WithGeneralRules {
         }
     }
 
+    /// The violation for `requests` that all failed. `example` is the index of the operation to show.
+    fn never_succeeded(
+        &self,
+        history: &[Operation],
+        successes: &[bool],
+        example: usize,
+        requests: &str,
+    ) -> Violation {
+        let language = self.options.language;
+        let failure = describe_failure(self.options.workload, &history[example], language);
+        let others = if successes.contains(&true) {
+            ""
+        } else {
+            language.choose([
+                " No request of any kind has succeeded, at any node.",
+                " Aucune requête n'a réussi, quels que soient son type et le nœud.",
+            ])
+        };
+        Violation {
+            rule: "never-succeeded",
+            guarantee: translate!(
+                language,
+                "Every kind of request must succeed at least once.",
+                "Chaque type de requête doit réussir au moins une fois."
+            ),
+            summary: translate!(
+                language,
+                "Clients sent {requests}, without any success. In this example, {failure}.{others}",
+                "Les clients ont envoyé {requests}, sans aucun succès. Dans cet exemple, {failure}.{others}"
+            ),
+            evidence: vec![(example, String::new())],
+            ..Violation::default()
+        }
+    }
+
     fn check_availability(&self, history: &[Operation], successes: &[bool]) -> Option<Violation> {
         let required = self.options.availability?;
         let failures: Vec<usize> = (0..history.len()).filter(|index| !successes[*index]).collect();
-        if failures.is_empty()
-            || (history.len() - failures.len()) as f64 / history.len() as f64 >= required
-        {
+        let success_count = history.len() - failures.len();
+        if failures.is_empty() || success_count as f64 / history.len() as f64 >= required {
             return None;
         }
+
         let language = self.options.language;
         let percent = (required * 1e6).round() / 1e4;
         let demand = if required >= 1.0 {
@@ -219,7 +237,8 @@ impl WithGeneralRules {
             if let Some(clause) =
                 malformation(self.options.workload, operation, self.options.language)
             {
-                kinds.entry(operation.kind()).or_insert((0, clause)).0 += 1;
+                let (count, _) = kinds.entry(operation.kind()).or_insert((0, clause));
+                *count += 1;
             }
         }
         kinds.into_iter().map(|(kind, (count, clause))| {
@@ -249,6 +268,7 @@ impl WithGeneralRules {
             unit: "",
             targets: targets(&self.options, 30.0, 20.0),
         }];
+
         let answered = history.iter().zip(successes).filter(|(_, is_success)| **is_success);
         let mut latencies_ns: Vec<u64> = answered
             .map(|(operation, _)| operation.end.ns.saturating_sub(operation.start.ns))
@@ -268,7 +288,8 @@ impl WithGeneralRules {
     }
 }
 
-/// True if an operation without success ended in a way that no fault excuses.
+/// True if a failed operation got a malformed reply, or was rejected as unsupported or malformed. No fault excuses
+/// that.
 const fn is_misunderstood(operation: &Operation) -> bool {
     matches!(
         operation.outcome,
@@ -282,7 +303,8 @@ pub fn may_stop_nodes(options: &Options) -> bool {
     options.nemeses.contains(&Nemesis::PowerCut) || options.nemeses.contains(&Nemesis::Pause)
 }
 
-/// The bounds that challenges 3d and 3e of Gossip Glomers set for a figure, if the run has their options.
+/// The bounds that challenges 3d and 3e of Gossip Glomers set for a figure, if the run's options match these
+/// challenges.
 pub(super) fn targets(options: &Options, bound_3d: f64, bound_3e: f64) -> Vec<(&'static str, f64)> {
     let is_challenge = options.workload == WorkloadKind::Broadcast
         && options.node_count == 25

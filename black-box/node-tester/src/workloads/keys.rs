@@ -1,8 +1,8 @@
 //! [`KeyPool`]: the keys of `kafka` and of transactions. A few are in use at a time, and each is replaced after some
 //! writes, so that lists stay short.
 //!
-//! As in Elle, each key in use is chosen half as often as the one before it. Which keys are in use follows from the
-//! number of the request alone, so that a request keeps its keys when shrinking leaves out others.
+//! As in Elle, each active key is chosen half as often as the previous key. The active keys depend only on the
+//! request's number, so a request keeps its keys when shrinking removes other requests.
 
 use std::collections::BTreeMap;
 
@@ -35,13 +35,16 @@ impl KeyPool {
 
     /// A key that is in use at the request with this number.
     pub(super) fn choose(&self, number: u64, rng: &mut Rng) -> u64 {
+        // The number of trailing zeros is geometrically distributed: each value is half as likely as the previous one.
         let place = u64::from(rng.next().trailing_zeros().min(20)).min(self.key_count - 1);
         let rarity = 1 << (place + 1).min(self.key_count - 1);
+
+        // A key is replaced after the number of requests in which it is expected to get `writes_max` writes.
         let period = (self.writes_max * rarity * 4).div_ceil(self.writes_in_four_requests);
         number / period * self.key_count.min(21) + place
     }
 
-    /// Counts a write. Returns false if the key has had all its writes.
+    /// Counts a write. Returns false if the key has already reached its maximum number of writes.
     pub(super) fn try_write(&mut self, key: u64) -> bool {
         let writes = self.writes.entry(key).or_default();
         *writes += 1;

@@ -1,7 +1,7 @@
 //! `lin-kv`: a key/value store with `read`, `write` and `cas` that must be linearizable.
 //!
-//! Errors 20 and 22 count as observations of the key, which Maelstrom drops. A counterexample is a few operations that
-//! are not linearizable even together with every write that they could have seen.
+//! Errors 20 and 22 count as observations of the key, although Maelstrom ignores them. A counterexample is a small set
+//! of operations that is not linearizable, even when every write that they could have seen is added.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,9 +25,11 @@ use crate::{
     verdict::{Verdict, Violation},
 };
 
-/// Keys are replaced after about so many writes, because writes of unknown outcome soon explain any read.
+/// A key is replaced after about this many writes. Otherwise writes with unknown outcomes would accumulate and explain
+/// any read.
 const WRITES_PER_KEY: usize = 50;
-/// A counterexample of more operations is not made smaller, because each attempt is a search.
+/// A counterexample with more operations than this is not minimized, because each attempt needs a linearizability
+/// search.
 const MINIMIZED_OPERATIONS_MAX: usize = 256;
 const SHOWN_OPERATIONS_MAX: usize = 12;
 
@@ -72,13 +74,14 @@ impl Workload for LinKv {
 
 /// Checks that the requests `read`, `write` and `cas` of a history are linearizable.
 pub fn check(options: &Options, history: &[Operation]) -> Verdict {
-    // Numbers stay in their order, and come after texts.
+    // Group the operations by key. String keys sort first, followed by numeric keys in numeric order.
     let mut keys: BTreeMap<(Option<u64>, String), Vec<Access>> = BTreeMap::new();
     for (index, operation) in history.iter().enumerate() {
         let key = &operation.request["key"];
         let access = Access::new(options.workload, index, operation);
         keys.entry((key.as_u64(), key.to_string())).or_default().extend(access);
     }
+
     let mut verdict = Verdict::default();
     let language = options.language;
     for ((_, key), accesses) in &keys {
@@ -112,7 +115,7 @@ pub fn check(options: &Options, history: &[Operation]) -> Verdict {
     verdict
 }
 
-/// True if errors 20 and 22 are answers in this workload.
+/// True if this workload treats errors 20 (missing key) and 22 (failed comparison) as valid answers.
 pub(super) const fn has_refusals(workload: WorkloadKind) -> bool {
     matches!(
         workload,
@@ -152,6 +155,8 @@ impl Access {
     fn new(workload: WorkloadKind, index: usize, operation: &Operation) -> Option<Self> {
         let field = |name: &str| operation.request[name].to_string();
         let status = status(workload, operation);
+
+        // Operations that neither observe the key nor may have changed it are irrelevant.
         let (observed, written) = match (operation.kind(), status) {
             (kind, _) if !matches!(kind, "read" | "write" | "cas") => return None,
             (_, Status::Failed) if !is_refusal(operation) => return None,
@@ -193,7 +198,7 @@ impl Access {
         self.end.is_some_and(|end| end < moment)
     }
 
-    /// True if this operation writes a value that fits what `reader` observed, and began before that one ended.
+    /// True if `reader` may have observed this write: the value matches, and the write began before `reader` ended.
     fn may_explain(&self, reader: &Self) -> bool {
         let fits = match (&reader.observed, &self.written) {
             (Some(Observation::Is(value)), Some(written)) => value == written,
@@ -239,19 +244,19 @@ impl Access {
     }
 }
 
-/// Searches for a linearization of the accesses of one key. Each is a process of its own, numbered by its index.
+/// Searches for a linearization of one key's accesses. Each access is a separate process, numbered by its index.
 fn search(accesses: &[Access], limits: Limits) -> history_checker::Verdict {
     let mut events = Vec::new();
     for access in accesses {
         let (op, output) = access.input_and_output();
         events.push((access.start, access.index, EventKind::Invoke { key: Vec::new(), op }));
-        events.push((
-            access.end.unwrap_or(u64::MAX),
-            access.index,
-            access.end.map_or(EventKind::Info, |_| EventKind::Ok(output)),
-        ));
+        events.push(match access.end {
+            Some(end) => (end, access.index, EventKind::Ok(output)),
+            None => (u64::MAX, access.index, EventKind::Info),
+        });
     }
     events.sort_by_key(|(order, ..)| *order);
+
     let mut history = History::default();
     for (_, index, kind) in events {
         let event = Event { time_ns: 0, process: Process(index as u64), kind };
@@ -273,7 +278,8 @@ fn last_write_before<'a>(accesses: &'a [Access], reader: &Access) -> Option<&'a 
     accesses.iter().rfind(|access| access.written.is_some() && access.ends_before(reader.start))
 }
 
-/// The writes whose value `reader` can have observed: they fit, and were not certainly overwritten before it began.
+/// The writes that `reader` may have observed: their value matches, and was not definitely overwritten before `reader`
+/// began.
 fn sources<'a>(accesses: &'a [Access], reader: &'a Access) -> impl Iterator<Item = &'a Access> {
     let overwritten_before = last_write_before(accesses, reader).map_or(0, |write| write.start);
     accesses
@@ -281,7 +287,7 @@ fn sources<'a>(accesses: &'a [Access], reader: &'a Access) -> impl Iterator<Item
         .filter(move |write| write.may_explain(reader) && !write.ends_before(overwritten_before))
 }
 
-/// The chosen operations, and their sources as plain writes. If the whole history is linearizable, then so is this.
+/// The chosen operations, plus their [`sources`] as plain writes. This subset is linearizable if the whole history is.
 fn with_sources(accesses: &[Access], chosen: &[&Access]) -> Vec<Access> {
     let mut part: BTreeMap<usize, Access> =
         chosen.iter().map(|access| (access.index, (*access).clone())).collect();
@@ -291,7 +297,8 @@ fn with_sources(accesses: &[Access], chosen: &[&Access]) -> Vec<Access> {
     part.into_values().collect()
 }
 
-/// Few operations that are not linearizable. `culprit` is the first whose reply cannot be explained.
+/// Finds a small set of operations that is not linearizable. `culprit` is the first operation whose reply cannot be
+/// explained.
 fn minimize(accesses: &[Access], culprit: &Access) -> Option<Vec<Access>> {
     let limits = Limits { steps_max: 200_000, ..Limits::default() };
     let is_broken = |chosen: &[&Access]| {
@@ -300,17 +307,23 @@ fn minimize(accesses: &[Access], culprit: &Access) -> Option<Vec<Access>> {
             history_checker::Verdict::NotLinearizable(_)
         )
     };
+
     let mut candidates: Vec<&Access> =
         accesses.iter().filter(|access| !culprit.ends_before(access.start)).collect();
-    // Operations of unknown outcome come last. Only as a `cas` can they matter beyond being sources.
+    // Operations with an unknown outcome come last. Unless they are a `cas`, they only matter as sources, which are
+    // added anyway.
     let distance = |access: &&Access| {
         access.end.map_or(u64::MAX, |end| end.abs_diff(culprit.end.unwrap_or(end)))
     };
     candidates.sort_by_key(distance);
+
+    // Double the number of candidates until they are not linearizable.
     let mut lengths =
         (1..=MINIMIZED_OPERATIONS_MAX.ilog2()).map(|power| candidates.len().min(1 << power));
     let length = lengths.find(|length| is_broken(&candidates[..*length]))?;
     candidates.truncate(length);
+
+    // Then remove each candidate that the counterexample does not need.
     for position in (0..length).rev() {
         let removed = candidates.remove(position);
         if !is_broken(&candidates) {
@@ -356,6 +369,7 @@ fn explain(
         let shown = accesses.iter().filter(|access| shown.contains(&access.index));
         (summary, shown.map(|access| (access.index, access.remark(language))).collect())
     });
+
     Violation {
         rule: "not-linearizable",
         guarantee: translate!(
@@ -381,6 +395,7 @@ fn explain_directly(
     if sources(accesses, culprit).next().is_some() {
         return None;
     }
+
     let operation = &history[culprit.index];
     let key = &operation.request["key"];
     let kind = operation.kind();
@@ -396,6 +411,8 @@ fn explain_directly(
     };
     let older = accesses.iter().rfind(|write| write.may_explain(culprit));
     let remark = |access: &Access| (access.index, access.remark(language));
+
+    // If no write can have produced the value, show a rejected write of that value, if there is one.
     if let (Some(Observation::Is(value)), None) = (&culprit.observed, older) {
         let refused = history[..culprit.index].iter().rposition(|other| {
             let written = other.request.get("value").or_else(|| other.request.get("to"));
@@ -413,6 +430,8 @@ fn explain_directly(
         );
         return Some((summary, refused.into_iter().chain([remark(culprit)]).collect()));
     }
+
+    // Otherwise the observation is stale.
     let newer = last_write_before(accesses, culprit)?;
     let value = newer.written.as_ref()?;
     let writer = node_name(history[newer.index].node);

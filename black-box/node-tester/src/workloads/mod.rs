@@ -28,7 +28,7 @@ use crate::{
     verdict::Verdict,
 };
 
-/// One of Maelstrom's workloads, or one of another crate.
+/// One of Maelstrom's workloads, or a workload defined by another crate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WorkloadKind {
     /// A node returns what it was sent.
@@ -56,7 +56,7 @@ pub enum WorkloadKind {
 }
 
 impl WorkloadKind {
-    /// All but the custom ones.
+    /// The workloads that Maelstrom defines.
     pub const OF_MAELSTROM: &[Self] = &[
         Self::Echo,
         Self::UniqueIds,
@@ -88,7 +88,7 @@ impl WorkloadKind {
         }
     }
 
-    /// Creates the model that all nodes share in its runs, if it has one.
+    /// The constructor of the model that checks the cluster's invariants, if the workload has invariants.
     #[must_use]
     pub const fn invariants(self) -> Option<CreateModel> {
         if let Self::Custom(custom) = self { custom.invariants } else { None }
@@ -100,13 +100,13 @@ impl WorkloadKind {
 pub struct CustomWorkload {
     /// The name on the command line.
     pub name: &'static str,
-    /// Creates its clients, or says which option does not suit it.
+    /// Creates the workload, or says which option is not supported.
     pub create: fn(&Options) -> Created,
     /// Creates the invariants of the cluster: one model that is shown the turns of all nodes.
     pub invariants: Option<CreateModel>,
     /// What a well-formed reply is.
     pub reply_fields: ReplyFields,
-    /// True if the errors 20 and 22 are answers, as in `lin-kv`.
+    /// True if errors 20 (missing key) and 22 (failed comparison) are valid answers, as in `lin-kv`.
     pub has_refusals: bool,
 }
 
@@ -127,16 +127,17 @@ pub trait Workload {
         None
     }
 
-    /// The planned request with this number, from 0. Shrinking leaves numbers out and keeps `rng` the same for the
-    /// others. So a request should depend on these two, and as little as possible on earlier requests.
+    /// Generates the planned request with this number, counted from 0. Shrinking skips some numbers, and passes the
+    /// same `rng` for the others. A request should therefore depend on `number` and `rng`, and as little as possible on
+    /// earlier requests.
     fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value;
 
-    /// Notes how an operation has ended. Returns a request that its client sends at once, if it has one.
+    /// Called when an operation ends. May return a request that the same client sends immediately.
     fn follow_up(&mut self, _operation: &Operation) -> Option<Value> {
         None
     }
 
-    /// Notes a message at the moment when the node with this index sends it, to anybody. It may get lost afterwards.
+    /// Called for every message that a node sends, before the network can lose it.
     fn observe(&mut self, _node: usize, _now_ns: u64, _message: &Message) {}
 
     /// False if the network never duplicates this message between nodes, whatever the faults are.
@@ -144,7 +145,7 @@ pub trait Workload {
         true
     }
 
-    /// True if the faults end after the time limit, the nodes may converge, and the clients send final requests.
+    /// True if the run ends with a fault-free period in which the nodes converge, followed by final requests.
     fn has_final_phase(&self) -> bool {
         false
     }
@@ -154,7 +155,7 @@ pub trait Workload {
         10 * SECOND_NS
     }
 
-    /// The next final request of a client. It is asked for one after the other until it has none, for ten seconds.
+    /// The next final request of a client. Called repeatedly until it returns `None`, for at most ten seconds.
     fn final_request(&mut self, _client: usize) -> Option<Value> {
         None
     }
@@ -190,6 +191,7 @@ pub fn create(options: &Options) -> Created {
             _ => {}
         }
     }
+
     let workload: Box<dyn Workload> = match options.workload {
         WorkloadKind::Echo => Box::new(echo::Echo::new(options)),
         WorkloadKind::UniqueIds => Box::new(unique_ids::UniqueIds(options.language)),

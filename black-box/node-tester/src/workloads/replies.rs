@@ -15,11 +15,11 @@ use crate::{
 /// Whether a request has taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status<'a> {
-    /// It has. This is its well-formed reply.
+    /// The request has taken effect, and got this well-formed reply.
     Ok(&'a Value),
-    /// It has not, and never will.
+    /// A definite failure: the request has not taken effect, and never will.
     Failed,
-    /// It may have, or may still.
+    /// The request may have taken effect, or may still do so.
     Unknown,
 }
 
@@ -34,7 +34,7 @@ pub fn status(workload: WorkloadKind, operation: &Operation) -> Status<'_> {
     }
 }
 
-/// The reply of an operation, if it is well formed and no error.
+/// The reply to an operation, if it is well formed and not an error.
 pub fn reply(workload: WorkloadKind, operation: &Operation) -> Option<&Value> {
     match status(workload, operation) {
         Status::Ok(body) => Some(body),
@@ -58,6 +58,7 @@ pub(super) fn malformation(
             "son `type` est {found}, et non \"{kind}_ok\""
         ));
     }
+
     let own = match workload {
         WorkloadKind::Custom(custom) => match custom.reply_fields {
             ReplyFields::Any => return None,
@@ -85,6 +86,7 @@ pub(super) fn malformation(
             ));
         }
     }
+
     let is_expected = |name: &str| name == "type" || field.is_some_and(|(field, _)| field == name);
     let extra = show(&body.as_object()?.keys().find(|name| !is_expected(name))?.as_str().into());
     Some(translate!(
@@ -94,7 +96,7 @@ pub(super) fn malformation(
     ))
 }
 
-/// The only field of a reply beside its type, in Maelstrom's workloads.
+/// The name and type of the single field that a reply has besides `type`, in Maelstrom's workloads.
 fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, FieldType)> {
     Some(match (workload, kind) {
         (_, "echo") => ("echo", FieldType::Any),
@@ -111,12 +113,13 @@ fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, FieldTy
     })
 }
 
-/// What the replies of a custom workload contain beside their type.
+/// The fields that the replies of a custom workload contain besides `type`.
 #[derive(Clone, Copy, Debug)]
 pub enum ReplyFields {
     /// Any fields. The checker examines those that it needs.
     Any,
-    /// For the type of a request, the name and the type of one field. Other requests are answered as in Maelstrom.
+    /// Each entry gives a request type, and the name and type of its reply's only field. Other requests are answered as
+    /// in Maelstrom.
     Only(&'static [(&'static str, &'static str, FieldType)]),
 }
 
@@ -131,12 +134,12 @@ pub enum FieldType {
     List,
     /// An object with an integer for each key.
     Offsets,
-    /// An object with a list of pairs, an offset and a message, for each key.
+    /// An object that maps each key to a list of `[offset, message]` pairs.
     Messages,
 }
 
 impl FieldType {
-    /// Lists and maps may be `null`, which Go programs send for empty ones.
+    /// True if `value` has this type. Lists and maps may be `null`, which is how Go encodes nil slices and maps.
     fn fits(self, value: &Value) -> bool {
         let is_map_of = |fits: &dyn Fn(&Value) -> bool| {
             value.is_null() || value.as_object().is_some_and(|map| map.values().all(fits))
@@ -169,18 +172,18 @@ impl FieldType {
     }
 }
 
-/// The items of a list. Anything else has none.
+/// The items of a JSON array; empty for any other value.
 pub fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The integer that a value is, also if it is written as `5.0`.
+/// Converts a JSON number to an integer, even if it is written as `5.0`.
 pub fn integer(value: &Value) -> Option<i64> {
     let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < 1e15;
     value.as_i64().or_else(|| value.as_f64().filter(is_whole).map(|number| number as i64))
 }
 
-/// A value from a program, short enough for a sentence.
+/// Formats a value from a program, shortened to fit into a sentence.
 pub fn show(value: &Value) -> String {
     abbreviate(value, 60)
 }

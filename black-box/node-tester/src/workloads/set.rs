@@ -1,7 +1,7 @@
 //! `broadcast` and `g-set`: clients add integers to a set, and in the end every node has all of them.
 //!
-//! A value is *known* from its acknowledgement, or from the first read that returns it. It is *lost* if a final read
-//! that began later lacks it. Its *stable latency* runs from when it is known to the start of the last read without it.
+//! A value becomes *known* when it is acknowledged or first read. It is *lost* if it is missing from a final read that
+//! began later. Its *stable latency* is the time from becoming known to the start of the last read that lacks it.
 
 use kernel::Rng;
 use serde_json::{Map, Value, json};
@@ -24,9 +24,11 @@ use crate::{
 
 pub(super) struct Set {
     options: Options,
-    /// The type of the request that adds a value, its field, and the field of a read's reply.
+    /// The type of the request that adds a value.
     add_kind: &'static str,
+    /// The request field that holds the added value.
     add_field: &'static str,
+    /// The reply field that holds the values of a read.
     read_field: &'static str,
     final_reads: FinalReads,
 }
@@ -36,7 +38,7 @@ pub(super) struct Set {
 struct Element {
     value: usize,
     added_by: usize,
-    /// The operation with whose end the value became known.
+    /// The first operation to end that acknowledged or returned the value.
     known_from: Option<usize>,
     /// The read in which the checker has most recently found the value.
     visited_in: Option<usize>,
@@ -54,7 +56,7 @@ impl Set {
         Self { options: options.clone(), add_kind, add_field, read_field, final_reads }
     }
 
-    /// The elements, each at the index of its value.
+    /// All values that clients have tried to add, indexed by value.
     fn elements(&self, history: &[Operation]) -> Vec<Option<Element>> {
         let mut elements = Vec::new();
         for (added_by, operation) in history.iter().enumerate() {
@@ -67,7 +69,8 @@ impl Set {
         elements
     }
 
-    /// Visits the reads from the last to the first, in a time that is linear in their sizes.
+    /// Determines when each value became known and when it was last missing. Visiting the reads backwards keeps the
+    /// time linear in their total size.
     fn observe(&self, history: &[Operation], verdict: &mut Verdict) -> Vec<Element> {
         let mut elements = self.elements(history);
         let mut always_present: Vec<usize> =
@@ -91,12 +94,18 @@ impl Set {
                     element.known_from = Some(index);
                 }
             }
+
+            // The first visited read that lacks a value is the latest such read, so the value needs no further checks.
             always_present.retain(|value| {
-                let absent =
-                    elements[*value].as_mut().filter(|element| element.visited_in != Some(index));
-                absent.map(|element| element.last_absent = Some(index)).is_none()
+                let Some(element) = &mut elements[*value] else { return true };
+                let is_present = element.visited_in == Some(index);
+                if !is_present {
+                    element.last_absent = Some(index);
+                }
+                is_present
             });
         }
+
         verdict.notes.extend(repeated.map(|value| {
             translate!(
                 language,
@@ -126,8 +135,9 @@ impl Set {
                 history[read].is_final && history[known].end.order < history[read].start.order;
             is_lost.then_some((element, known, read))
         });
-        // A value that the very last read lacks is preferred, because Maelstrom rejects that too.
+        // Prefer a value that is missing from the very last read, because Maelstrom would report that value too.
         let (element, known, read) = lost.clone().rev().max_by_key(|(_, _, read)| *read)?;
+
         let value = element.value;
         let node = node_name(history[read].node);
         let language = self.options.language;
@@ -155,6 +165,7 @@ impl Set {
             ", but the final read of {node} lacks it, after ten seconds without faults.",
             ", mais elle manque dans la lecture finale de {node}, après dix secondes sans panne."
         );
+
         let others = lost.count() - 1;
         if others > 0 {
             let s = if others == 1 { "" } else { "s" };
@@ -164,6 +175,7 @@ impl Set {
                 " Il manque aussi {others} autre{s} valeur{s} dans les lectures finales."
             );
         }
+
         let is_last = self.reads(history).next_back().is_some_and(|(last, _)| last == read);
         Some(Violation {
             rule: "lost-value",
@@ -197,6 +209,7 @@ impl Set {
         let stable = elements.iter().filter(|element| element.last_absent != Some(last_read));
         let mut latencies_ms: Vec<u64> = stable.filter_map(latency_ms).collect();
         latencies_ms.sort_unstable();
+
         let figures = [
             (
                 "median stable latency",
@@ -229,13 +242,17 @@ impl Set {
 impl Workload for Set {
     fn setup(&self) -> Option<Value> {
         let Options { workload, topology, node_count, .. } = self.options;
-        (workload == WorkloadKind::Broadcast).then(|| {
-            let entry = |node| {
-                let neighbours = (0..node_count).filter(|other| are_neighbours(topology, node_count, node, *other));
-                (node_name(node), neighbours.map(node_name).collect())
-            };
-            json!({ "type": "topology", "topology": (0..node_count).map(entry).collect::<Map<_, _>>() })
-        })
+        if workload != WorkloadKind::Broadcast {
+            return None;
+        }
+
+        let mut neighbours = Map::new();
+        for node in 0..node_count {
+            let others =
+                (0..node_count).filter(|other| are_neighbours(topology, node_count, node, *other));
+            neighbours.insert(node_name(node), others.map(node_name).collect());
+        }
+        Some(json!({ "type": "topology", "topology": neighbours }))
     }
 
     fn request(&mut self, number: u64, _client: usize, rng: &mut Rng) -> Value {
@@ -263,6 +280,8 @@ impl Workload for Set {
         let mut verdict = Verdict::default();
         let elements = self.observe(history, &mut verdict);
         let lost = self.find_lost_value(history, &elements);
+
+        // If Maelstrom would report the lost value, the verdict must not claim that Maelstrom accepts the history.
         if let (Some(invented), Some(Violation { stricter: None, .. })) =
             (&mut verdict.violation, &lost)
         {
@@ -304,14 +323,12 @@ fn invented_value(
             read,
             translate!(language, "it contains {value}", "elle contient {value}"),
         )],
-        traced: None,
-        facts: Vec::new(),
-        operations: Vec::new(),
         stricter: Some(translate!(
             language,
             "Maelstrom ignores values that no client has sent.",
             "Maelstrom ignore les valeurs qu'aucun client n'a envoyées."
         )),
+        ..Violation::default()
     }
 }
 
@@ -319,15 +336,15 @@ fn are_neighbours(topology: Topology, node_count: usize, one: usize, other: usiz
     let low = one.min(other);
     let high = one.max(other);
     let width = (node_count - 1).isqrt() + 1;
-    low != high
-        && match topology {
-            Topology::Grid => {
-                high == low + width || (high == low + 1 && !high.is_multiple_of(width))
-            }
-            Topology::Line => high == low + 1,
-            Topology::Total => true,
-            Topology::Tree2 => (high - 1) / 2 == low,
-            Topology::Tree3 => (high - 1) / 3 == low,
-            Topology::Tree4 => (high - 1) / 4 == low,
-        }
+    if low == high {
+        return false;
+    }
+    match topology {
+        Topology::Grid => high == low + width || (high == low + 1 && !high.is_multiple_of(width)),
+        Topology::Line => high == low + 1,
+        Topology::Total => true,
+        Topology::Tree2 => (high - 1) / 2 == low,
+        Topology::Tree3 => (high - 1) / 3 == low,
+        Topology::Tree4 => (high - 1) / 4 == low,
+    }
 }

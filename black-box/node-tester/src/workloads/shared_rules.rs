@@ -21,7 +21,7 @@ pub const REPLY: Rule = Rule {
     ],
 };
 
-/// A broken rule, which the operations with these indexes show.
+/// Creates a violation of `rule`. `evidence` holds the indexes of the operations that prove it.
 #[must_use]
 pub fn violation(
     rule: Rule,
@@ -38,11 +38,14 @@ pub fn violation(
     })
 }
 
-/// The verdict of a workload whose invariants judge the replies: every request must get one, unless a fault excuses it.
+/// Checks that every request got a reply, unless a fault excuses it. For workloads whose invariants already judge the
+/// replies' contents.
 #[must_use]
 pub fn check_all_answered(history: &[Operation], options: &Options) -> Verdict {
     let is_owed = |operation: &Operation| operation.is_final || !may_stop_nodes(options);
-    let unanswered = history.iter().position(|it| it.outcome == Outcome::Timeout && is_owed(it));
+    let unanswered = history
+        .iter()
+        .position(|operation| operation.outcome == Outcome::Timeout && is_owed(operation));
     let violation = unanswered.map(|index| {
         let summary = translate!(
             options.language,

@@ -69,8 +69,8 @@ fn duplicate(
 ) -> Violation {
     let one = node_name(history[first].node);
     let other = node_name(history[second].node);
-    let (id, remark) =
-        (show(id), language.choose(["it is the same id", "c'est le même identifiant"]));
+    let id = show(id);
+    let remark = language.choose(["it is the same id", "c'est le même identifiant"]);
     Violation {
         rule: "duplicate-id",
         guarantee: translate!(

@@ -1,7 +1,8 @@
-//! The checker of `kafka`. It first learns from all replies which message has which offset, and then compares each poll
-//! with that.
+//! The checker of `kafka`. It first collects the offset of each message from all replies, and then checks each poll
+//! against these offsets.
 //!
-//! Committed offsets may be stale, which only makes a consumer repeat messages. They must not be ahead.
+//! A node may report a stale committed offset, which only makes a consumer repeat messages. It must not report an
+//! offset that is too high.
 
 use std::collections::BTreeMap;
 
@@ -23,19 +24,19 @@ type Check = Result<(), Box<Violation>>;
 /// What is known about one key. Operations are named by their index in the history.
 #[derive(Default)]
 struct Log {
-    /// By message.
+    /// The send of each message, keyed by the message's value.
     sends: BTreeMap<i64, Send>,
-    /// By offset: the message, and the first operation that reported it there.
+    /// Maps each offset to its message, and to the first operation that reported the message there.
     offsets: BTreeMap<i64, (i64, usize)>,
-    /// For each client its last acknowledged send, with the offset.
+    /// The index and the offset of each client's last acknowledged send.
     last_sends: BTreeMap<usize, (usize, i64)>,
-    /// The final polls that were the last of a client for this key, by client.
+    /// Each client's last poll of this key in the final phase.
     last_polls: BTreeMap<usize, usize>,
 }
 
 struct Send {
     index: usize,
-    /// Its offset, and the first operation that reported that.
+    /// The message's offset, and the first operation that reported this offset.
     place: Option<(i64, usize)>,
     is_polled: bool,
 }
@@ -45,7 +46,8 @@ struct Checker<'a> {
     /// The well-formed reply of each operation, or `null`.
     replies: Vec<&'a Value>,
     logs: BTreeMap<&'a str, Log>,
-    /// It is reported last, because Maelstrom does not look for it.
+    /// The first polled message that no client has sent. It is reported after the violations that Maelstrom also
+    /// detects.
     invented: Option<Violation>,
     notes: Vec<String>,
 }
@@ -90,7 +92,9 @@ impl<'a> Checker<'a> {
             fields(&body["msgs"]).try_for_each(|(key, list)| self.check_order(index, key, list))?;
         }
         self.check_all_are_polled()?;
-        self.invented.take().map_or(Ok(()), |invented| Err(Box::new(invented)))?;
+        if let Some(invented) = self.invented.take() {
+            return Err(Box::new(invented));
+        }
         self.check_committed_offsets()
     }
 
@@ -122,13 +126,17 @@ impl<'a> Checker<'a> {
 
     fn record_poll(&mut self, index: usize) -> Check {
         let poll: &'a Operation = &self.history[index];
-        for (key, _) in fields(&poll.request["offsets"]).filter(|_| poll.is_final) {
-            self.logs.entry(key).or_default().last_polls.insert(poll.client, index);
+        if poll.is_final {
+            for (key, _) in fields(&poll.request["offsets"]) {
+                self.logs.entry(key).or_default().last_polls.insert(poll.client, index);
+            }
         }
+
         let body: &'a Value = self.replies[index];
         for (key, list) in fields(&body["msgs"]) {
             let log = self.logs.entry(key).or_default();
             for (offset, value) in entries(list) {
+                // A poll may only return a message whose send began before the poll ended.
                 let send = integer(value)
                     .and_then(|message| Some((message, log.sends.get_mut(&message)?)));
                 let Some((message, send)) =
@@ -160,8 +168,8 @@ impl<'a> Checker<'a> {
         Ok(())
     }
 
-    /// Checks that a poll goes on where its client had stopped, and leaves nothing out. A poll from 0 may begin
-    /// anywhere, as in Maelstrom, so that a log may drop messages that have been consumed.
+    /// Checks that a poll continues at the requested offset and skips no message. As in Maelstrom, a poll from offset 0
+    /// may begin anywhere, so that a log may drop consumed messages.
     fn check_order(&self, index: usize, key: &str, list: &Value) -> Check {
         let mut next =
             self.history[index].request["offsets"][key].as_i64().filter(|from| *from > 0);
@@ -214,12 +222,15 @@ impl<'a> Checker<'a> {
             });
             for (message, send) in log.sends.iter().filter(|(_, send)| !send.is_polled) {
                 let Some((offset, _)) = send.place else { continue };
+
+                // The loss is proved by a poll that went past the offset, or by a final poll that found nothing.
                 let passing = highest_polled.filter(|(highest, _)| *highest > offset);
                 let passing = passing.and_then(|(highest, _)| self.find_poll(key, highest));
                 let Some(poll) = passing.or_else(|| fruitless.copied()) else {
                     unreached += 1;
                     continue;
                 };
+
                 let remark = match (passing, self.replies[poll]) {
                     (Some(_), _) => "it returns a later offset".to_owned(),
                     (None, Value::Null) => describe_failure(
@@ -241,6 +252,7 @@ impl<'a> Checker<'a> {
                 return Err(lost);
             }
         }
+
         if unreached > 0 {
             let messages = counted(unreached, "acknowledged message");
             self.notes.push(format!("The run ended before the polls had reached {messages}."));
@@ -255,7 +267,8 @@ impl<'a> Checker<'a> {
             .position(|body| entries(&body["msgs"][key]).any(|(found, _)| found == offset))
     }
 
-    fn check_committed_offsets(&mut self) -> Check {
+    /// For each key, the index and the offset of every commit request, in the order of their starts.
+    fn collect_commits(&self) -> BTreeMap<&'a str, Vec<(usize, i64)>> {
         let mut commits: BTreeMap<&str, Vec<(usize, i64)>> = BTreeMap::new();
         for (index, commit) in
             self.history.iter().enumerate().filter(|(_, commit)| commit.kind() == "commit_offsets")
@@ -267,6 +280,11 @@ impl<'a> Checker<'a> {
                     .extend(offset.as_i64().map(|offset| (index, offset)));
             }
         }
+        commits
+    }
+
+    fn check_committed_offsets(&mut self) -> Check {
+        let commits = self.collect_commits();
         let mut stale = 0;
         for (index, body) in self.replies.iter().enumerate() {
             let listing = &self.history[index];
@@ -287,15 +305,12 @@ impl<'a> Checker<'a> {
                     .min();
                 stale += usize::from(!body.is_null() && listed < lowest_done);
                 if let Some(listed) = listed {
-                    self.check_not_ahead(
-                        index,
-                        key,
-                        listed,
-                        begun.max_by_key(|(_, offset)| *offset).copied(),
-                    )?;
+                    let highest = begun.max_by_key(|(_, offset)| *offset).copied();
+                    self.check_not_ahead(index, key, listed, highest)?;
                 }
             }
         }
+
         if stale > 0 {
             let times = counted(stale, "time");
             self.notes.push(format!(
@@ -305,7 +320,8 @@ impl<'a> Checker<'a> {
         Ok(())
     }
 
-    /// Programs also report the offset after the committed one, or the start of the log if there is none.
+    /// Checks that a listed offset skips no unconsumed message. A program may list the offset after the committed
+    /// offset, or the start of the log if nothing is committed.
     fn check_not_ahead(
         &self,
         index: usize,
@@ -318,6 +334,7 @@ impl<'a> Checker<'a> {
         if first.is_none_or(|(offset, _)| listed <= 1.max(*offset)) {
             return Ok(());
         }
+
         let committed = highest
             .map_or_else(|| "nothing".to_owned(), |(_, offset)| format!("at most offset {offset}"));
         let commit = highest.map(|(commit, _)| (commit, "this is the highest commit".to_owned()));
@@ -349,6 +366,7 @@ impl Log {
                 vec![(witness, remark(other, offset)), (index, remark(message, offset))],
             ));
         }
+
         let send = self.sends.get_mut(&message).expect("only messages that were sent are placed");
         let (other, witness) = *send.place.get_or_insert((offset, index));
         if other != offset {
@@ -375,9 +393,7 @@ fn invented_message(poll: usize, key: &str, offset: i64, value: &Value) -> Viola
             "A poll found {value} at offset {offset} of log {key}, but no client had sent that there."
         ),
         evidence: vec![(poll, format!("it contains {value}"))],
-        traced: None,
-        facts: Vec::new(),
-        operations: Vec::new(),
         stricter: Some("Maelstrom does not look for messages that no client has sent.".to_owned()),
+        ..Violation::default()
     }
 }

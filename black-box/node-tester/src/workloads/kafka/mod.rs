@@ -18,24 +18,25 @@ use super::{
 };
 use crate::{history::Operation, options::Options, verdict::Verdict};
 
-/// A client chooses other keys in one of so many requests.
+/// On average, a client switches to other keys once in this many requests.
 const REQUESTS_PER_CHOICE: u64 = 64;
-/// A client starts again about so often.
+/// The mean time after which a client forgets its offsets and behaves like a new client.
 const CLIENT_LIFE_S: f64 = 30.0;
-/// A final poll names few keys, so that a program that asks a service for each message can answer in time.
+/// The maximum number of keys in a final poll. It is small so that a program that calls a service for each message can
+/// answer in time.
 const FINAL_POLL_KEYS_MAX: usize = 8;
-/// After so many final polls that bring nothing, a client gives up on a key.
+/// A client gives up on a key after this many final polls that return nothing.
 const FRUITLESS_POLLS_MAX: usize = 5;
 
 pub(super) struct Kafka {
     keys: KeyPool,
-    /// One of so many requests begins with a new client.
+    /// On average, a client forgets its offsets once in this many requests.
     requests_per_life: u64,
     /// For each client, the keys that it polls, each with the offset of its next poll.
     positions: Vec<BTreeMap<String, i64>>,
     /// For each key, the highest acknowledged offset.
     ends: BTreeMap<String, i64>,
-    /// For each client, the logs that it still has to read in the final phase, from its first final request on.
+    /// For each client, the logs that remain to be read in the final phase; `None` before its first final request.
     unread: Vec<Option<VecDeque<UnreadLog>>>,
 }
 
@@ -57,7 +58,7 @@ impl Kafka {
         }
     }
 
-    /// Chooses the keys that a client polls. It keeps its position in those that it has already.
+    /// Chooses new keys for a client to poll. The client keeps its offset for any key that it was already polling.
     fn assign(&mut self, number: u64, client: usize, rng: &mut Rng) {
         let keys = (0..rng.between(1, 4)).map(|_| self.keys.choose(number, rng).to_string());
         let positions = &mut self.positions[client];
@@ -70,7 +71,7 @@ impl Kafka {
         let polled: Vec<UnreadLog> =
             unread.drain(..unread.len().min(FINAL_POLL_KEYS_MAX)).collect();
         for mut log in polled {
-            // A reply may omit keys, so a poll counts against a key only if it brings nothing at all.
+            // A reply may omit some keys, so a poll only counts as fruitless if it returns nothing for any key.
             log.fruitless_polls += usize::from(last_offsets.is_empty());
             let last = last_offsets.get(&log.key);
             log.position = last.map_or(log.position, |last| last.saturating_add(1));
@@ -91,6 +92,7 @@ impl Workload for Kafka {
             let keys: Vec<&String> = self.positions[client].keys().collect();
             return json!({ "type": "list_committed_offsets", "keys": keys });
         }
+
         let key = self.keys.choose(number, rng);
         if rng.ratio(1, 2) && self.keys.try_write(key) {
             return json!({ "type": "send", "key": key.to_string(), "msg": number });
@@ -109,16 +111,20 @@ impl Workload for Kafka {
             let end = self.ends.entry(key.to_owned()).or_insert(offset);
             *end = offset.max(*end);
         }
+
         let last_offsets = last_offsets(&operation.request, body);
         if operation.is_final {
             self.record_final_poll(operation.client, &last_offsets);
             return None;
         }
+
         let positions =
             last_offsets.iter().map(|(key, last)| (key.clone(), last.saturating_add(1)));
         self.positions[operation.client].extend(positions);
-        (!last_offsets.is_empty())
-            .then(|| json!({ "type": "commit_offsets", "offsets": last_offsets }))
+        if last_offsets.is_empty() {
+            return None;
+        }
+        Some(json!({ "type": "commit_offsets", "offsets": last_offsets }))
     }
 
     fn has_final_phase(&self) -> bool {
@@ -135,6 +141,7 @@ impl Workload for Kafka {
             logs.rotate_left(logs.len() * client / client_count);
             logs
         });
+
         let logs = unread.iter().take(FINAL_POLL_KEYS_MAX);
         let offsets: Map<String, Value> =
             logs.map(|log| (log.key.clone(), log.position.into())).collect();
@@ -146,7 +153,7 @@ impl Workload for Kafka {
     }
 }
 
-/// The fields of an object. Anything else has none.
+/// The fields of a JSON object; empty for any other value.
 fn fields(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
 }

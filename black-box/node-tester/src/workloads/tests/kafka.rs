@@ -54,17 +54,12 @@ fn messages_and_offsets_correspond_one_to_one() {
         .poll(31, json!([[40, 4]]))
         .assert_breaks("failed-send-seen", &[3, 4]);
     let all_and_more = json!([[10, 1], [20, 2], [30, 3], [40, null]]);
-    assert!(
-        three_sends()
-            .poll(0, all_and_more)
-            .assert_breaks("invented-value", &[3])
-            .stricter
-            .is_some()
-    );
+    let invented = three_sends().poll(0, all_and_more).assert_breaks("invented-value", &[3]);
+    assert!(invented.stricter.is_some());
 }
 
 #[test]
-fn polls_and_the_sends_of_one_client_go_forward_without_skipping() {
+fn offsets_must_increase_for_each_client_and_polls_must_not_skip_messages() {
     three_sends().poll(11, json!([[30, 3]])).assert_breaks("poll-skips", &[1, 3]);
     three_sends().poll(0, json!([[10, 1], [30, 3]])).assert_breaks("poll-skips", &[1, 3]);
     three_sends()
@@ -90,7 +85,7 @@ fn a_message_is_lost_only_if_polls_passed_it_or_stopped_finding_anything() {
 }
 
 #[test]
-fn a_listed_offset_may_be_stale_but_not_ahead() {
+fn a_listed_offset_may_be_stale_but_not_ahead_of_the_commits() {
     three_sends().list(json!({})).list(json!({ "k": 0 })).list(json!({ "k": 10 })).assert_valid();
     let mut script = three_sends();
     script.then(0, json!({ "type": "commit_offsets", "offsets": { "k": 10 } }), json!({}));
@@ -98,13 +93,8 @@ fn a_listed_offset_may_be_stale_but_not_ahead() {
     assert!(
         script.verdict().notes.concat().contains("missed all acknowledged commits of a key 1 time")
     );
-    assert!(
-        script
-            .list(json!({ "k": 30 }))
-            .assert_breaks("offset-never-committed", &[3, 7])
-            .stricter
-            .is_some()
-    );
+    let ahead = script.list(json!({ "k": 30 })).assert_breaks("offset-never-committed", &[3, 7]);
+    assert!(ahead.stricter.is_some());
 }
 
 #[test]
@@ -115,6 +105,7 @@ fn final_polls_continue_until_the_last_acknowledged_offset_or_until_they_find_no
         .poll(0, json!([[10, 1]]))
         .poll(11, json!([]))
         .poll(11, json!([[20, 2], [30, 3]]));
+
     let mut workload = create(&script.options).unwrap();
     for operation in &script.history {
         if operation.is_final {
@@ -123,6 +114,7 @@ fn final_polls_continue_until_the_last_acknowledged_offset_or_until_they_find_no
         assert_eq!(workload.follow_up(operation), None);
     }
     assert_eq!(workload.final_request(1), None);
+
     let mut fruitless = script.poll(0, json!([])).history.pop().unwrap();
     fruitless.client = 2;
     let polls =
@@ -131,7 +123,7 @@ fn final_polls_continue_until_the_last_acknowledged_offset_or_until_they_find_no
 }
 
 #[test]
-fn a_poll_that_finds_something_is_committed() {
+fn a_client_commits_the_last_offset_after_a_poll_that_returns_messages() {
     let mut script = three_sends();
     script.poll(0, json!([])).poll(0, json!([[10, 1], [20, 2]]));
     let mut workload = create(&script.options).unwrap();

@@ -1,4 +1,4 @@
-//! `lin-kv`, by hand and against a search of all orders.
+//! Tests of the `lin-kv` checker, on example histories and against a brute-force search.
 
 use kernel::Rng;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ fn long_beginning() -> Script {
 }
 
 #[test]
-fn a_stale_read_is_shown_with_the_two_writes() {
+fn a_stale_read_is_reported_with_the_old_and_the_new_write() {
     let violation = long_beginning()
         .then(2, read(), json!({ "value": 3 }))
         .assert_breaks("not-linearizable", &[26, 28, 30]);
@@ -44,17 +44,13 @@ fn a_stale_read_is_shown_with_the_two_writes() {
 }
 
 #[test]
-fn false_errors_20_and_22_and_null_are_violations_that_maelstrom_misses() {
+fn wrong_errors_and_null_reads_are_violations_that_maelstrom_misses() {
     for (request, reply) in
         [(read(), json!(20)), (cas(1, 2), json!(20)), (read(), json!({ "value": null }))]
     {
-        assert!(
-            long_beginning()
-                .then(2, request, reply)
-                .assert_breaks("not-linearizable", &[28, 30])
-                .stricter
-                .is_some()
-        );
+        let violation =
+            long_beginning().then(2, request, reply).assert_breaks("not-linearizable", &[28, 30]);
+        assert!(violation.stricter.is_some());
     }
     let mismatch = long_beginning()
         .then(2, cas(4, 2), json!(22))
@@ -66,11 +62,9 @@ fn false_errors_20_and_22_and_null_are_violations_that_maelstrom_misses() {
 fn a_write_may_take_effect_after_a_timeout_but_not_after_a_definite_error() {
     let seen_after = |reply| {
         let mut script = long_beginning();
-        script.then(0, write(7), reply).then(1, read(), json!({ "value": 4 })).then(
-            1,
-            read(),
-            json!({ "value": 7 }),
-        );
+        script.then(0, write(7), reply);
+        script.then(1, read(), json!({ "value": 4 }));
+        script.then(1, read(), json!({ "value": 7 }));
         script
     };
     seen_after(Value::Null).assert_valid();
@@ -79,26 +73,24 @@ fn a_write_may_take_effect_after_a_timeout_but_not_after_a_definite_error() {
 }
 
 #[test]
-fn a_value_that_appears_and_vanishes_is_shown_with_four_operations() {
+fn a_value_that_appears_and_vanishes_gives_a_counterexample_of_four_operations() {
     let mut script = long_beginning();
-    script.then(0, write(7), Value::Null).then(1, read(), json!({ "value": 7 })).then(
-        1,
-        read(),
-        json!({ "value": 7 }),
-    );
+    script.then(0, write(7), Value::Null);
+    script.then(1, read(), json!({ "value": 7 }));
+    script.then(1, read(), json!({ "value": 7 }));
     script
         .then(2, read(), json!({ "value": 4 }))
         .assert_breaks("not-linearizable", &[28, 30, 32, 33]);
 }
 
 #[test]
-fn two_swaps_of_the_same_value_are_shown_with_its_write() {
+fn two_successful_cas_requests_from_the_same_value_are_not_linearizable() {
     let mut script = long_beginning();
-    script.during((500, 510), 0, cas(4, 1), json!({})).during((501, 511), 1, cas(4, 2), json!({}));
+    script.during(500..510, 0, cas(4, 1), json!({})).during(501..511, 1, cas(4, 2), json!({}));
     script.assert_breaks("not-linearizable", &[28, 30, 31]);
 }
 
-/// The value after a sequence of operations, if each can have ended as it did.
+/// Replays operations in the given order, and returns the final value; `None` if this order contradicts an outcome.
 fn replay(history: &[Operation], order: &[usize]) -> Option<Value> {
     order.iter().try_fold(Value::Null, |value, index| {
         let Operation { request, outcome, .. } = &history[*index];
@@ -130,7 +122,7 @@ fn is_linearizable(history: &[Operation]) -> bool {
 }
 
 #[test]
-fn the_verdict_equals_that_of_trying_all_orders_and_its_evidence_is_invalid_by_itself() {
+fn the_checker_agrees_with_brute_force_and_its_counterexamples_are_not_linearizable() {
     let mut rng = Rng::new(1);
     let mut invalid = 0;
     for _ in 0..2000 {
@@ -144,18 +136,17 @@ fn the_verdict_equals_that_of_trying_all_orders_and_its_evidence_is_invalid_by_i
                     [json!({}), json!({}), if rng.ratio(1, 2) { json!(11) } else { Value::Null }],
                 ),
             };
-            script.during(
-                (start, start + rng.below(3)),
-                0,
-                request,
-                rng.pick(&replies).unwrap().clone(),
-            );
+            let end = start + rng.below(3);
+            let reply = rng.pick(&replies).unwrap().clone();
+            script.during(start..end, 0, request, reply);
         }
+
         let violation = create(&script.options).unwrap().check(&script.history, 0).violation;
         if violation.as_ref().is_some_and(|violation| violation.rule == "never-succeeded") {
             continue;
         }
         assert_eq!(violation.is_none(), is_linearizable(&script.history), "{:#?}", script.history);
+
         let Some(violation) = violation else { continue };
         let cited: Vec<Operation> =
             violation.evidence.iter().map(|(index, _)| script.history[*index].clone()).collect();

@@ -1,8 +1,10 @@
-//! Histories written by hand, and the rules that all workloads share.
+//! A builder for example histories, and tests of the rules that all workloads share.
 
 mod kafka;
 mod lin_kv;
 mod sets_and_counters;
+
+use std::ops::Range;
 
 use kernel::Rng;
 use serde_json::{Value, json};
@@ -30,7 +32,7 @@ impl Script {
     /// Adds an operation. A number as `reply` is the code of an error, and `null` a timeout.
     pub(super) fn during(
         &mut self,
-        (start, end): (u64, u64),
+        span_ms: Range<u64>,
         node: usize,
         request: Value,
         reply: Value,
@@ -46,13 +48,15 @@ impl Script {
                 Outcome::Reply(body)
             }
         };
+
+        // Moments are ordered by time, then starts before ends, and then by operation.
         let number = self.history.len() as u64;
         let moment = |ms: u64, rank: u64| Moment {
             order: (ms << 21) + (rank << 20) + number,
             ns: ms * MILLISECOND_NS,
         };
-        let start = moment(start, 0);
-        let end = moment(end, 1);
+        let start = moment(span_ms.start, 0);
+        let end = moment(span_ms.end, 1);
         let is_final = self.is_final;
         let client = node;
         let is_interrupted = false;
@@ -72,9 +76,10 @@ impl Script {
     /// Adds an operation that takes a millisecond, and begins nine milliseconds after the last one has ended.
     pub(super) fn then(&mut self, node: usize, request: Value, reply: Value) -> &mut Self {
         let start = self.history.last().map_or(0, |last| last.end.ns / MILLISECOND_NS + 9);
-        self.during((start, start + 1), node, request, reply)
+        self.during(start..start + 1, node, request, reply)
     }
 
+    /// Marks all further operations as part of the final phase.
     pub(super) const fn finally(&mut self) -> &mut Self {
         self.is_final = true;
         self
@@ -104,7 +109,8 @@ impl Script {
     }
 }
 
-/// True if `accepts` holds for some order of the numbers below `count` that `may_follow` allows at each step.
+/// Brute-force search over sequences of distinct numbers below `count`. `may_follow` decides whether a number may
+/// extend a sequence. Returns true if `accepts` accepts any sequence.
 pub(super) fn any_order(
     count: usize,
     may_follow: &dyn Fn(&[usize], usize) -> bool,
@@ -153,7 +159,7 @@ fn a_request_stays_the_same_when_others_are_left_out() {
 }
 
 #[test]
-fn counts_of_zero_are_refused() {
+fn a_key_count_of_zero_is_rejected() {
     let options = Options { key_count: Some(0), ..Options::new(WorkloadKind::Kafka, 1) };
     assert_eq!(create(&options).err().unwrap(), "--key-count must be at least 1.");
 }
@@ -190,7 +196,7 @@ fn ids_are_compared_by_structure() {
 }
 
 #[test]
-fn ids_that_look_equal_only_after_rounding_are_no_duplicates() {
+fn ids_that_are_equal_only_after_rounding_are_not_duplicates() {
     let mut script = Script::new(WorkloadKind::UniqueIds);
     for id in ["100000000000000000000001", "100000000000000000000002"] {
         script.then(0, generate(), json!({ "id": serde_json::from_str::<Value>(id).unwrap() }));
@@ -212,7 +218,7 @@ fn a_malformed_reply_is_noted_and_is_a_violation_only_if_nothing_else_succeeds()
 }
 
 #[test]
-fn a_few_failures_under_faults_do_not_show_that_a_request_never_succeeds() {
+fn a_request_type_must_fail_ten_times_under_faults_to_count_as_never_succeeding() {
     let write = json!({ "type": "write", "key": 0, "value": 1 });
     let mut script = Script::new(WorkloadKind::LinKv);
     script.options.nemeses.insert(Nemesis::Partition);
@@ -257,21 +263,17 @@ fn availability_is_the_share_of_successes() {
     script.then(0, generate(), json!(11)).options.availability = Some(0.9);
     script.assert_valid();
     script.options.availability = Some(0.95);
-    assert!(
-        script
-            .assert_breaks("availability", &[9])
-            .guarantee
-            .starts_with("At least 95% of the requests")
-    );
+    let violation = script.assert_breaks("availability", &[9]);
+    assert!(violation.guarantee.starts_with("At least 95% of the requests"));
 }
 
 #[test]
-fn figures_count_all_operations_and_the_latency_of_successes() {
+fn failed_requests_count_for_messages_per_operation_but_not_for_latency() {
     let mut script = Script::new(WorkloadKind::UniqueIds);
     for ms in [5, 1, 9] {
-        script.during((0, ms), 0, generate(), json!({ "id": ms }));
+        script.during(0..ms, 0, generate(), json!({ "id": ms }));
     }
-    script.during((0, 5000), 0, generate(), Value::Null);
+    script.during(0..5000, 0, generate(), Value::Null);
     let figures = create(&script.options).unwrap().check(&script.history, 10).figures;
     assert_eq!(figures.iter().map(|figure| figure.value).collect::<Vec<_>>(), [2.5, 5.0, 9.0, 9.0]);
     assert!(figures.iter().all(|figure| figure.targets.is_empty()));

@@ -23,17 +23,14 @@ fn add(delta: i64) -> Value {
     json!({ "type": "add", "delta": delta })
 }
 
-/// Broadcasts 0, which is acknowledged, and 1, which times out. Then the nodes have these final reads.
+/// A history in which broadcasting 0 succeeds and broadcasting 1 times out, followed by these final reads.
 fn broadcast_ending_with(reads: &[Value]) -> Script {
     let mut script = Script::new(WorkloadKind::Broadcast);
     script.then(0, broadcast(0), json!({})).then(0, broadcast(1), Value::Null);
     script.then(1, read(), json!({ "messages": null })).finally();
     for (node, values) in reads.iter().enumerate() {
-        script.then(
-            node,
-            read(),
-            if values.is_null() { Value::Null } else { json!({ "messages": values }) },
-        );
+        let reply = if values.is_null() { Value::Null } else { json!({ "messages": values }) };
+        script.then(node, read(), reply);
     }
     script
 }
@@ -46,52 +43,44 @@ fn a_value_without_an_acknowledgement_may_be_missing_until_it_is_read() {
 }
 
 #[test]
-fn every_final_read_must_be_complete_which_is_stricter_unless_it_is_the_last() {
+fn every_final_read_must_be_complete_although_maelstrom_checks_only_the_last() {
     let first_lacks =
         broadcast_ending_with(&[json!([]), json!([0])]).assert_breaks("lost-value", &[0, 3]);
     let last_lacks =
         broadcast_ending_with(&[json!([0]), json!([])]).assert_breaks("lost-value", &[0, 4]);
     assert!(first_lacks.stricter.is_some() && last_lacks.stricter.is_none());
     assert_eq!(last_lacks.traced, Some(json!(0)));
-    assert!(
-        broadcast_ending_with(&[json!([0]), Value::Null])
-            .assert_breaks("no-final-read", &[4])
-            .stricter
-            .is_some()
-    );
+    let unanswered =
+        broadcast_ending_with(&[json!([0]), Value::Null]).assert_breaks("no-final-read", &[4]);
+    assert!(unanswered.stricter.is_some());
 }
 
 #[test]
-fn a_value_that_nobody_has_sent_yet_is_invented() {
+fn reading_a_value_that_no_client_has_sent_yet_is_a_violation() {
     for value in [json!(7), json!(-1), json!("0"), json!(u64::MAX)] {
-        assert!(
-            broadcast_ending_with(&[json!([0, value])])
-                .assert_breaks("invented-value", &[3])
-                .stricter
-                .is_some()
-        );
+        let violation =
+            broadcast_ending_with(&[json!([0, value])]).assert_breaks("invented-value", &[3]);
+        assert!(violation.stricter.is_some());
     }
+
     let mut script = Script::new(WorkloadKind::GSet);
-    script.then(0, read(), json!({ "value": [1] })).then(
-        0,
-        json!({ "type": "add", "element": 1 }),
-        json!({}),
-    );
+    script.then(0, read(), json!({ "value": [1] }));
+    script.then(0, json!({ "type": "add", "element": 1 }), json!({}));
     script.assert_breaks("invented-value", &[0]);
 }
 
 #[test]
 fn stable_latency_ends_at_the_start_of_the_last_read_without_the_value() {
     let mut script = Script::new(WorkloadKind::Broadcast);
-    script.during((0, 10), 0, broadcast(0), json!({})).during((1, 900), 1, broadcast(1), json!({}));
-    script.during((2, 3), 2, broadcast(2), json!({}));
+    script.during(0..10, 0, broadcast(0), json!({})).during(1..900, 1, broadcast(1), json!({}));
+    script.during(2..3, 2, broadcast(2), json!({}));
     for (start, values) in [
         (100, json!([0, 1, 2])),
         (130, json!([0, 2])),
         (250, json!([1, 2])),
         (300, json!([0, 1, 2])),
     ] {
-        script.during((start, start + 5), 2, read(), json!({ "messages": values }));
+        script.during(start..start + 5, 2, read(), json!({ "messages": values }));
     }
     assert_eq!(
         (script.figure("medianStableLatencyMs"), script.figure("maximumStableLatencyMs")),
@@ -100,7 +89,7 @@ fn stable_latency_ends_at_the_start_of_the_last_read_without_the_value() {
 }
 
 #[test]
-fn topologies_are_those_of_maelstrom() {
+fn each_topology_has_the_same_neighbours_as_in_maelstrom() {
     let neighbours = |topology, node_count| {
         let options = Options { topology, ..Options::new(WorkloadKind::Broadcast, node_count) };
         let text = create(&options).unwrap().setup().unwrap()["topology"].to_string();
@@ -152,7 +141,7 @@ fn final_reads_of_a_counter_are_one_of_the_possible_sums() {
 }
 
 #[test]
-fn possible_sums_are_those_of_all_subsets() {
+fn possible_sums_match_a_brute_force_enumeration_of_subsets() {
     let mut rng = Rng::new(1);
     for _ in 0..300 {
         let choices: Vec<i64> = (0..3).map(|_| rng.below(10).cast_signed() - 5).collect();

@@ -1,7 +1,8 @@
-//! Atomic visibility: who has seen one write of a transaction must see its other writes, or later ones.
+//! Atomic visibility: a reader that sees one write of a transaction must also see its other writes, or newer values.
 //!
-//! A list that lacks such a write shows a fractured read at once. A register that holds another value shows that this
-//! value was written later. These dependencies decide read atomic exactly (Biswas and Enea 2019).
+//! If such a write is missing from a list, the read is fractured. If a register holds a different value, that value
+//! must have been written later. These dependencies are exactly what is needed to check read atomic (Biswas and Enea
+//! 2019).
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,10 @@ use super::{
     transaction::{Key, Read, Transactions},
 };
 
-/// For each transaction whose writes a reader has found, the first read that did.
+/// Maps each transaction that a reader has observed to the first read that observed it.
 type Seen<'a> = BTreeMap<usize, Reason<'a>>;
 
-/// Adds the dependencies that follow from atomic visibility. False if there are none.
+/// Adds the dependencies that follow from atomic visibility. Returns whether any were added.
 pub(super) fn add_dependencies<'a>(
     transactions: &'a Transactions<'_>,
     isolation: Isolation,
@@ -24,6 +25,7 @@ pub(super) fn add_dependencies<'a>(
     for (name, key) in &transactions.keys {
         key.reads.iter().for_each(|read| reads[read.transaction].push((*name, key, read)));
     }
+
     let mut edges = Vec::new();
     for reads in &mut reads {
         reads.sort_by_key(|(_, _, read)| read.step);
@@ -35,6 +37,7 @@ pub(super) fn add_dependencies<'a>(
             }
         }
         for &(name, key, read) in reads.iter() {
+            // Monotonic atomic view only constrains the reads after the writer was first observed.
             let counts = |writer: usize, sight: &Reason<'_>| {
                 writer != read.transaction
                     && (isolation.cycles > Cycles::Vanishing || sight.read.step < read.step)
@@ -46,12 +49,16 @@ pub(super) fn add_dependencies<'a>(
             }
         }
     }
+
     let has_new = !edges.is_empty();
-    edges.into_iter().for_each(|edge| graph[edge.from].push(edge));
+    for edge in edges {
+        graph[edge.from].push(edge);
+    }
     has_new
 }
 
-/// What follows if the read of `write` should have found that write, because `sight` shows another one of `writer`.
+/// The dependencies that arise if `write.read` missed a write of `writer`, although `sight` observed another of its
+/// writes.
 fn dependencies<'a>(
     has_lists: bool,
     key: &Key,
@@ -64,17 +71,18 @@ fn dependencies<'a>(
     if read.found.contains(&write.value) || !(has_lists || read.own.is_empty()) {
         return Vec::new();
     }
-    match read.found.last().filter(|_| !has_lists) {
-        Some(&found) => {
+
+    match read.found.last() {
+        Some(&found) if !has_lists => {
             let later = key.writes[&found].transaction;
+            if later == writer {
+                return Vec::new();
+            }
             let reason =
                 Reason { later_value: Some(found), seen: Some((sight.key, sight.value)), ..write };
-            (later != writer)
-                .then(|| edge(writer, Kind::WriteWrite, later, reason))
-                .into_iter()
-                .collect()
+            vec![edge(writer, Kind::WriteWrite, later, reason)]
         }
-        None => vec![
+        _ => vec![
             edge(writer, Kind::WriteRead, read.transaction, sight),
             edge(read.transaction, Kind::ReadWrite, writer, write),
         ],

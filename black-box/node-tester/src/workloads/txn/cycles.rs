@@ -1,11 +1,13 @@
 //! Finds the shortest cycle of dependencies that a model forbids.
 //!
-//! Strongly connected components decide in linear time whether there is one. Only then do breadth-first searches look
-//! for the shortest, inside the components.
+//! Strongly connected components show in linear time whether a cycle exists. Only then do breadth-first searches look
+//! for the shortest cycle, inside the components.
 //!
-//! - A *state* is a transaction, and whether an anti-dependency led to it. Where adjacent anti-dependencies are allowed
-//!   to form cycles, none leaves a state that one led to. A shortest cycle of states repeats no transaction.
-//! - For the components, real time is a chain with a link for the start of each transaction.
+//! - A *state* is a transaction plus a flag that says whether it was reached by an anti-dependency. If the model
+//!   permits cycles with adjacent anti-dependencies, the search never follows two in a row. A shortest cycle of states
+//!   visits no transaction twice.
+//! - When computing components, real-time order is represented by a chain of extra nodes, one for the start of each
+//!   transaction.
 //! - A shortest cycle has at most one edge of real time: if A precedes B and C precedes D, then A precedes D or C
 //!   precedes B. So a search follows dependencies only, and may close the cycle with such an edge.
 
@@ -17,13 +19,13 @@ use super::{
     transaction::Transactions,
 };
 
-/// Once a cycle is known, the search for a shorter one follows at most so many more edges.
+/// Once a cycle is known, the search for a shorter cycle follows at most this many more edges.
 const EDGES_MAX: usize = 3_000_000;
 
 /// The edges of a cycle, in order.
 pub(super) type Cycle<'a> = Vec<Dependency<'a>>;
 
-/// The shortest forbidden cycle. Of equally short ones, it is one of the simplest class.
+/// Finds the shortest forbidden cycle. Among cycles of equal length, it prefers the simplest class.
 pub(super) fn shortest_forbidden<'a>(
     transactions: &Transactions<'_>,
     graph: &Graph<'a>,
@@ -34,23 +36,25 @@ pub(super) fn shortest_forbidden<'a>(
         return find_fractured_read(graph, isolation.cycles)
             .or_else(|| search(Cycles::Flow, Order::None).shortest(usize::MAX));
     }
-    let mut shortest = search(isolation.cycles, isolation.order).shortest(usize::MAX)?;
+
+    let shortest = search(isolation.cycles, isolation.order).shortest(usize::MAX)?;
+
+    // A cycle that a weaker model also forbids is easier to explain, provided that it is not longer.
     let mut orders = vec![Order::None, isolation.order];
     orders.dedup();
-    let classes = [Cycles::Writes, Cycles::Flow, Cycles::Nonadjacent, Cycles::All];
-    let simpler = orders.into_iter().flat_map(|order| classes.map(|cycles| (cycles, order)));
-    let mut simpler = simpler.filter(|class| {
-        class.0 <= isolation.cycles && *class != (isolation.cycles, isolation.order)
-    });
-    if let Some(cycle) =
-        simpler.find_map(|(cycles, order)| search(cycles, order).shortest(shortest.len()))
-    {
-        shortest = cycle;
+    for order in orders {
+        for cycles in [Cycles::Writes, Cycles::Flow, Cycles::Nonadjacent, Cycles::All] {
+            let is_simpler = cycles <= isolation.cycles
+                && (cycles, order) != (isolation.cycles, isolation.order);
+            if is_simpler && let Some(cycle) = search(cycles, order).shortest(shortest.len()) {
+                return Some(cycle);
+            }
+        }
     }
     Some(shortest)
 }
 
-/// Finds a transaction that saw one write of another one, and missed a second.
+/// Finds a transaction that saw one write of another transaction, but missed a second write.
 fn find_fractured_read<'a>(graph: &Graph<'a>, cycles: Cycles) -> Option<Cycle<'a>> {
     let step = |edge: &Dependency<'_>| edge.reason.map(|reason| reason.read.step);
     let of_kind = |kind| graph.iter().flatten().filter(move |edge| edge.kind == kind);
@@ -59,6 +63,7 @@ fn find_fractured_read<'a>(graph: &Graph<'a>, cycles: Cycles) -> Option<Cycle<'a
         let first = first_seen.entry((edge.from, edge.to)).or_insert(edge);
         *first = std::cmp::min_by_key(*first, edge, |edge| step(edge));
     }
+
     of_kind(Kind::ReadWrite).find_map(|missed| {
         let seen = *first_seen.get(&(missed.to, missed.from))?;
         (cycles == Cycles::Fractured || step(seen) < step(missed)).then(|| vec![*seen, *missed])
@@ -100,18 +105,18 @@ impl<'a, 'b> Search<'a, 'b> {
         is_allowed.then(|| 2 * edge.to + usize::from(is_marked))
     }
 
-    /// The graph of the states, followed by the links of the chain of real time.
+    /// The adjacency lists of all states, followed by those of the extra nodes that represent real-time order.
     fn successors(&self) -> Vec<Vec<usize>> {
         let count = self.graph.len();
-        let from_state = |state: usize| match self.cycles == Cycles::Nonadjacent
-            || state.is_multiple_of(2)
-        {
-            true => {
-                self.graph[state / 2].iter().filter_map(|edge| self.follow(state, edge)).collect()
+        let from_state = |state: usize| {
+            // Odd states are only used to rule out adjacent anti-dependencies.
+            if self.cycles != Cycles::Nonadjacent && !state.is_multiple_of(2) {
+                return Vec::new();
             }
-            false => Vec::new(),
+            self.graph[state / 2].iter().filter_map(|edge| self.follow(state, edge)).collect()
         };
         let mut successors: Vec<Vec<usize>> = (0..2 * count).map(from_state).collect();
+
         if self.order == Order::RealTime {
             let indexes: Vec<usize> = (0..count).collect();
             for earlier in 0..count {
@@ -126,14 +131,18 @@ impl<'a, 'b> Search<'a, 'b> {
         successors
     }
 
-    /// The shortest cycle of at most `length_max` edges. Short ones are tried first, which keeps the searches small.
+    /// The shortest cycle of at most `length_max` edges. The length bound grows gradually, which keeps the searches
+    /// small.
     fn shortest(mut self, length_max: usize) -> Option<Cycle<'a>> {
         let mut sizes = vec![0; self.components.len()];
         for component in &self.components {
             sizes[*component] += 1;
         }
+
+        // Only a state in a component of several states can lie on a cycle.
         let starts: Vec<usize> =
             (0..2 * self.graph.len()).filter(|state| sizes[self.components[*state]] > 1).collect();
+
         let mut shortest: Option<Cycle<'a>> = None;
         let mut excluded = 1;
         for bound in [2, 3, 4, 8, usize::MAX].map(|bound| bound.min(length_max)) {
@@ -144,7 +153,10 @@ impl<'a, 'b> Search<'a, 'b> {
                     return shortest;
                 }
                 if let Some(cycle) = self.search_from(*start, limit) {
-                    self.edges_followed *= usize::from(is_known);
+                    // The budget of edges starts with the first cycle that is found.
+                    if !is_known {
+                        self.edges_followed = 0;
+                    }
                     shortest = Some(cycle);
                 }
             }
@@ -156,7 +168,7 @@ impl<'a, 'b> Search<'a, 'b> {
         shortest
     }
 
-    /// The shortest cycle of at most `limit` edges that leaves `start` and returns to it, perhaps by real time.
+    /// The shortest cycle through `start` with at most `limit` edges. Its last edge may be a real-time dependency.
     fn search_from(&mut self, start: usize, limit: usize) -> Option<Cycle<'a>> {
         let mut parents: BTreeMap<usize, (usize, Dependency<'a>)> = BTreeMap::new();
         let mut queue = VecDeque::from([(start, 1)]);
@@ -177,7 +189,11 @@ impl<'a, 'b> Search<'a, 'b> {
                 cycle.reverse();
                 return Some(cycle);
             }
-            for edge in edges.iter().filter(|_| length < limit) {
+
+            if length >= limit {
+                continue;
+            }
+            for edge in edges {
                 let Some(next) = self.follow(state, edge) else { continue };
                 if self.components[next] == self.components[start] && !parents.contains_key(&next) {
                     parents.insert(next, (state, *edge));
@@ -198,7 +214,7 @@ impl<'a, 'b> Search<'a, 'b> {
     }
 }
 
-/// For each node a number that it shares with its strongly connected component: Tarjan's algorithm, without recursion.
+/// Labels each node with its strongly connected component, using an iterative version of Tarjan's algorithm.
 fn components(successors: &[Vec<usize>]) -> Vec<usize> {
     const NONE: usize = usize::MAX;
     let count = successors.len();
@@ -206,6 +222,8 @@ fn components(successors: &[Vec<usize>]) -> Vec<usize> {
     let mut lowest = vec![NONE; count];
     let mut components = vec![NONE; count];
     let mut open = Vec::new();
+
+    // `path` replaces the call stack. Each entry is a node and the position of its next successor.
     let mut path = Vec::new();
     let mut visited = 0;
     for root in 0..count {
@@ -214,7 +232,8 @@ fn components(successors: &[Vec<usize>]) -> Vec<usize> {
         }
         while let Some((node, position)) = path.pop() {
             if position == 0 {
-                (numbers[node], lowest[node]) = (visited, visited);
+                numbers[node] = visited;
+                lowest[node] = visited;
                 visited += 1;
                 open.push(node);
             } else if components[successors[node][position - 1]] == NONE {
@@ -226,6 +245,7 @@ fn components(successors: &[Vec<usize>]) -> Vec<usize> {
                     path.push((next, 0));
                 }
             } else if lowest[node] == numbers[node] {
+                // The node is the root of a component, which consists of the nodes opened since.
                 while components[node] == NONE {
                     components[open.pop().expect("a node without a component is open")] = node;
                 }

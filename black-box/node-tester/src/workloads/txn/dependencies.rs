@@ -11,22 +11,22 @@ use super::{
     transaction::{Fate, Key, Read, Transactions},
 };
 
-/// A read gets anti-dependencies on at most so many writes of unknown order, those that ended first. That keeps the
-/// graph linear in size, and leaves out nothing unless `--max-writes-per-key` is higher.
+/// The maximum number of anti-dependencies from one read to unordered writes. The writes that ended first are used.
+/// This limit keeps the graph linear in size, and only matters if `--max-writes-per-key` exceeds it.
 const MISSED_WRITES_MAX: usize = 32;
 
-/// The kinds of dependencies, from the easiest to explain.
+/// The kinds of dependencies between two transactions, ordered from the easiest to the hardest to explain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
-    /// The second wrote a key after the first had written it.
+    /// The second transaction wrote a key after the first had written it.
     WriteWrite,
-    /// The second read what the first wrote.
+    /// The second transaction read what the first wrote.
     WriteRead,
-    /// An anti-dependency: the first read a key without the write of the second.
+    /// An anti-dependency: the first transaction read a key without seeing the second's write.
     ReadWrite,
-    /// The same client sent the second after the first had ended.
+    /// The same client sent the second transaction after the first had ended.
     Session,
-    /// The second began after the first had ended.
+    /// The second transaction began after the first had ended.
     RealTime,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Dependency<'a> {
     pub(super) from: usize,
     pub(super) to: usize,
     pub(super) kind: Kind,
-    /// What shows it. Dependencies of session and real time have nothing.
+    /// The evidence for the dependency; `None` for session and real-time dependencies.
     pub(super) reason: Option<Reason<'a>>,
 }
 
@@ -44,15 +44,17 @@ pub(super) struct Dependency<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Reason<'a> {
     pub(super) key: i64,
-    /// For a `WriteWrite`, it is the read that shows the order.
+    /// The read involved. For a `WriteWrite`, this is the read that reveals the order of the writes.
     pub(super) read: &'a Read,
-    /// What the first transaction wrote, or for a `ReadWrite` the second.
+    /// The value that the first transaction wrote. For a `ReadWrite`, the value that the second transaction wrote.
     pub(super) value: i64,
-    /// For a `WriteWrite`, what the second wrote.
+    /// For a `WriteWrite`, the value that the second transaction wrote.
     pub(super) later_value: Option<i64>,
-    /// For a `ReadWrite` of a register, the writer of what was read, if only real time shows that it wrote first.
+    /// For a `ReadWrite` on a register: the transaction that wrote the value read, if only real time orders the two
+    /// writes.
     pub(super) earlier_writer: Option<usize>,
-    /// For a `WriteWrite` that atomic visibility shows, a key and a value of the first transaction that the reader saw.
+    /// For a `WriteWrite` inferred from atomic visibility: the key and value through which the reader observed the
+    /// first transaction.
     pub(super) seen: Option<(i64, i64)>,
 }
 
@@ -62,7 +64,7 @@ impl<'a> Reason<'a> {
     }
 }
 
-/// For each transaction, the dependencies that begin there.
+/// The outgoing dependencies of each transaction.
 pub(super) type Graph<'a> = Vec<Vec<Dependency<'a>>>;
 
 /// All dependencies that matter for `isolation`, except those of real time, which are too many to list.
@@ -78,6 +80,7 @@ pub(super) fn infer<'a>(transactions: &'a Transactions<'_>, isolation: Isolation
             inference.add_register_order();
         }
     }
+
     if isolation.order == Order::Session {
         let mut last_commits: BTreeMap<usize, usize> = BTreeMap::new();
         for (to, operation) in transactions.history.iter().enumerate() {
@@ -129,7 +132,7 @@ impl<'a> Inference<'a, '_> {
         self.isolation.cycles > Cycles::Flow
     }
 
-    /// When the transaction that wrote a value ended. One of unknown outcome never did.
+    /// When the transaction that wrote `value` ended, or `u64::MAX` if it is not known to have committed.
     fn end(&self, value: i64) -> u64 {
         let writer = self.writer(value);
         let is_committed = self.transactions.fates[writer] == Fate::Committed;
@@ -143,7 +146,7 @@ impl<'a> Inference<'a, '_> {
         values
     }
 
-    /// For each position in `values`, the value from there on whose transaction ended first.
+    /// For each suffix of `values`, the value whose transaction ended first.
     fn first_to_end_from(&self, values: &[i64]) -> Vec<i64> {
         let mut firsts = values.to_vec();
         for position in (1..firsts.len()).rev() {
@@ -169,6 +172,8 @@ impl<'a> Inference<'a, '_> {
 
     fn add_list_order(&mut self) {
         let Some(longest) = longest_read(self.key) else { return };
+
+        // Reads that disagree about the order of a list imply no order at all.
         if incompatible_read(self.key).is_some() {
             return;
         }
@@ -178,25 +183,24 @@ impl<'a> Inference<'a, '_> {
         if !self.has_anti_dependencies() {
             return;
         }
-        // An acknowledged append that no read found can only come after all that were found.
+
+        // An acknowledged append that no read returned must come after all appends that were read.
         let listed: BTreeSet<i64> = longest.found.iter().copied().collect();
         let unseen = self.first_to_end(
             self.transactions.certain_writes(self.key).filter(|value| !listed.contains(value)),
         );
-        for (earlier, later) in longest
-            .found
-            .last()
-            .into_iter()
-            .flat_map(|last| unseen.iter().map(move |value| (last, value)))
-        {
-            self.add_write_write(longest, *earlier, *later);
+        if let Some(&last) = longest.found.last() {
+            for &later in &unseen {
+                self.add_write_write(longest, last, later);
+            }
         }
+
         let order: Vec<i64> = longest.found.iter().chain(unseen.first()).copied().collect();
         let first_to_end = self.first_to_end_from(&order);
         for read in self.key.reads.iter().filter(|read| read.own.is_empty()) {
             let length = read.found.len();
             let next = longest.found.get(length).map_or(unseen.as_slice(), std::slice::from_ref);
-            // The append that was acknowledged first is implied, but gives the shortest cycle for a stale read.
+            // The edge to the earliest acknowledged append is redundant, but gives the shortest cycle for a stale read.
             let oldest = first_to_end.get(length).filter(|oldest| !next.contains(oldest));
             for missed in next.iter().chain(oldest) {
                 self.add_read_write(read, *missed);
@@ -205,6 +209,7 @@ impl<'a> Inference<'a, '_> {
     }
 
     fn add_register_order(&mut self) {
+        // A transaction that reads a value and then writes the key orders the two values.
         let mut successors: BTreeMap<i64, Vec<i64>> = BTreeMap::new();
         for read in self.key.reads.iter().filter(|read| read.is_first) {
             let (Some(&earlier), Some(&later)) =
@@ -220,6 +225,7 @@ impl<'a> Inference<'a, '_> {
         if !self.has_anti_dependencies() {
             return;
         }
+
         let certain: Vec<i64> = self.transactions.certain_writes(self.key).collect();
         let after_null = self.first_to_end(certain.iter().copied());
         let first_to_end = self.first_to_end_from(&certain);
@@ -228,12 +234,12 @@ impl<'a> Inference<'a, '_> {
             for value in missed.into_iter().flatten().take(MISSED_WRITES_MAX) {
                 self.add_read_write(read, *value);
             }
+
             // Under a model with real time, a write that began after another had ended overwrites it.
-            let Some(&found) =
-                read.found.last().filter(|_| self.isolation.order == Order::RealTime)
-            else {
+            if self.isolation.order != Order::RealTime {
                 continue;
-            };
+            }
+            let Some(&found) = read.found.last() else { continue };
             let earlier = self.writer(found);
             let first_later = certain
                 .partition_point(|value| !self.transactions.precedes(earlier, self.writer(*value)));

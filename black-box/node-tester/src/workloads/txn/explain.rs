@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{options::ConsistencyModel, verdict::Violation};
 
-/// The names of each class: plain, with an edge of a session, and with an edge of real time.
+/// Elle's names for each class of cycle: plain, with a session edge, and with a real-time edge.
 const RULES: [[&str; 3]; 5] = [
     ["G0", "G0-process", "G0-realtime"],
     ["G1c", "G1c-process", "G1c-realtime"],
@@ -17,12 +17,12 @@ const RULES: [[&str; 3]; 5] = [
     ["G2", "G2-process", "G2-realtime"],
 ];
 
-/// A contradiction shows at most so many of its transactions.
+/// The maximum number of transactions that are listed for a contradiction.
 const EVIDENCE_MAX: usize = 12;
 const UNORDERED_WRITES: &str =
     "Maelstrom can miss this, because it orders two writes only if a read shows which came first.";
 
-/// The violation that a cycle shows. Its transactions are called T1, T2 and so on, from the one that began first.
+/// Describes a cycle as a violation. The transactions are named T1, T2 and so on, starting with the earliest.
 pub(super) fn explain_cycle(
     transactions: &Transactions<'_>,
     cycle: &Cycle<'_>,
@@ -39,6 +39,7 @@ pub(super) fn explain_cycle(
         let reason = describe(transactions, edge, &mut names);
         sentences.push(format!("{from} must come before {to}, because {reason}."));
     }
+
     let (rule, meaning) = classify(&cycle);
     let relies_on_real_time =
         cycle.iter().any(|edge| edge.reason.is_some_and(|reason| reason.earlier_writer.is_some()));
@@ -57,10 +58,8 @@ pub(super) fn explain_cycle(
             sentences.join(" ")
         ),
         evidence: names.evidence(),
-        traced: None,
-        facts: Vec::new(),
-        operations: Vec::new(),
         stricter: stricter.map(str::to_owned),
+        ..Violation::default()
     }
 }
 
@@ -97,7 +96,7 @@ fn relies_on_atomicity(cycle: &Cycle<'_>) -> bool {
     cycle.iter().any(|edge| edge.reason.is_some_and(|reason| reason.seen.is_some()))
 }
 
-/// The transactions that have a name, in the order of their numbers.
+/// Assigns the names T1, T2 and so on to transactions, in the order in which they are first mentioned.
 struct Names(Vec<usize>);
 
 impl Names {
@@ -119,6 +118,7 @@ impl Names {
     }
 }
 
+/// Returns the rule name for a cycle, and a plain description of the anomaly.
 fn classify(cycle: &Cycle<'_>) -> (&'static str, &'static str) {
     let count = |kind| cycle.iter().filter(|edge| edge.kind == kind).count();
     if count(Kind::ReadWrite) == 0 && relies_on_atomicity(cycle) {
@@ -172,6 +172,7 @@ const fn guarantee(model: ConsistencyModel) -> &'static str {
     }
 }
 
+/// The reason for a dependency, as a clause that follows "because".
 fn describe(transactions: &Transactions<'_>, edge: &Dependency<'_>, names: &mut Names) -> String {
     let from = names.of(edge.from);
     let to = names.of(edge.to);
@@ -181,6 +182,7 @@ fn describe(transactions: &Transactions<'_>, edge: &Dependency<'_>, names: &mut 
             _ => format!("{from} had ended before {to} began"),
         };
     };
+
     let key = reason.key;
     let value = reason.value;
     let wrote = transactions.describe_write(key, value);

@@ -7,11 +7,11 @@ use crate::options::ConsistencyModel;
 pub(super) enum Cycles {
     /// G0: cycles of writes.
     Writes,
-    /// G1c: cycles of writes, and of reads of them.
+    /// G1c: cycles of write-write and write-read dependencies.
     Flow,
-    /// A transaction sees a write of another one, and afterwards misses one of its writes.
+    /// A transaction sees one write of another transaction, and later misses a second write.
     Vanishing,
-    /// A transaction sees one write of another one and misses another, in any order.
+    /// A transaction sees one write of another transaction and misses a second write, in either order.
     Fractured,
     /// Cycles in which no two anti-dependencies are adjacent (Cerone and Gotsman 2016), which includes G-single.
     Nonadjacent,
@@ -23,9 +23,9 @@ pub(super) enum Cycles {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     None,
-    /// Those of one client.
+    /// The transactions of the same client.
     Session,
-    /// All that do not overlap.
+    /// All transactions that do not overlap in time.
     RealTime,
 }
 
@@ -58,12 +58,12 @@ impl Isolation {
         Self { model, cycles, order }
     }
 
-    /// G1a, G1b, and lists whose reads disagree about the order.
+    /// True if the model forbids G1a, G1b, and reads that disagree about the order of a list.
     pub(super) fn forbids_dirty_reads(self) -> bool {
         self.cycles >= Cycles::Flow
     }
 
-    /// Reads that contradict earlier steps of their own transaction.
+    /// True if the model forbids reads that contradict earlier steps of their own transaction.
     pub(super) fn forbids_internal_anomalies(self) -> bool {
         self.cycles >= Cycles::Fractured
     }

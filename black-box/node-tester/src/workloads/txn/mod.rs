@@ -7,7 +7,7 @@
 //!                          ├▶ write_order: a search, where no read shows which write came first
 //!                          └▶ usefulness: programs that keep the rules by doing nothing
 //! ```
-//! No value is written twice, so each read names the transaction that it depends on.
+//! No value is written twice, so each value that is read identifies its writer.
 
 mod atomicity;
 mod cycles;
@@ -55,7 +55,7 @@ impl Txn {
     }
 }
 
-/// Tries the methods in the order in which their results are easy to understand.
+/// Looks for an anomaly. The checks whose results are easiest to understand run first.
 fn find_anomaly(
     transactions: &Transactions<'_>,
     isolation: Isolation,
@@ -64,6 +64,7 @@ fn find_anomaly(
     if let Some(anomaly) = reads::find_anomaly(transactions, isolation) {
         return Some(anomaly);
     }
+
     let find_cycle = |graph: &dependencies::Graph<'_>| {
         let cycle = cycles::shortest_forbidden(transactions, graph, isolation)?;
         Some(explain::explain_cycle(transactions, &cycle, isolation.model))
@@ -73,11 +74,14 @@ fn find_anomaly(
     if cycle.is_some() || isolation.cycles < Cycles::Vanishing {
         return cycle;
     }
+
     let order = (isolation.cycles >= Cycles::Nonadjacent)
         .then(|| write_order::search(transactions, &graph, isolation));
     if order == Some(WriteOrder::Found) {
         return None;
     }
+
+    // A fractured read is easier to understand than a failed search, so it is reported if there is one.
     if atomicity::add_dependencies(transactions, isolation, &mut graph)
         && let Some(cycle) = find_cycle(&graph)
     {
@@ -116,7 +120,8 @@ impl Workload for Txn {
         let anomaly = self.models.iter().find_map(|model| {
             find_anomaly(&transactions, Isolation::of(*model), &mut verdict.notes)
         });
-        // A reply that does not fit its request is the simpler explanation. Maelstrom may reject the rest anyway.
+        // A mismatched reply is simpler to explain than an anomaly. If both exist, Maelstrom may reject the history
+        // too.
         verdict.violation = match (transactions.misfit.take(), anomaly) {
             (Some(misfit), Some(_)) => Some(Violation { stricter: None, ..misfit }),
             (misfit, anomaly) => misfit.or(anomaly),

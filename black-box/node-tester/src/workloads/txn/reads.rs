@@ -1,4 +1,4 @@
-//! The anomalies that need no graph: each shows in one or two reads of one key.
+//! Anomalies that can be found without a dependency graph, from one or two reads of a single key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::verdict::Violation;
 
-/// The simplest anomaly of this sort that `isolation` forbids.
+/// Finds the simplest single-key anomaly that `isolation` forbids.
 pub(super) fn find_anomaly(
     transactions: &Transactions<'_>,
     isolation: Isolation,
@@ -38,7 +38,7 @@ pub(super) fn longest_read(key: &Key) -> Option<&Read> {
     key.reads.iter().rev().max_by_key(|read| read.found.len())
 }
 
-/// A read whose list is no prefix of the longest one.
+/// Finds a read whose list is not a prefix of the longest list.
 pub(super) fn incompatible_read(key: &Key) -> Option<&Read> {
     let longest = longest_read(key)?;
     key.reads.iter().find(|read| !longest.found.starts_with(&read.found))
@@ -70,7 +70,8 @@ impl KeyCheck<'_> {
         format!("read key {} as {}", self.name, self.transactions.show(&read.found))
     }
 
-    /// The reads whose lists contain all values that were found: the longest, and those that are no prefix of it.
+    /// A set of reads that together contain every value read: the longest read, and all reads that are not a prefix of
+    /// it.
     fn covering_reads(&self) -> impl Iterator<Item = &Read> {
         let longest = longest_read(self.key);
         let is_covered = move |read: &Read| {
@@ -103,12 +104,8 @@ impl KeyCheck<'_> {
             );
             let guarantee =
                 "nobody may see a write of a transaction that failed (an aborted read, G1a).";
-            Some(self.violation(
-                "G1a",
-                guarantee,
-                summary,
-                &[self.key.writes[&value].transaction, read.transaction],
-            ))
+            let writer = self.key.writes[&value].transaction;
+            Some(self.violation("G1a", guarantee, summary, &[writer, read.transaction]))
         })
     }
 
@@ -143,7 +140,8 @@ impl KeyCheck<'_> {
         })
     }
 
-    /// What a read contradicts in its own transaction, whose previous read of the key is `earlier`.
+    /// Describes how a read contradicts its own transaction, if it does. `earlier` is the transaction's previous read
+    /// of the key.
     fn internal_conflict(&self, read: &Read, earlier: Option<&Read>) -> Option<String> {
         let has_lists = self.transactions.has_lists;
         let own = if has_lists { &read.own } else { &read.own[read.own.len().saturating_sub(1)..] };
@@ -151,12 +149,18 @@ impl KeyCheck<'_> {
             let verb = if has_lists { "appended" } else { "written" };
             return Some(format!("it had just {verb} {}", self.transactions.show(own)));
         };
+
         let may_have_written = self.key.last_writes.contains_key(&read.transaction);
         let is_own = |value: &&i64| self.key.writes[value].transaction == read.transaction;
-        if let Some(value) = foreign.iter().take_while(|_| may_have_written).find(is_own) {
+        if may_have_written && let Some(value) = foreign.iter().find(is_own) {
             return Some(format!("it writes {value} only in a later step"));
         }
-        let earlier = earlier.filter(|_| has_lists || own.is_empty())?;
+
+        // Once the transaction has overwritten a register, its earlier read is irrelevant.
+        if !has_lists && !own.is_empty() {
+            return None;
+        }
+        let earlier = earlier?;
         let has_changed = earlier.found.strip_suffix(earlier.own.as_slice()) != Some(foreign);
         has_changed.then(|| {
             format!("it had read {} in an earlier step", self.transactions.show(&earlier.found))
@@ -187,6 +191,7 @@ impl KeyCheck<'_> {
         let position = one.found.iter().zip(&other.found).position(|(one, other)| one != other)?;
         let ours = one.found[position];
         let theirs = other.found[position];
+
         let mut involved = vec![one.transaction, other.transaction];
         involved.dedup();
         let summary = format!(
@@ -200,7 +205,7 @@ impl KeyCheck<'_> {
         Some(self.violation("incompatible-order", guarantee, summary, &involved))
     }
 
-    /// Finds a list in which an append lacks the one that its transaction made before it.
+    /// Finds a list that contains an append, but not the same transaction's previous append before it.
     fn find_misordered_append(&self) -> Option<Violation> {
         let read = longest_read(self.key)?;
         let mut seen = BTreeSet::new();

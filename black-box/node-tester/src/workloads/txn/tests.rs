@@ -1,4 +1,4 @@
-//! The anomalies of the literature, and random histories against searches of all orders and of all cycles.
+//! Tests of the transaction checker, on anomalies from the literature and against brute-force searches.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +23,9 @@ use crate::{
     },
 };
 
-/// Parses transactions such as `r1=[2] a1=3`, with `w` for a write. They are concurrent, except across a `;`, and each
-/// has a client of its own. A last step `abort` or `timeout` says how one ends.
+/// Parses transactions such as `r1=[2] a1=3`, where `r` reads, `a` appends and `w` writes. `|` separates concurrent
+/// transactions, and `;` separates consecutive groups. Each transaction has its own client, and may end with `abort` or
+/// `timeout`.
 fn script(workload: WorkloadKind, text: &str) -> Script {
     let mut script = Script::new(workload);
     for (group, start) in text.split(';').zip((0..).step_by(10)) {
@@ -32,11 +33,9 @@ fn script(workload: WorkloadKind, text: &str) -> Script {
             let parse_step = |step: &str| {
                 let (name, value) = step.split_once('=')?;
                 let kind = name[..1].replace('a', "append");
-                Some(json!([
-                    kind,
-                    name[1..].parse::<u64>().unwrap(),
-                    serde_json::from_str::<Value>(value).unwrap()
-                ]))
+                let key: u64 = name[1..].parse().unwrap();
+                let value: Value = serde_json::from_str(value).unwrap();
+                Some(json!([kind, key, value]))
             };
             let steps: Vec<Value> = transaction.split_whitespace().filter_map(parse_step).collect();
             let blank = |step: &Value| {
@@ -49,7 +48,7 @@ fn script(workload: WorkloadKind, text: &str) -> Script {
                 Some("timeout") => Value::Null,
                 _ => json!({ "txn": steps }),
             };
-            script.during((start, start + 1), script.history.len(), request, reply);
+            script.during(start..start + 1, script.history.len(), request, reply);
         }
     }
     script
@@ -79,7 +78,7 @@ fn assert_anomaly(
 }
 
 #[test]
-fn each_anomaly_of_lists_separates_two_models() {
+fn each_list_anomaly_is_rejected_only_by_models_that_forbid_it() {
     assert_anomaly("a1=1 | r1=[1,1]", "duplicate-elements", ReadUncommitted, None);
     assert_anomaly("a1=1 a2=2 | a1=3 a2=4 | r1=[1,3] r2=[4,2]", "G0", ReadUncommitted, None);
     assert_anomaly("a1=1 abort | r1=[1]", "G1a", ReadCommitted, Some(ReadUncommitted));
@@ -126,7 +125,7 @@ fn each_anomaly_of_lists_separates_two_models() {
 }
 
 #[test]
-fn each_anomaly_of_registers_separates_two_models() {
+fn each_register_anomaly_is_rejected_only_by_models_that_forbid_it() {
     assert_anomaly("w1=1 r2=4 w2=2 | r1=1 w1=3 w2=4", "G0", ReadUncommitted, None);
     assert_anomaly("w1=1 abort | r1=1", "G1a", ReadCommitted, Some(ReadUncommitted));
     assert_anomaly("w1=1 w1=2 | r1=1", "G1b", ReadCommitted, Some(ReadUncommitted));
@@ -172,7 +171,7 @@ fn a_history_is_invalid_if_both_orders_of_two_writes_have_a_cycle() {
     let violation = assert_anomaly(text, "no-write-order", SnapshotIsolation, Some(ReadAtomic));
     assert!(violation.summary.contains("Both T1 and T2 wrote key 1."), "{}", violation.summary);
     assert_eq!(violation.evidence.len(), 6);
-    // Both append to key 3 without seeing each other, which shows only in their reads of other keys.
+    // Both transactions append to key 3 without seeing each other, which only their reads of other keys reveal.
     assert_anomaly(
         "r1=[] a2=1 a3=2 | r2=[] a1=3 a3=4",
         "no-write-order",
@@ -182,7 +181,7 @@ fn a_history_is_invalid_if_both_orders_of_two_writes_have_a_cycle() {
 }
 
 #[test]
-fn a_program_that_stores_refuses_or_replicates_nothing_does_not_pass_unnoticed() {
+fn a_program_that_forgets_refuses_or_never_replicates_writes_is_flagged() {
     let verdict = |round: fn(u64) -> String, node_count: usize| {
         let mut script =
             script(TxnRwRegister, &(1..=20).map(round).collect::<Vec<_>>().join(" ; "));
@@ -238,12 +237,9 @@ fn a_transaction_of_unknown_outcome_may_take_effect_late_or_never() {
 }
 
 #[test]
-fn replies_must_fit_their_requests() {
-    assert!(
-        assert_anomaly("w1=1 | r2=0", "invented-value", ReadUncommitted, None)
-            .summary
-            .ends_with("reads as null.")
-    );
+fn replies_with_invented_values_or_altered_steps_are_violations() {
+    let invented = assert_anomaly("w1=1 | r2=0", "invented-value", ReadUncommitted, None);
+    assert!(invented.summary.ends_with("reads as null."));
     assert_anomaly("r1=[1] ; a1=1", "invented-value", ReadUncommitted, None);
     assert_anomaly("a1=1 | r1=1", "wrong-steps", ReadUncommitted, None);
     for steps in [
@@ -274,21 +270,19 @@ fn execute(state: &mut State, steps: &Value) -> Value {
     items(steps).iter().map(run).collect()
 }
 
-/// Turns the lists that reads found into the values of registers.
+/// For the register workload, replaces each list that was read by its last item.
 fn for_workload(workload: WorkloadKind, mut steps: Value) -> Value {
-    for step in steps
-        .as_array_mut()
-        .unwrap()
-        .iter_mut()
-        .filter(|step| workload == TxnRwRegister && step[0] == "r")
-    {
+    if workload != TxnRwRegister {
+        return steps;
+    }
+    for step in steps.as_array_mut().unwrap().iter_mut().filter(|step| step[0] == "r") {
         step[2] = items(&step[2]).last().cloned().unwrap_or_default();
     }
     steps
 }
 
-/// A few overlapping transactions of a store that applies them in a random order, and lets them read old states, now
-/// and then a different one for each key.
+/// Generates a few overlapping transactions on a faulty store. The store applies them in random order and serves stale
+/// snapshots, sometimes a different snapshot for each key.
 fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
     let count = rng.between(4, 5);
     let mut script = Script::new(workload);
@@ -298,6 +292,7 @@ fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
     let requests: Vec<Value> = (0..count).map(|number| generator.request(number, 0, rng)).collect();
     let mut order: Vec<usize> = (0..requests.len()).collect();
     order.sort_by_cached_key(|index| *index as u64 + rng.below(3));
+
     let mut states = vec![State::new()];
     let mut replies = vec![Value::Null; requests.len()];
     for index in order {
@@ -314,13 +309,15 @@ fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
         execute(&mut newest, &requests[index]["txn"]);
         states.push(newest);
     }
+
+    // Each transaction goes to the first client that is idle at its start.
     let mut client_ends = BTreeMap::new();
     for ((request, reply), start) in requests.into_iter().zip(replies).zip(0..) {
         let client =
             (0..).find(|client| client_ends.get(client).is_none_or(|end| *end < start)).unwrap();
         let end = start + rng.below(4);
         client_ends.insert(client, end);
-        script.during((start, end), client, request, reply);
+        script.during(start..end, client, request, reply);
     }
     script
 }
@@ -340,18 +337,22 @@ fn is_possible(workload: WorkloadKind, history: &[Operation], isolation: Isolati
         };
         is_ordered && is_committed(&earlier) && history[earlier].end < history[later].start
     };
+
     let may_follow = |order: &[usize], next: usize| {
         let shortest = if isolation.cycles == Cycles::All { order.len() } else { 0 };
         (shortest..=order.len()).any(|length| {
             let (seen, unseen) = order.split_at(length);
             let mut state = State::new();
-            seen.iter()
-                .for_each(|index| drop(execute(&mut state, &history[*index].request["txn"])));
+            for index in seen {
+                execute(&mut state, &history[*index].request["txn"]);
+            }
             let steps = for_workload(workload, execute(&mut state, &history[next].request["txn"]));
-            (0..history.len())
-                .all(|earlier| seen.contains(&earlier) || !must_precede(earlier, next))
-                && !unseen.iter().any(|other| conflict(*other, next))
-                && !matches!(&history[next].outcome, Outcome::Reply(body) if body["txn"] != steps)
+            let sees_predecessors = (0..history.len())
+                .all(|earlier| seen.contains(&earlier) || !must_precede(earlier, next));
+            let has_conflict = unseen.iter().any(|other| conflict(*other, next));
+            let has_wrong_reply =
+                matches!(&history[next].outcome, Outcome::Reply(body) if body["txn"] != steps);
+            sees_predecessors && !has_conflict && !has_wrong_reply
         })
     };
     any_order(history.len(), &may_follow, &|order| {
@@ -359,8 +360,8 @@ fn is_possible(workload: WorkloadKind, history: &[Operation], isolation: Isolati
     })
 }
 
-/// True if in some order of commits, each read finds the writes up to some point, and that point is late enough for
-/// all transactions that its own has seen.
+/// True if there is a commit order in which each read sees a prefix of the writes, and that prefix includes every
+/// transaction that the reader has observed.
 fn is_atomic(workload: WorkloadKind, history: &[Operation], isolation: Isolation) -> bool {
     let written = |index: usize, key: &Value| -> Vec<Value> {
         let steps = items(&history[index].request["txn"]).iter();
@@ -383,13 +384,12 @@ fn is_atomic(workload: WorkloadKind, history: &[Operation], isolation: Isolation
                 !written(*writer, key).is_empty()
                     && (!own.is_empty() || seeing.iter().any(|read| has_found(read, *writer)))
             };
-            (order.iter().rposition(is_due).map_or(0, |last| last + 1)..=order.len()).any(
-                |length| {
-                    let values = order[..length].iter().flat_map(|writer| written(*writer, key));
-                    let values: Vec<Value> = values.chain(own.clone()).collect();
-                    for_workload(workload, json!([["r", key, values]]))[0] == *read
-                },
-            )
+            let length_min = order.iter().rposition(is_due).map_or(0, |last| last + 1);
+            (length_min..=order.len()).any(|length| {
+                let values = order[..length].iter().flat_map(|writer| written(*writer, key));
+                let values: Vec<Value> = values.chain(own.clone()).collect();
+                for_workload(workload, json!([["r", key, values]]))[0] == *read
+            })
         })
     };
     let has_committed = |index: &usize| history[*index].outcome != Outcome::Timeout;
@@ -398,7 +398,7 @@ fn is_atomic(workload: WorkloadKind, history: &[Operation], isolation: Isolation
     })
 }
 
-/// Asserts that the checker rejects exactly those of `count` histories for each model that brute force rejects.
+/// Asserts that the checker and brute force agree on `count` random histories for each model.
 fn compare_with_brute_force(seed: u64, count: usize) {
     let mut rng = Rng::new(seed);
     for workload in [TxnListAppend, TxnRwRegister] {
@@ -409,7 +409,7 @@ fn compare_with_brute_force(seed: u64, count: usize) {
             for _ in 0..count {
                 let mut script = random_history(workload, &mut rng);
                 let violation = judge(&mut script, *model);
-                // The search of all orders does not mind a read of a write that has not been sent yet.
+                // Brute force does not detect a read of a write that has not been sent yet.
                 if violation.as_ref().is_some_and(|violation| violation.rule == "invented-value") {
                     continue;
                 }
@@ -432,7 +432,7 @@ fn compare_with_brute_force(seed: u64, count: usize) {
 }
 
 #[test]
-fn exactly_the_histories_that_brute_force_rejects_are_invalid() {
+fn the_checker_agrees_with_brute_force_on_random_histories() {
     compare_with_brute_force(1, 150);
 }
 
@@ -442,8 +442,8 @@ fn the_checker_agrees_with_brute_force_on_many_more_histories() {
     compare_with_brute_force(2, 1_500);
 }
 
-/// A correct store whose clients overlap. Each transaction reads a snapshot at a random moment and commits at a later
-/// one, unless another has written one of its keys in between. Without `has_snapshots`, the two moments are the same.
+/// Generates a history of a correct store with concurrent clients. Each transaction takes a snapshot at a random time
+/// and commits later, unless there is a write conflict. Without `has_snapshots`, it reads and commits at the same time.
 fn overlapping_history(
     count: u64,
     client_count: u64,
@@ -453,6 +453,7 @@ fn overlapping_history(
     let mut script = Script::new(TxnRwRegister);
     let mut generator = Txn::new(&script.options);
     let requests: Vec<Value> = (0..count).map(|number| generator.request(number, 0, rng)).collect();
+
     let mut events = Vec::new();
     for number in 0..count {
         let snapshot = number + rng.below(client_count);
@@ -461,6 +462,7 @@ fn overlapping_history(
         events.extend([(snapshot, number as usize, false), (commit, number as usize, true)]);
     }
     events.sort_unstable();
+
     let mut state = State::new();
     let mut replies = vec![Value::Null; requests.len()];
     let mut snapshots = BTreeMap::new();
@@ -486,13 +488,10 @@ fn overlapping_history(
             execute(&mut state, steps);
         }
     }
+
     for ((request, reply), start) in requests.into_iter().zip(replies).zip(0..) {
-        script.during(
-            (start, start + client_count - 1),
-            (start % client_count) as usize,
-            request,
-            reply,
-        );
+        let client = (start % client_count) as usize;
+        script.during(start..start + client_count - 1, client, request, reply);
     }
     script
 }
@@ -511,7 +510,7 @@ fn assert_overlapping_histories_are_valid(count: u64, client_count: u64, rng: &m
 }
 
 #[test]
-fn the_search_finds_the_order_of_a_correct_store_with_overlapping_clients() {
+fn a_valid_write_order_is_found_for_a_correct_store_with_concurrent_clients() {
     let mut rng = Rng::new(1);
     for client_count in [3, 10, 30] {
         assert_overlapping_histories_are_valid(300, client_count, &mut rng);
@@ -526,22 +525,32 @@ fn benchmark_the_order_of_20_000_overlapping_transactions_is_found() {
     assert!(start.elapsed().as_secs() < 120);
 }
 
-/// The length of the shortest forbidden cycle that continues `path`, whose edges are anti-dependencies or not.
-fn shortest_by_all_paths(
-    edges: &[(usize, usize, Kind)],
-    cycles: Cycles,
-    path: &mut Vec<(usize, usize, Kind)>,
-) -> Option<usize> {
-    if path.last().is_some_and(|last| last.1 == path[0].0) {
-        let is_anti = |position: usize| path[position % path.len()].2 == Kind::ReadWrite;
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Edge {
+    from: usize,
+    to: usize,
+    kind: Kind,
+}
+
+impl Edge {
+    const fn of(dependency: &dependencies::Dependency<'_>) -> Self {
+        Self { from: dependency.from, to: dependency.to, kind: dependency.kind }
+    }
+}
+
+/// Finds by brute force the length of the shortest forbidden cycle that begins with `path`.
+fn shortest_by_all_paths(edges: &[Edge], cycles: Cycles, path: &mut Vec<Edge>) -> Option<usize> {
+    if path.last().is_some_and(|last| last.to == path[0].from) {
+        let is_anti = |position: usize| path[position % path.len()].kind == Kind::ReadWrite;
         let has_adjacent =
             (0..path.len()).any(|position| is_anti(position) && is_anti(position + 1));
         return (cycles == Cycles::All || !has_adjacent).then_some(path.len());
     }
+
     let mut shortest = None;
     for edge in edges {
-        if path.last().is_none_or(|last| last.1 == edge.0)
-            && path.iter().all(|taken| taken.1 != edge.1)
+        if path.last().is_none_or(|last| last.to == edge.from)
+            && path.iter().all(|taken| taken.to != edge.to)
         {
             path.push(*edge);
             shortest = shortest_by_all_paths(edges, cycles, path).into_iter().chain(shortest).min();
@@ -552,7 +561,7 @@ fn shortest_by_all_paths(
 }
 
 #[test]
-fn the_cycle_is_as_short_as_any_in_a_random_graph() {
+fn the_search_finds_a_shortest_forbidden_cycle_in_random_graphs() {
     let mut rng = Rng::new(1);
     let mut lengths = BTreeMap::<Option<usize>, usize>::new();
     for _ in 0..1500 {
@@ -560,13 +569,14 @@ fn the_cycle_is_as_short_as_any_in_a_random_graph() {
         let mut script = Script::new(TxnListAppend);
         for start in 0..count as u64 {
             script.during(
-                (start, start + rng.between(1, 9)),
+                start..start + rng.between(1, 9),
                 0,
                 json!({ "type": "txn" }),
                 json!({ "txn": [] }),
             );
         }
         let transactions = Transactions::parse(TxnListAppend, &script.history);
+
         let mut graph: Graph<'_> = vec![Vec::new(); count];
         for from in (0..count).chain([0, count - 1]) {
             let to = (from + 1 + rng.below(2) as usize) % count;
@@ -575,15 +585,16 @@ fn the_cycle_is_as_short_as_any_in_a_random_graph() {
                 .unwrap();
             graph[from].push(dependencies::Dependency { from, to, kind, reason: None });
         }
+
         let models = [SnapshotIsolation, StrongSnapshotIsolation, Serializable, StrictSerializable];
         let isolation = Isolation::of(*rng.pick(&models).unwrap());
-        let mut edges: Vec<_> =
-            graph.iter().flatten().map(|edge| (edge.from, edge.to, edge.kind)).collect();
-        let pairs =
-            (0..count).flat_map(|from| (0..count).map(move |to| (from, to, Kind::RealTime)));
-        edges.extend(pairs.filter(|(from, to, _)| {
-            isolation.order == Order::RealTime && transactions.precedes(*from, *to)
-        }));
+        let mut edges: Vec<_> = graph.iter().flatten().map(Edge::of).collect();
+        if isolation.order == Order::RealTime {
+            let pairs = (0..count)
+                .flat_map(|from| (0..count).map(move |to| Edge { from, to, kind: Kind::RealTime }));
+            edges.extend(pairs.filter(|edge| transactions.precedes(edge.from, edge.to)));
+        }
+
         let cycle = cycles::shortest_forbidden(&transactions, &graph, isolation);
         let length = cycle.as_ref().map(Vec::len);
         assert_eq!(
@@ -591,8 +602,7 @@ fn the_cycle_is_as_short_as_any_in_a_random_graph() {
             shortest_by_all_paths(&edges, isolation.cycles, &mut Vec::new()),
             "{edges:?}"
         );
-        let found: Vec<_> =
-            cycle.iter().flatten().map(|edge| (edge.from, edge.to, edge.kind)).collect();
+        let found: Vec<_> = cycle.iter().flatten().map(Edge::of).collect();
         assert!(found.iter().all(|edge| edges.contains(edge)));
         assert_eq!(shortest_by_all_paths(&found, isolation.cycles, &mut Vec::new()), length);
         *lengths.entry(length).or_default() += 1;
@@ -603,7 +613,7 @@ fn the_cycle_is_as_short_as_any_in_a_random_graph() {
     );
 }
 
-/// 30,000 transactions, one after the other. With `lag`, those that only read see a state that is so much older.
+/// Generates 30,000 sequential transactions. Read-only transactions see a state that is `lag` transactions old.
 fn long_history(workload: WorkloadKind, lag: usize) -> Script {
     let mut rng = Rng::new(1);
     let mut script = Script::new(workload);

@@ -13,15 +13,15 @@ pub(super) struct TopologicalOrder {
     positions: Vec<usize>,
     successors: Vec<Vec<Link>>,
     predecessors: Vec<Vec<Link>>,
-    /// In the order in which they were added.
+    /// All edges, in the order in which they were added.
     edges: Vec<(usize, usize)>,
     /// The number of edges that searches have looked at.
     pub(super) steps: usize,
 }
 
 impl TopologicalOrder {
-    /// A graph without edges, with a node for each rank. Its order suits the edges that are expected, unless they have
-    /// a cycle. Where they leave a choice, the lower rank comes first.
+    /// Creates a graph with one node per entry of `ranks`, and no edges. The initial order is topological for the
+    /// `expected` edges, unless they form a cycle. Ties go to the lower rank.
     pub(super) fn new(ranks: &[usize], expected: &[(usize, usize)]) -> Self {
         let count = ranks.len();
         let mut successors = vec![Vec::new(); count];
@@ -30,6 +30,8 @@ impl TopologicalOrder {
             successors[*from].push(*to);
             waiting[*to] += 1;
         }
+
+        // Kahn's algorithm: a node is ready once all its predecessors are placed.
         let entry = |node: usize| Reverse((ranks[node], node));
         let mut ready: BinaryHeap<_> =
             (0..count).filter(|node| waiting[*node] == 0).map(entry).collect();
@@ -38,14 +40,19 @@ impl TopologicalOrder {
             order.push(node);
             for &next in &successors[node] {
                 waiting[next] -= 1;
-                ready.extend((waiting[next] == 0).then(|| entry(next)));
+                if waiting[next] == 0 {
+                    ready.push(entry(next));
+                }
             }
         }
+
+        // Nodes on or after a cycle never become ready, and go last.
         order.extend((0..count).filter(|node| waiting[*node] > 0));
         let mut positions = vec![0; count];
         for (position, node) in order.into_iter().enumerate() {
             positions[node] = position;
         }
+
         let links = vec![Vec::new(); count];
         Self {
             positions,
@@ -68,7 +75,8 @@ impl TopologicalOrder {
     /// cycle, each with the label of the edge that leaves it.
     pub(super) fn add(
         &mut self,
-        (from, to): (usize, usize),
+        from: usize,
+        to: usize,
         label: Option<usize>,
     ) -> Result<Vec<usize>, Vec<Link>> {
         let mut moved = Vec::new();
@@ -78,6 +86,8 @@ impl TopologicalOrder {
                 let back = |(node, _): &Link| (*node != to).then(|| after[node]);
                 return Err(std::iter::successors(Some((from, label)), back).collect());
             }
+
+            // The affected nodes swap positions, so that the ancestors of `from` precede the descendants of `to`.
             for part in [self.reach(from, to, false), after] {
                 let first = moved.len();
                 moved.extend(part.into_keys());
@@ -89,6 +99,7 @@ impl TopologicalOrder {
                 self.positions[*node] = place;
             }
         }
+
         self.successors[from].push((to, label));
         self.predecessors[to].push((from, label));
         self.edges.push((from, to));
@@ -112,7 +123,9 @@ impl TopologicalOrder {
         };
         let mut reached = BTreeMap::from([(start, (start, None))]);
         let mut queue = VecDeque::from([start]);
-        while let Some(node) = queue.pop_front().filter(|node| *node != end) {
+        while let Some(node) = queue.pop_front()
+            && node != end
+        {
             self.steps += 1 + links[node].len();
             for &(next, label) in
                 links[node].iter().filter(|(next, _)| window.contains(&self.positions[*next]))

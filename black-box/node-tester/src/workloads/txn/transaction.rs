@@ -1,7 +1,7 @@
-//! [`Transactions`]: a history as steps, and for each key its reads and writes.
+//! [`Transactions`]: parses a history into the reads and writes of each key.
 //!
-//! A transaction is named by its index in the history. What a read found is a list; that of a register has at most one
-//! value.
+//! A transaction is identified by its index in the history. The result of a read is always a list, which for a register
+//! holds at most one value.
 
 use std::collections::BTreeMap;
 
@@ -28,45 +28,46 @@ pub(super) enum Fate {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Write {
     pub(super) transaction: usize,
-    /// The value that its transaction wrote to the key just before.
+    /// The previous value that the same transaction wrote to this key.
     pub(super) previous: Option<i64>,
-    /// True if its transaction does not write the key again.
+    /// True if this is the transaction's last write to the key.
     pub(super) is_last: bool,
 }
 
-/// A step of a committed transaction that reads.
+/// A read in a committed transaction.
 #[derive(Clone, Debug)]
 pub(super) struct Read {
     pub(super) transaction: usize,
-    /// Its position in the transaction.
+    /// The position of the read in its transaction.
     pub(super) step: usize,
     pub(super) found: Vec<i64>,
-    /// What its transaction had written to the key before.
+    /// The values that the same transaction wrote to the key before this read.
     pub(super) own: Vec<i64>,
-    /// True if it is the first step of its transaction on this key.
+    /// True if this read is the transaction's first access to the key.
     pub(super) is_first: bool,
 }
 
-/// The steps on one key.
+/// All reads and writes of one key.
 #[derive(Debug, Default)]
 pub(super) struct Key {
-    /// By value.
+    /// The writes, keyed by the written value.
     pub(super) writes: BTreeMap<i64, Write>,
     /// For each transaction, the last value that it wrote.
     pub(super) last_writes: BTreeMap<usize, i64>,
-    /// In the order of transactions and steps.
+    /// The reads, ordered by transaction and step.
     pub(super) reads: Vec<Read>,
 }
 
-/// A parsed history. Every value that one of its reads found has a write.
+/// A parsed history. Every value in a read is guaranteed to have a matching write.
 pub(super) struct Transactions<'a> {
     pub(super) history: &'a [Operation],
     pub(super) has_lists: bool,
     pub(super) fates: Vec<Fate>,
-    /// For each transaction, whether a read found one of its writes. Then it has taken effect, even without a reply.
+    /// For each transaction, whether any of its writes was read. If so, it took effect even if it got no reply.
     pub(super) is_seen: Vec<bool>,
     pub(super) keys: BTreeMap<i64, Key>,
-    /// The first reply that does not fit its request, or that has a value which nobody wrote. Such reads are left out.
+    /// The first reply that does not match its request, or that contains a value which nobody wrote. Such reads are
+    /// ignored.
     pub(super) misfit: Option<Violation>,
 }
 
@@ -81,6 +82,8 @@ impl<'a> Transactions<'a> {
             keys: BTreeMap::new(),
             misfit: None,
         };
+
+        // All writes are collected first, because a read may see a transaction that began later.
         for index in 0..history.len() {
             transactions.add_writes(index);
         }
@@ -122,20 +125,22 @@ impl<'a> Transactions<'a> {
                 format!("The request has {requested}, but the reply has {replied}."),
             ));
         }
+
         let mut written: BTreeMap<i64, Vec<i64>> = BTreeMap::new();
         for (step, (request, reply)) in requested.iter().zip(replied).enumerate() {
             let is_same =
                 |position: usize| integer(&request[position]) == integer(&reply[position]);
             let is_read = request[2].is_null();
-            if items(reply).len() != 3
-                || request[0] != reply[0]
-                || !is_same(1)
-                || !(is_read || is_same(2))
-            {
+            let is_match = items(reply).len() == 3
+                && request[0] == reply[0]
+                && is_same(1)
+                && (is_read || is_same(2));
+            if !is_match {
                 let summary =
                     format!("The step {request} of the request is {} in the reply.", show(reply));
                 return Err(wrong_steps(transaction, summary));
             }
+
             let key = request[1].as_i64().unwrap_or_default();
             let is_first = !written.contains_key(&key);
             let own = written.entry(key).or_default();
@@ -149,6 +154,7 @@ impl<'a> Transactions<'a> {
         Ok(())
     }
 
+    /// Parses the result of a read, and marks the writers of its values as seen.
     fn parse_found(
         &mut self,
         transaction: usize,
@@ -167,6 +173,7 @@ impl<'a> Transactions<'a> {
             }
             value => std::slice::from_ref(value),
         };
+
         let history = self.history;
         let writes = &self.keys.entry(key).or_default().writes;
         let mut parse = |value: &Value| {
@@ -181,7 +188,7 @@ impl<'a> Transactions<'a> {
             .collect()
     }
 
-    /// What a read found, as a program writes it.
+    /// Formats the result of a read as it appears in a reply.
     pub(super) fn show(&self, found: &[i64]) -> String {
         match found {
             [] if !self.has_lists => "null".to_owned(),
@@ -218,12 +225,10 @@ fn wrong_steps(transaction: usize, summary: String) -> Box<Violation> {
                 .to_owned(),
         summary,
         evidence: vec![(transaction, String::new())],
-        traced: None,
-        facts: Vec::new(),
-        operations: Vec::new(),
         stricter: Some(
             "Maelstrom does not compare the steps of a reply with those of the request.".to_owned(),
         ),
+        ..Violation::default()
     })
 }
 
@@ -242,9 +247,7 @@ fn invented_value(transaction: usize, key: i64, value: &Value) -> Box<Violation>
             show(value)
         ),
         evidence: vec![(transaction, String::new())],
-        traced: None,
-        facts: Vec::new(),
-        operations: Vec::new(),
         stricter: Some("Maelstrom does not always notice values that nobody wrote.".to_owned()),
+        ..Violation::default()
     })
 }

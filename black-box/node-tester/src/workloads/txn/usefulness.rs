@@ -1,15 +1,15 @@
-//! Finds programs that keep every rule by doing nothing. No isolation level forbids refusing a transaction, and the
-//! weak ones allow every read to find nothing.
+//! Detects programs that satisfy every rule by doing nothing. No isolation level forbids aborting a transaction, and
+//! weak levels allow every read to return nothing.
 
 use std::collections::BTreeMap;
 
 use super::transaction::{Fate, Transactions};
 use crate::{verdict::Verdict, workloads::replies::items};
 
-/// So many chances without a success are not put down to faults or delays.
+/// After this many attempts without a success, faults or delays no longer excuse the failures.
 const CONCLUSIVE_CHANCES: usize = 20;
 
-/// Leaves a history without an anomaly undecided if it has tested nothing, and notes nodes that share nothing.
+/// Marks an anomaly-free history as undecided if it has tested nothing. Adds a note if the nodes seem not to replicate.
 pub(super) fn check(transactions: &Transactions<'_>, verdict: &mut Verdict) {
     verdict.undecided = find_refused_kind(transactions);
     let [own_node, other_node] = count_reads(transactions);
@@ -29,7 +29,7 @@ pub(super) fn check(transactions: &Transactions<'_>, verdict: &mut Verdict) {
     }
 }
 
-/// Says so if only transactions without writes succeed, or only those without reads.
+/// Reports if all transactions that write have failed, or all transactions that read.
 fn find_refused_kind(transactions: &Transactions<'_>) -> Option<String> {
     [("writes", false), ("reads", true)].into_iter().find_map(|(verb, is_read)| {
         let has_step = |index: &usize| {
@@ -53,7 +53,7 @@ struct ReadCounts {
     finds: usize,
 }
 
-/// The counts for writes at the node of the reader, and for those at other nodes.
+/// Counts reads separately for writes made at the reader's own node and for writes made at other nodes.
 fn count_reads(transactions: &Transactions<'_>) -> [ReadCounts; 2] {
     let history = transactions.history;
     let mut counts = [ReadCounts::default(); 2];
@@ -64,6 +64,7 @@ fn count_reads(transactions: &Transactions<'_>) -> [ReadCounts; 2] {
                 first_writers.entry(history[writer].node).or_insert(writer);
             }
         }
+
         for read in &key.reads {
             let place =
                 |writer: usize| usize::from(history[writer].node != history[read.transaction].node);

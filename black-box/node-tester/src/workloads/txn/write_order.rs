@@ -1,8 +1,8 @@
 //! Decides the order of the writes that no read reveals, for snapshot isolation and serializability.
 //!
-//! Of two transactions that write one key, one comes first: it commits before the other starts, and whoever read its
-//! value starts before the other commits. A history is valid if these choices can be made without a cycle. That is
-//! NP-complete (Papadimitriou 1979), but real histories leave few choices:
+//! If two transactions write the same key, one of them comes first: it commits before the second starts, and all
+//! readers of its value start before the second commits. A history is valid if all such pairs can be ordered without a
+//! cycle. The problem is NP-complete (Papadimitriou 1979), but real histories leave few choices:
 //!
 //! 1. Put all starts and commits into an order that satisfies the known dependencies.
 //! 2. Find two consecutive writers of a key for which this order is wrong. If there are none, it explains the history.
@@ -19,7 +19,7 @@ use super::{
     transaction::{Key, Transactions},
 };
 
-/// The search gives up after this many steps, and so many more for each transaction.
+/// The search gives up after this many steps, plus [`STEPS_PER_TRANSACTION`] for each transaction.
 const STEPS_MAX: usize = 3_000_000;
 const STEPS_PER_TRANSACTION: usize = 1_000;
 
@@ -34,7 +34,7 @@ pub(super) enum WriteOrder {
 /// Transactions that no order explains.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Contradiction {
-    /// A key, and two of its writers of which neither can come first.
+    /// A key, and two of its writers for which both orders lead to a cycle.
     pub(super) writers: Option<(i64, [usize; 2])>,
     /// The transactions on the cycles.
     pub(super) involved: BTreeSet<usize>,
@@ -48,20 +48,25 @@ pub(super) fn search(
 ) -> WriteOrder {
     let events = Events { count: graph.len(), has_snapshots: isolation.cycles != Cycles::All };
     let edges = events.known_edges(transactions, graph, isolation.order);
-    let keys: Vec<(i64, Vec<Version>)> =
-        transactions.keys.iter().map(|(name, key)| (*name, versions(transactions, key))).collect();
+    let keys: Vec<KeyVersions> = transactions
+        .keys
+        .iter()
+        .map(|(name, key)| KeyVersions { name: *name, versions: versions(transactions, key) })
+        .collect();
     let mut keys_of = vec![Vec::new(); events.count];
-    for (key, (_, versions)) in keys.iter().enumerate() {
+    for (key, KeyVersions { versions, .. }) in keys.iter().enumerate() {
         for version in versions {
             version.readers.iter().for_each(|reader| keys_of[*reader].push(key));
             keys_of[version.writer].push(key);
         }
     }
-    // A transaction that only reads goes as early as it can: right after the writes that it has found.
+
+    // A read-only transaction keeps rank 0, which places it right after the writes that it has read.
     let mut ranks = vec![0; 3 * events.count + 1];
     for writer in transactions.keys.values().flat_map(|key| key.last_writes.keys()) {
         ranks[2 * writer..2 * writer + 2].fill(writer + 1);
     }
+
     let mut search = Search {
         events,
         order: TopologicalOrder::new(&ranks, &edges),
@@ -74,13 +79,20 @@ pub(super) fn search(
     search.run(&edges).err().unwrap_or(WriteOrder::Found)
 }
 
+/// A key, and the versions of it that the search has to order.
+struct KeyVersions {
+    name: i64,
+    versions: Vec<Version>,
+}
+
 /// The last write of a transaction to a key.
 struct Version {
     writer: usize,
     readers: Vec<usize>,
 }
 
-/// The versions of a key whose order is open: all those of a register, and the appends that no read has found.
+/// The versions of a key whose order is unknown: all versions of a register, or the appends to a list that were never
+/// read.
 fn versions(transactions: &Transactions<'_>, key: &Key) -> Vec<Version> {
     let mut readers: BTreeMap<i64, Vec<usize>> =
         transactions.certain_writes(key).map(|value| (value, Vec::new())).collect();
@@ -99,8 +111,8 @@ fn versions(transactions: &Transactions<'_>, key: &Key) -> Vec<Version> {
     readers.into_iter().map(version).collect()
 }
 
-/// The numbers of events. Transaction `t` starts with `2t` and commits with `2t + 1`; without snapshots, `2t` is both.
-/// The links of the chain of real time follow.
+/// Numbers the events. Transaction `t` starts at event `2t` and commits at `2t + 1`, or also at `2t` without snapshots.
+/// Higher numbers are the extra nodes that represent real-time order.
 #[derive(Clone, Copy)]
 struct Events {
     count: usize,
@@ -117,7 +129,8 @@ impl Events {
     }
 
     fn transaction(self, event: usize) -> Option<usize> {
-        Some(event / 2).filter(|transaction| *transaction < self.count)
+        let transaction = event / 2;
+        (transaction < self.count).then_some(transaction)
     }
 
     fn known_edges(
@@ -131,12 +144,16 @@ impl Events {
             Kind::ReadWrite => (Self::start(edge.from), self.commit(edge.to)),
             _ => (self.commit(edge.from), Self::start(edge.to)),
         }));
+
         let all: Vec<usize> = (0..self.count).collect();
         for &transaction in &all {
             let start = Self::start(transaction);
             let commit = self.commit(transaction);
-            edges.extend(self.has_snapshots.then_some((start, commit)));
+            if self.has_snapshots {
+                edges.push((start, commit));
+            }
             if order == Order::RealTime {
+                // A chain of extra nodes represents real-time order with a linear number of edges.
                 let link = |transaction: usize| 2 * self.count + transaction;
                 let later =
                     all.partition_point(|later| !transactions.precedes(transaction, *later));
@@ -157,13 +174,13 @@ struct Pair {
 
 struct Choice {
     pair: Pair,
-    /// The number of edges before it was made.
+    /// The number of edges before this choice, to which the graph is truncated when the choice is undone.
     edge_count: usize,
     /// Why the opposite order has failed, if it was tried.
     opposite: Option<Conflict>,
 }
 
-/// What one or more cycles consist of.
+/// The choices and the transactions that are involved in one or more cycles.
 #[derive(Default)]
 struct Conflict {
     /// Positions in [`Search::choices`].
@@ -173,10 +190,10 @@ struct Conflict {
 
 struct Search<'a> {
     events: Events,
-    /// The label of an edge is the position of its choice.
+    /// The current order of the events. Each edge is labelled with the position of the choice that added it.
     order: TopologicalOrder,
-    keys: &'a [(i64, Vec<Version>)],
-    /// For each transaction, the keys in whose versions it takes part.
+    keys: &'a [KeyVersions],
+    /// For each transaction, the keys of which it writes or reads a version.
     keys_of: Vec<Vec<usize>>,
     /// The keys for which the order may be wrong.
     unchecked: BTreeSet<usize>,
@@ -186,8 +203,8 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     fn run(&mut self, known_edges: &[(usize, usize)]) -> Result<(), WriteOrder> {
-        for edge in known_edges {
-            self.add(*edge, None).map_err(|conflict| {
+        for &(from, to) in known_edges {
+            self.add(from, to, None).map_err(|conflict| {
                 WriteOrder::Impossible(Contradiction {
                     writers: None,
                     involved: conflict.transactions,
@@ -195,12 +212,13 @@ impl<'a> Search<'a> {
             })?;
             self.spend(0)?;
         }
+
         while let Some(key) = self.unchecked.pop_first() {
-            let mut versions: Vec<usize> = (0..self.keys[key].1.len()).collect();
+            let mut versions: Vec<usize> = (0..self.keys[key].versions.len()).collect();
             versions.sort_by_cached_key(|version| self.position(key, *version));
             self.spend(versions.len())?;
             for consecutive in versions.windows(2) {
-                // An earlier choice may have changed their order.
+                // An earlier choice in this loop may have reordered the two versions.
                 let pair =
                     self.in_current_order(Pair { key, versions: [consecutive[0], consecutive[1]] });
                 let is_met = |(from, to)| self.order.position(from) < self.order.position(to);
@@ -219,7 +237,7 @@ impl<'a> Search<'a> {
     }
 
     fn position(&self, key: usize, version: usize) -> usize {
-        self.order.position(self.events.commit(self.keys[key].1[version].writer))
+        self.order.position(self.events.commit(self.keys[key].versions[version].writer))
     }
 
     fn in_current_order(&self, mut pair: Pair) -> Pair {
@@ -231,7 +249,7 @@ impl<'a> Search<'a> {
     fn edges(&self, pair: Pair) -> impl Iterator<Item = (usize, usize)> + use<'a> {
         let events = self.events;
         let keys = self.keys;
-        let [earlier, later] = pair.versions.map(|version| &keys[pair.key].1[version]);
+        let [earlier, later] = pair.versions.map(|version| &keys[pair.key].versions[version]);
         let readers = earlier.readers.iter().filter(move |reader| **reader != later.writer);
         let overwrite = (events.commit(earlier.writer), Events::start(later.writer));
         readers
@@ -239,15 +257,17 @@ impl<'a> Search<'a> {
             .chain([overwrite])
     }
 
-    fn add(&mut self, edge: (usize, usize), choice: Option<usize>) -> Result<(), Conflict> {
+    fn add(&mut self, from: usize, to: usize, choice: Option<usize>) -> Result<(), Conflict> {
         let events = self.events;
-        let moved = self.order.add(edge, choice).map_err(|cycle| Conflict {
+        let moved = self.order.add(from, to, choice).map_err(|cycle| Conflict {
             choices: cycle.iter().filter_map(|(_, choice)| *choice).collect(),
             transactions: cycle
                 .iter()
                 .filter_map(|(event, _)| events.transaction(*event))
                 .collect(),
         })?;
+
+        // Moving a transaction may invalidate the order of any key that it uses.
         for transaction in moved.into_iter().filter_map(|event| events.transaction(event)) {
             self.unchecked.extend(&self.keys_of[transaction]);
         }
@@ -262,7 +282,9 @@ impl<'a> Search<'a> {
             let edge_count = self.order.edge_count();
             let mut choice = Choice { pair, edge_count, opposite: None };
             while let Err(conflict) = self.impose(choice.pair) {
-                open.extend(choice.opposite.is_some().then_some(choice.pair));
+                if choice.opposite.is_some() {
+                    open.push(choice.pair);
+                }
                 choice = self.go_back(choice, conflict)?;
             }
             self.choices.push(choice);
@@ -273,10 +295,10 @@ impl<'a> Search<'a> {
 
     fn impose(&mut self, pair: Pair) -> Result<(), Conflict> {
         let position = Some(self.choices.len());
-        self.edges(pair).try_for_each(|edge| self.add(edge, position))
+        self.edges(pair).try_for_each(|(from, to)| self.add(from, to, position))
     }
 
-    /// Undoes a choice that has failed, and returns the one to try next.
+    /// Undoes a failed choice, and returns the choice to try next.
     fn go_back(
         &mut self,
         mut choice: Choice,
@@ -287,13 +309,15 @@ impl<'a> Search<'a> {
             self.unchecked.insert(choice.pair.key);
             self.spend(conflict.transactions.len())?;
             conflict.choices.remove(&self.choices.len());
-            let (name, versions) = &self.keys[choice.pair.key];
+            let KeyVersions { name, versions } = &self.keys[choice.pair.key];
             let writers = choice.pair.versions.map(|version| versions[version].writer);
             conflict.transactions.extend(writers);
             let Some(opposite) = choice.opposite.take() else {
                 choice.pair.versions.reverse();
                 return Ok(Choice { opposite: Some(conflict), ..choice });
             };
+
+            // Both orders have failed, so jump back to the latest choice that is involved in either conflict.
             conflict.choices.extend(opposite.choices);
             conflict.transactions.extend(opposite.transactions);
             let latest =
