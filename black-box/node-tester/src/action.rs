@@ -162,7 +162,8 @@ impl Action {
         let left: BTreeSet<&str> = left.split('+').collect();
         let right: BTreeSet<&str> = right.split('+').collect();
         if !left.is_disjoint(&right) {
-            return Err("a node cannot be on both sides of a partition".to_owned());
+            return Err("the same node is on both sides of the partition; remove it from one side"
+                .to_owned());
         }
 
         let cuts = left
@@ -177,8 +178,9 @@ impl FromStr for Action {
 
     fn from_str(text: &str) -> Result<Self, String> {
         parse(text).ok_or_else(|| {
-            "an action is written like 2500:power-cut:n1, 2500:partition:n0+n1-n2, 2500:isolate:n0, 2500:cut:n0-n1 or \
-             2500:one-way:n0ton1; there are also restart, pause, resume, heal, slow, lossy and drop"
+            "this is not a valid action; write it like 2500:power-cut:n1, 2500:partition:n0+n1-n2, 2500:isolate:n0, \
+             2500:cut:n0-n1 or 2500:one-way:n0ton1; the other actions are restart, pause, resume, heal, slow, lossy \
+             and drop"
                 .to_owned()
         })
     }

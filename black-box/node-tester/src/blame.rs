@@ -70,8 +70,8 @@ pub fn floods(stream: [&'static str; 2], language: Language) -> String {
     let name = language.choose(stream);
     translate!(
         language,
-        "floods {name}: it writes far more than its input explains. Does it print in a loop?",
-        "inonde {name} : il écrit bien plus que ses entrées ne l'expliquent. Affiche-t-il en boucle ?"
+        "floods {name}: it writes far more than expected for its input. Does it print in a loop?",
+        "inonde {name} : il écrit bien plus que ne le justifient ses entrées. Affiche-t-il en boucle ?"
     )
 }
 
@@ -92,7 +92,7 @@ pub fn missing_line_break(line: &[u8], language: Language) -> String {
     let line = quote(line);
     translate!(
         language,
-        "has written `{line}` without a line break. Each message must end with one.",
+        "has written `{line}` without a line break. Each message must end with a line break.",
         "a écrit `{line}` sans retour à la ligne. Chaque message doit finir par un retour à la ligne."
     )
 }
@@ -103,7 +103,7 @@ pub fn unknown_message_to_lab(line: &[u8], language: Language) -> String {
     let line = quote(line);
     translate!(
         language,
-        "has written `{line}`, but `lab` takes only `show` and `idle`.",
+        "has written `{line}`, but `lab` accepts only `show` and `idle`.",
         "a écrit `{line}`, mais `lab` n'accepte que `show` et `idle`."
     )
 }

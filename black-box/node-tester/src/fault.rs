@@ -248,7 +248,7 @@ impl Fault {
             ),
             Self::Group(_) => translate!(
                 language,
-                "Only messages between {nodes} get through. Others are late or lost.",
+                "Only messages between {nodes} get through. All other messages are delayed or lost.",
                 "Seuls passent les messages entre {nodes}. Les autres sont retardés ou perdus."
             ),
             Self::Interruption { node, kind, is_after } => {
@@ -266,7 +266,11 @@ impl Fault {
                 translate!(language, "The partition ends.", "La partition prend fin.")
             }
             Self::OneWay(..) => {
-                translate!(language, "The one-way cut ends.", "La coupure à sens unique prend fin.")
+                translate!(
+                    language,
+                    "The one-way partition ends.",
+                    "La coupure à sens unique prend fin."
+                )
             }
             Self::Loss(_) | Self::TypeLoss(_) => translate!(
                 language,
@@ -329,13 +333,13 @@ fn describe_interruption(node: usize, kind: &str, is_after: bool, language: Lang
     if is_after {
         translate!(
             language,
-            "n{node} sends `{kind}`. Everything after that is late or lost, also the replies.",
+            "n{node} sends `{kind}`. All later messages, including the replies, are delayed or lost.",
             "n{node} envoie `{kind}`. Tout ce qui suit est retardé ou perdu, y compris les réponses."
         )
     } else {
         translate!(
             language,
-            "n{node} sends `{kind}`, but from now on all messages between nodes are late or lost.",
+            "n{node} sends `{kind}`, but from now on all messages between nodes are delayed or lost.",
             "n{node} envoie `{kind}`, mais tous les messages entre nœuds sont désormais retardés ou perdus."
         )
     }

@@ -168,7 +168,7 @@ impl LineError {
             ),
             Self::UnknownField(field) => translate!(
                 language,
-                "its field `{field}` belongs into `body`",
+                "its field `{field}` belongs inside `body`",
                 "son champ `{field}` doit se trouver dans `body`"
             ),
         }
@@ -209,7 +209,7 @@ impl LineError {
             ]
         } else {
             [
-                "Write one message to a line there, and everything else to standard error.",
+                "Write one message per line to standard output, and everything else to standard error.",
                 "N'y écrivez qu'un message par ligne, et tout le reste sur la sortie d'erreur.",
             ]
         }

@@ -73,7 +73,10 @@ impl FromStr for Part {
                 faults: faults.parse().ok()?,
             })
         };
-        parse().ok_or_else(|| "copy it from a failed check; it looks like 2/3,7-9/0".to_owned())
+        parse().ok_or_else(|| {
+            "expected a value such as 2/3,7-9/0; copy it from the output of a failed check"
+                .to_owned()
+        })
     }
 }
 

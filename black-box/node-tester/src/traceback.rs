@@ -83,14 +83,15 @@ impl Blocked {
         let heading = if sleeping_count == 0 {
             translate!(
                 language,
-                "At the end, {node} was blocked at these lines. If nothing can wake one of them, that is a deadlock.",
-                "À la fin, {node} était bloqué à ces lignes. Si rien ne peut réveiller l'une d'elles, c'est un \
-                 interblocage."
+                "At the end, {node} was blocked at these lines. If one of these goroutines can never be woken, that \
+                 is a deadlock.",
+                "À la fin, {node} était bloqué à ces lignes. Si rien ne peut réveiller l'une de ces goroutines, c'est \
+                 un interblocage."
             )
         } else if sleeping_count == all.len() {
             translate!(
                 language,
-                "At the end, {node} was sleeping at these lines. That only matters if a message had to wait for it.",
+                "At the end, {node} was sleeping at these lines. Sleeping is only a problem if it delayed a message.",
                 "À la fin, {node} dormait à ces lignes. Cela ne compte que si un message a dû attendre son réveil."
             )
         } else {
@@ -186,8 +187,8 @@ impl Traceback {
                 let time = format_time(at_ns);
                 translate!(
                     language,
-                    "It was running a timer, at {time}. Its last message before that:",
-                    "Il exécutait un minuteur, à {time}. Son dernier message auparavant :"
+                    "It was running a timer, at {time}. The last message that it had received:",
+                    "Il exécutait un minuteur, à {time}. Le dernier message qu'il avait reçu :"
                 )
             }
             Activity::Unknown => translate!(language, "Its last input:", "Sa dernière entrée :"),

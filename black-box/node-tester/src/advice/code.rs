@@ -71,10 +71,10 @@ pub(super) fn for_wrong_field(
             ),
             None => translate!(
                 language,
-                "Line {number} reads `{name}`, but this message has no field `{name}`. Its sender must add it, or \
-                 your handler must test for it, and answer with `node.error`.",
-                "La ligne {number} lit `{name}`, mais ce message n'a pas de champ `{name}`. Son expéditeur doit \
-                 l'ajouter, ou votre gestionnaire doit le vérifier, et répondre par `node.error`."
+                "Line {number} reads `{name}`, but this message has no field `{name}`. Either the sender must add the \
+                 field, or your handler must check for it and answer with `node.error`.",
+                "La ligne {number} lit `{name}`, mais ce message n'a pas de champ `{name}`. Soit l'expéditeur doit \
+                 ajouter ce champ, soit votre gestionnaire doit détecter son absence et répondre par `node.error`."
             ),
         })
     };
@@ -180,8 +180,8 @@ pub(super) fn for_missing_items(lines: &[(usize, String)], language: Language) -
         (is_plain && names.matches(',').count() == 1).then(|| {
             translate!(
                 language,
-                "If `{table}` is a dictionary, line {number} goes through its keys alone, and takes each of them \
-                 apart. Write `for {names} in {table}.items():`.",
+                "If `{table}` is a dictionary, line {number} iterates over its keys only, and tries to unpack each \
+                 key. Write `for {names} in {table}.items():`.",
                 "Si `{table}` est un dictionnaire, la ligne {number} ne parcourt que ses clés, et découpe chacune \
                  d'elles. Écrivez `for {names} in {table}.items():`."
             )

@@ -23,10 +23,10 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["to call later, but got None"],
         advice: [
-            "If your line has `f(...)` there, it calls the function at once and passes on its result. Pass the \
-             function itself, `f`, or write `lambda: f(...)`.",
-            "Si votre ligne a `f(...)` à cet endroit, elle appelle la fonction tout de suite et transmet son \
-             résultat. Passez la fonction elle-même, `f`, ou écrivez `lambda: f(...)`.",
+            "If you wrote `f(...)` as the argument, the function is called immediately and only its result is passed. \
+             Pass the function itself, `f`, or write `lambda: f(...)`.",
+            "Si vous avez écrit `f(...)` en argument, la fonction est appelée tout de suite et seul son résultat est \
+             transmis. Passez la fonction elle-même, `f`, ou écrivez `lambda: f(...)`.",
         ],
     },
     Slip {
@@ -34,17 +34,17 @@ pub(super) const SLIPS: &[Slip] = &[
         advice: [
             "`node.call(dest, body, handler)` returns nothing, and cannot be awaited. It passes the reply to its \
              third argument, a function.",
-            "`node.call(dest, body, handler)` ne renvoie rien, et ne s'attend pas avec `await`. La réponse est passée \
-             à son troisième argument, une fonction.",
+            "`node.call(dest, body, handler)` ne renvoie rien, et ne s'utilise pas avec `await`. La réponse est \
+             passée à son troisième argument, une fonction.",
         ],
     },
     Slip {
         signs: &["to call later, but got", "The \"callback\" argument must be of type function"],
         advice: [
-            "If your line has `f(...)` there, it calls the function at once and passes on its result. Pass the \
-             function itself, `f`, or write `() => f(...)`.",
-            "Si votre ligne a `f(...)` à cet endroit, elle appelle la fonction tout de suite et transmet son \
-             résultat. Passez la fonction elle-même, `f`, ou écrivez `() => f(...)`.",
+            "If you wrote `f(...)` as the argument, the function is called immediately and only its result is passed. \
+             Pass the function itself, `f`, or write `() => f(...)`.",
+            "Si vous avez écrit `f(...)` en argument, la fonction est appelée tout de suite et seul son résultat est \
+             transmis. Passez la fonction elle-même, `f`, ou écrivez `() => f(...)`.",
         ],
     },
     Slip {
@@ -125,8 +125,9 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["log() takes 2 positional arguments"],
         advice: [
-            "This copy of the library logs one text: `node.log(f\"got {x}\")`.",
-            "Cette copie de la bibliothèque n'écrit qu'un texte : `node.log(f\"reçu {x}\")`.",
+            "In this version of the library, `node.log` takes a single string: `node.log(f\"got {x}\")`.",
+            "Dans cette version de la bibliothèque, `node.log` n'accepte qu'une seule chaîne : `node.log(f\"reçu \
+             {x}\")`.",
         ],
     },
     Slip {
@@ -147,37 +148,37 @@ pub(super) const SLIPS: &[Slip] = &[
             "Object of type deque ",
         ],
         advice: [
-            "JSON has only dictionaries, lists, strings, numbers, booleans and None. Make a list of this value with \
-             `list(...)` or `sorted(...)`.",
-            "JSON n'a que des dictionnaires, des listes, des chaînes, des nombres, des booléens et None. Faites de \
-             cette valeur une liste, avec `list(...)` ou `sorted(...)`.",
+            "JSON supports only dictionaries, lists, strings, numbers, booleans and None. Convert this value to a \
+             list with `list(...)` or `sorted(...)`.",
+            "JSON n'accepte que des dictionnaires, des listes, des chaînes, des nombres, des booléens et None. \
+             Convertissez cette valeur en liste avec `list(...)` ou `sorted(...)`.",
         ],
     },
     Slip {
         signs: &["is not JSON serializable"],
         advice: [
-            "JSON has only dictionaries, lists, strings, numbers, booleans and None. `vars(value)` turns an object of \
-             your own class into a dictionary.",
-            "JSON n'a que des dictionnaires, des listes, des chaînes, des nombres, des booléens et None. \
+            "JSON supports only dictionaries, lists, strings, numbers, booleans and None. `vars(value)` turns an \
+             object of your own class into a dictionary.",
+            "JSON n'accepte que des dictionnaires, des listes, des chaînes, des nombres, des booléens et None. \
              `vars(valeur)` transforme un objet de votre propre classe en dictionnaire.",
         ],
     },
     Slip {
         signs: &["UnboundLocalError"],
         advice: [
-            "A function that assigns to a variable gets its own. To change the one outside, begin the function with \
-             `global` and the variable's name.",
-            "Une fonction qui affecte une variable a la sienne. Pour modifier celle de l'extérieur, commencez la \
-             fonction par `global` et le nom de la variable.",
+            "Assigning to a variable inside a function creates a local variable. To change the global variable, begin \
+             the function with `global` and the variable's name.",
+            "Affecter une variable dans une fonction crée une variable locale. Pour modifier la variable globale, \
+             commencez la fonction par `global` et le nom de la variable.",
         ],
     },
     Slip {
         signs: &["takes 0 positional arguments but 1 was given"],
         advice: [
             "Give this function one parameter. The library passes the message to a handler, and the records to the \
-             function of `disk.load`.",
+             callback of `disk.load`.",
             "Donnez un paramètre à cette fonction. La bibliothèque passe le message à un gestionnaire, et les \
-             enregistrements à la fonction de `disk.load`.",
+             enregistrements à la fonction passée à `disk.load`.",
         ],
     },
     Slip {
@@ -199,17 +200,17 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["unhashable type: 'list'"],
         advice: [
-            "A list cannot be in a set, or be a key. To add each of its items to a set, use `update`. To use it as \
-             one value, make a `tuple` of it.",
-            "Une liste ne peut être ni dans un ensemble, ni une clé. Pour ajouter ses éléments à un ensemble, \
-             utilisez `update`. Pour en faire une seule valeur, faites-en un `tuple`.",
+            "A list cannot be a set element or a dictionary key. To add each of its items to a set, use `update`. To \
+             use it as one value, convert it to a `tuple`.",
+            "Une liste ne peut être ni un élément d'un ensemble, ni une clé de dictionnaire. Pour ajouter ses \
+             éléments à un ensemble, utilisez `update`. Pour en faire une seule valeur, faites-en un `tuple`.",
         ],
     },
     Slip {
         signs: &["changed size during iteration"],
         advice: [
-            "The loop changes what it goes through. Go through a copy: `for item in list(...)`.",
-            "La boucle modifie ce qu'elle parcourt. Parcourez une copie : `for item in list(...)`.",
+            "The loop modifies the collection that it iterates over. Iterate over a copy: `for item in list(...)`.",
+            "La boucle modifie la collection qu'elle parcourt. Parcourez une copie : `for item in list(...)`.",
         ],
     },
     Slip {
@@ -223,17 +224,17 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["TypeScript enum is not supported"],
         advice: [
-            "Node only removes types, and an `enum` is code. Use strings instead: `type Role = \"leader\" | \
-             \"follower\"`.",
-            "Node ne fait que retirer les types, or un `enum` est du code. Utilisez plutôt des chaînes : `type Role = \
+            "Node only strips type annotations, and cannot compile an `enum`. Use strings instead: `type Role = \
              \"leader\" | \"follower\"`.",
+            "Node ne fait que retirer les types, et ne sait pas compiler un `enum`. Utilisez plutôt des chaînes : \
+             `type Role = \"leader\" | \"follower\"`.",
         ],
     },
     Slip {
         signs: &["TypeScript parameter property is not supported"],
         advice: [
-            "Node only removes types. Declare the field in the class, and assign it in the constructor, whose \
-             parameters must have no `public`, `private` or `readonly`.",
+            "Node only strips type annotations. Declare the field in the class, and assign it in the constructor, \
+             whose parameters must have no `public`, `private` or `readonly`.",
             "Node ne fait que retirer les types. Déclarez le champ dans la classe, et affectez-le dans le \
              constructeur, dont les paramètres ne doivent avoir ni `public`, ni `private`, ni `readonly`.",
         ],
@@ -241,7 +242,8 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["is not supported in strip-only mode"],
         advice: [
-            "Node only removes types, so it cannot run this part of TypeScript. Write it in plain JavaScript.",
+            "Node only strips type annotations, so it cannot run this part of TypeScript. Write it in plain \
+             JavaScript.",
             "Node ne fait que retirer les types, et ne peut donc pas exécuter cette partie de TypeScript. Écrivez-la \
              en simple JavaScript.",
         ],
@@ -258,10 +260,10 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["ERR_MODULE_NOT_FOUND"],
         advice: [
-            "An import names a file of your folder with `./` and its real ending: `import { Node } from \
+            "To import a file from your folder, write `./` and the file's actual extension: `import { Node } from \
              \"./node.ts\"`. The labs need no package.",
-            "Un import nomme un fichier de votre dossier avec `./` et sa vraie extension : `import { Node } from \
-             \"./node.ts\"`. Les TP n'ont besoin d'aucun paquet.",
+            "Pour importer un fichier de votre dossier, écrivez `./` et sa véritable extension : `import { Node } \
+             from \"./node.ts\"`. Les TP n'ont besoin d'aucun paquet.",
         ],
     },
     Slip {
@@ -297,8 +299,8 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["properties of undefined", "undefined is not iterable"],
         advice: [
-            "The value that this line looks into is `undefined`: a field is misspelt or missing, or a map has no such \
-             key yet. The fields of a message are in `message.body`.",
+            "This line accesses a value that is `undefined`: a field is misspelt or missing, or a map has no such key \
+             yet. The fields of a message are in `message.body`.",
             "La valeur que cette ligne consulte est `undefined` : un champ est mal écrit ou absent, ou une Map n'a \
              pas encore cette clé. Les champs d'un message sont dans `message.body`.",
         ],
@@ -306,16 +308,16 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["is not iterable"],
         advice: [
-            "The value to go through is no list. If it comes from a message, compare the field's name with the \
-             message.",
-            "La valeur à parcourir n'est pas une liste. Si elle vient d'un message, comparez le nom du champ avec ce \
-             message.",
+            "This line iterates over a value that is not a list. If the value comes from a message, check the \
+             spelling of the field's name.",
+            "La valeur à parcourir n'est pas une liste. Si elle vient d'un message, vérifiez l'orthographe du nom du \
+             champ.",
         ],
     },
     Slip {
         signs: &["RecursionError", "Maximum call stack size exceeded"],
         advice: [
-            "A function calls itself without end. To repeat it later, pass it to `node.after` without calling it.",
+            "A function calls itself endlessly. To repeat it later, pass it to `node.after` without calling it.",
             "Une fonction s'appelle elle-même sans fin. Pour la répéter plus tard, passez-la à `node.after` sans \
              l'appeler.",
         ],

@@ -137,10 +137,10 @@ fn for_missing_field(
         }
         return Some(translate!(
             language,
-            "This message has no field `{key}`. Its sender must add it, or your handler must test for it, and \
-                 answer with `node.error`.",
-            "Ce message n'a pas de champ `{key}`. Son expéditeur doit l'ajouter, ou votre gestionnaire doit le \
-                 vérifier, et répondre par `node.error`."
+            "This message has no field `{key}`. Either the sender must add the field, or your handler must check for \
+             it and answer with `node.error`.",
+            "Ce message n'a pas de champ `{key}`. Soit l'expéditeur doit ajouter ce champ, soit votre gestionnaire \
+             doit détecter son absence et répondre par `node.error`."
         ));
     };
     Some(translate!(

@@ -8,32 +8,33 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["has returned a body"],
         advice: [
-            "What a handler returns is not used. Send the reply with `node.reply(message, body)`.",
-            "Ce qu'un gestionnaire renvoie n'est pas utilisé. Envoyez la réponse avec `node.reply(message, body)`.",
+            "The return value of a handler is ignored. Send the reply with `node.reply(message, body)`.",
+            "La valeur de retour d'un gestionnaire est ignorée. Envoyez la réponse avec `node.reply(message, body)`.",
         ],
     },
     Slip {
         signs: &["has no handler; there are"],
         advice: [
-            "Register a handler for this type with `node.on`, above `node.run()`. If you have one, compare the \
-             spelling.",
-            "Enregistrez un gestionnaire pour ce type avec `node.on`, au-dessus de `node.run()`. Si vous en avez un, \
-             comparez l'orthographe.",
+            "Register a handler for this type with `node.on`, above `node.run()`. If you already have a handler, \
+             check the spelling of its type.",
+            "Enregistrez un gestionnaire pour ce type avec `node.on`, au-dessus de `node.run()`. Si ce gestionnaire \
+             existe déjà, vérifiez l'orthographe de son type.",
         ],
     },
     Slip {
         signs: &["is not the name of a node"],
         advice: [
-            "A receiver is a name in `node.ids`, or the `src` of a message. Check where this line gets its receiver.",
-            "Un destinataire est un nom de `node.ids`, ou le `src` d'un message. Vérifiez d'où cette ligne tient le \
-             sien.",
+            "A receiver must be a name in `node.ids`, or the `src` of a message. Check where this line gets its \
+             receiver.",
+            "Un destinataire doit être un nom de `node.ids`, ou le `src` d'un message. Vérifiez d'où vient le \
+             destinataire utilisé à cette ligne.",
         ],
     },
     Slip {
         signs: &["this timer is due in"],
         advice: [
-            "Either this timer ends something that must go on, or it comes too late: delays are in seconds, so 200 ms \
-             are 0.2.",
+            "Either this timer stops work that must continue, or it fires too late. Remember that delays are in \
+             seconds: write 0.2 for 200 ms.",
             "Soit ce minuteur met fin à quelque chose qui doit continuer, soit il arrive trop tard : les délais sont \
              en secondes, et 200 ms s'écrivent 0.2.",
         ],

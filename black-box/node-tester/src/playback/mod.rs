@@ -121,7 +121,7 @@ impl LabResponder {
                 Ok(sequence::diagram(timeline, &steps))
             }
             "action" => add_actions(timeline, request),
-            _ => Err("the lab has no such request".to_owned()),
+            _ => Err("this request is not supported for a lab's run".to_owned()),
         }
     }
 
@@ -130,7 +130,9 @@ impl LabResponder {
         let mut seed = self.seed;
         for pair in scenario.split_whitespace().collect::<Vec<_>>().chunks(2) {
             match pair {
-                ["--seed", text] => seed = text.parse().map_err(|_| "the seed must be a number")?,
+                ["--seed", text] => {
+                    seed = text.parse().map_err(|_| "the seed is not a valid number")?
+                }
                 ["--actions", text] => {
                     for item in text.split(',') {
                         options.actions.extend(Action::parse_item(item)?);
@@ -140,7 +142,9 @@ impl LabResponder {
             }
         }
         if options.actions.len() > ACTIONS_MAX {
-            return Err(format!("a run has at most {ACTIONS_MAX} actions"));
+            return Err(format!(
+                "there are too many actions; a run may contain at most {ACTIONS_MAX}"
+            ));
         }
 
         let report = (self.run_programs)(&options, seed)?;
@@ -238,7 +242,8 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
 /// Parses an action in the page's syntax, such as `power-cut:1` or `heal:0-2`. Ignores `repair-disk`, because a lab's
 /// disks never break.
 fn parse_page_action(text: &str) -> Result<Option<Action>, String> {
-    let (verb, target) = text.split_once(':').ok_or("an action needs a target")?;
+    let (verb, target) =
+        text.split_once(':').ok_or("the action has no target; write it like power-cut:1")?;
     let names = format!("n{}", target.replace('-', "-n").replace("to", "ton"));
     let text = match verb {
         "repair-disk" => return Ok(None),

@@ -92,7 +92,7 @@ impl Model for Replies {
         let violation = violation!(
             at,
             ONE_REPLY,
-            "You answered one `{kind}` of {src} twice: with {first}, and then with {second}.",
+            "You answered the same `{kind}` from {src} twice: with {first}, and then with {second}.",
             "Vous avez répondu deux fois au même `{kind}` de {src} : par {first}, puis par {second}."
         );
         Err(violation.citing(arrivals.last().copied()).citing([*event]))

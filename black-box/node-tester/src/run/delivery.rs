@@ -64,12 +64,12 @@ impl Run {
     fn blame_unavailable_service(&mut self, node: usize, name: &str) {
         let sentence = translate!(
             self.options.language,
-            "n{node} has sent a message to the service `{name}`, which this lab does not offer. Such a service \
-                     never fails and is never cut off, so it would solve the lab's problem in place of your nodes. Use \
-                     only what the lab's page names.",
-            "n{node} a envoyé un message au service `{name}`, que ce TP ne propose pas. Un tel service n'est \
-                     jamais en panne ni isolé : il résoudrait le problème du TP à la place de vos nœuds. \
-                     N'utilisez que ce que cite la page du TP."
+            "n{node} has sent a message to the service `{name}`, which this lab does not offer. Such a service never \
+             fails and is never cut off, so it would solve the lab's problem in place of your nodes. Use only the \
+             services listed on the lab's page.",
+            "n{node} a envoyé un message au service `{name}`, que ce TP ne propose pas. Un tel service n'est jamais \
+             en panne ni isolé : il résoudrait le problème du TP à la place de vos nœuds. N'utilisez que les services \
+             indiqués sur la page du TP."
         );
         self.blame(node, "no-such-service", sentence);
     }

@@ -32,7 +32,8 @@ const WORK_AFTER_VIOLATION: u64 = 10_000;
 const WORK_AFTER_VIOLATION_PER_REQUEST: u64 = 30;
 
 const FLOOD_ADVICE: [&str; 2] = [
-    "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use --real-time.",
+    "Does a node answer replies, or forward messages that it has already seen? If this traffic is intended, use \
+     --real-time.",
     "Un nœud répond-il aux réponses, ou relaie-t-il ce qu'il a déjà vu ? Si c'est voulu, utilisez --real-time.",
 ];
 const GROWTH_ADVICE: [&str; 2] = [
@@ -40,10 +41,11 @@ const GROWTH_ADVICE: [&str; 2] = [
     "Un nœud lance-t-il des minuteurs répétitifs qu'il n'annule jamais ?",
 ];
 const FORWARDING_ADVICE: [&str; 2] = [
-    "A client's request is going round in circles: each node passes it on. If one node should handle it, they disagree \
-     about which. If all should, they do not notice that they have seen it.",
-    "La requête d'un client tourne en rond : chaque nœud la transmet. Si un seul doit la traiter, ils ne désignent pas \
-     le même. Si tous le doivent, ils ne remarquent pas qu'ils l'ont déjà vue.",
+    "A client's request is going round in circles: each node passes it on. If a single node should handle the \
+     request, the nodes disagree about which node that is. If every node should handle it, they fail to detect \
+     duplicates.",
+    "La requête d'un client tourne en rond : chaque nœud la transmet. Si un seul nœud doit la traiter, les nœuds ne \
+     s'accordent pas sur lequel. Si tous doivent la traiter, ils ne détectent pas les doublons.",
 ];
 
 /// Checks that options are within the limits, and fit together.
@@ -61,7 +63,7 @@ pub(super) fn check_options(options: &Options) -> Result<(), String> {
     require(options.races <= RACES_MAX, "--races must be at most 10,000.")?;
     require(
         options.races == 0 || !options.nemeses.is_empty(),
-        "--races needs --nemesis, which says what may go wrong in them, such as reorder and loss.",
+        "--races needs --nemesis to choose the faults of the races, such as reorder and loss.",
     )?;
     require(
         options.rate == 0.0 || (0.001..=REQUESTS_MAX).contains(&options.rate),
@@ -75,11 +77,14 @@ pub(super) fn check_options(options: &Options) -> Result<(), String> {
     )?;
     require(
         requests(options) <= REQUESTS_MAX,
-        "A run has at most a million requests: lower --rate or --time-limit.",
+        "This run would exceed the limit of a million requests. Lower --rate or --time-limit.",
     )?;
     let names_nodes =
         options.actions.iter().all(|action| action.kind.last_node() < options.node_count);
-    require(names_nodes, "An action names a node that the cluster does not have.")
+    require(
+        names_nodes,
+        "An action names a node that is not in the cluster. Correct --actions, or raise --node-count.",
+    )
 }
 
 fn requests(options: &Options) -> f64 {
@@ -203,10 +208,10 @@ impl Run {
             let turns = self.usage.turns - 1;
             let sentence = translate!(
                 self.options.language,
-                "The timers of n{node} fire so often that the nodes have had {turns} turns. Let it sleep for at least \
-                 a millisecond, or use --real-time.",
-                "Les minuteurs de n{node} se déclenchent si souvent que les nœuds ont eu {turns} tours. Laissez-le \
-                 dormir au moins une milliseconde, ou utilisez --real-time."
+                "The timers of n{node} fire so often that the nodes have had {turns} turns. Use delays of at least a \
+                 millisecond, or use --real-time.",
+                "Les minuteurs de n{node} se déclenchent si souvent que les nœuds ont eu {turns} tours. Choisissez \
+                 des délais d'au moins une milliseconde, ou utilisez --real-time."
             );
             self.blame(node, "flood", sentence);
         }
@@ -258,7 +263,7 @@ impl Run {
         let excess = if in_flight > IN_FLIGHT_MAX || in_flight_bytes > IN_FLIGHT_BYTES_MAX {
             translate!(
                 language,
-                "{in_flight} messages with {megabytes} MB are in flight",
+                "{in_flight} messages totalling {megabytes} MB are in flight",
                 "{in_flight} messages, soit {megabytes} Mo, sont en transit"
             )
         } else if self.trace.messages.len() as u64 > budget {

@@ -315,7 +315,7 @@ impl Run {
         let had_fault =
             self.trace.steps.iter().any(|step| matches!(step.event, Event::FaultStart(_)));
         if wants_faults && !had_fault {
-            let note = "No fault has happened. Choose a shorter --nemesis-interval, or more nodes.";
+            let note = "No fault was injected during this run. Choose a shorter --nemesis-interval, or more nodes.";
             verdict.notes.push(note.to_owned());
         }
         (verdict.violation.take().map(Failure::Violation), verdict)

@@ -78,10 +78,11 @@ impl Ending<'_> {
         if let Some((name, field)) = misspelt {
             return Some(translate!(
                 self.language,
-                "The cause lies earlier. {peer} repeats the field `{name}` of your `{kind}`, but you called it \
-                 `{field}`:\n{body}\nWhere you send `{kind}`, change `{field}` to `{name}`.",
-                "La cause est antérieure. {peer} reprend le champ `{name}` de votre `{kind}`, mais vous l'avez nommé \
-                 `{field}` :\n{body}\nLà où vous envoyez `{kind}`, remplacez `{field}` par `{name}`."
+                "The mistake is in an earlier message. {peer} copies the field `{name}` from your `{kind}`, but you \
+                 called it `{field}`:\n{body}\nWhere you send `{kind}`, change `{field}` to `{name}`.",
+                "L'erreur se trouve dans un message précédent. {peer} reprend le champ `{name}` de votre `{kind}`, \
+                 mais vous l'avez nommé `{field}` :\n{body}\nLà où vous envoyez `{kind}`, remplacez `{field}` par \
+                 `{name}`."
             ));
         }
 
@@ -137,7 +138,7 @@ impl Ending<'_> {
         Some(if sent.dest == *client {
             translate!(
                 self.language,
-                "You sent {body}. {client} ignored that: the reply to its `{kind}` request needs \
+                "You sent {body}. {client} ignored that message: the reply to its `{kind}` request needs \
                  \"in_reply_to\": {msg_id}.",
                 "Vous avez envoyé {body}. {client} l'a ignoré : la réponse à sa requête `{kind}` doit contenir \
                  \"in_reply_to\": {msg_id}."
@@ -214,7 +215,7 @@ impl Ending<'_> {
         Some(translate!(
             self.language,
             "For comparison, you did send this to {dest}:\n{body}",
-            "Pour comparer, vous avez bien envoyé ceci à {dest} :\n{body}"
+            "À titre de comparaison, vous avez bien envoyé ceci à {dest} :\n{body}"
         ))
     }
 
@@ -232,9 +233,10 @@ impl Ending<'_> {
         let seconds = (delay_ns + SECOND_NS / 2) / SECOND_NS;
         Some(translate!(
             self.language,
-            "Your next timer was set to {seconds} seconds. If you meant milliseconds: the library counts in seconds.",
-            "Votre prochain minuteur était réglé sur {seconds} secondes. Si vous pensiez à des millisecondes : la \
-             bibliothèque compte en secondes."
+            "Your next timer was set to {seconds} seconds. Did you mean milliseconds? The library takes delays in \
+             seconds.",
+            "Votre prochain minuteur était réglé sur {seconds} secondes. Pensiez-vous à des millisecondes ? La \
+             bibliothèque attend des délais en secondes."
         ))
     }
 }

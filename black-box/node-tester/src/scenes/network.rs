@@ -229,7 +229,7 @@ impl Stage<'_> {
         let text = format_body(&body);
         let sentence = translate!(
             self.language(),
-            "The network delivered an earlier message of {src}: {text}.",
+            "The network delivered an earlier message from {src}: {text}.",
             "Le réseau a livré un message antérieur de {src} : {text}."
         );
         self.send_told(&src, body, sentence);
@@ -307,12 +307,12 @@ impl Stage<'_> {
             }
             (2, Link::Cut, true) => tell!(
                 self,
-                "The network kept losing the `{kind}` messages of {src}.",
+                "The network kept losing the `{kind}` messages from {src}.",
                 "Le réseau a continué de perdre les `{kind}` de {src}."
             ),
             (1, _, true) => tell!(
                 self,
-                "The network held back the `{kind}` of {src}.",
+                "The network held back the `{kind}` from {src}.",
                 "Le réseau a retenu le `{kind}` de {src}."
             ),
             _ => {}

@@ -62,8 +62,10 @@ rules! {
         "In a scene, a node sends only to the nodes in `node_ids`, to clients, and to `disk`.",
         "Dans une scène, un nœud n'écrit qu'aux nœuds de `node_ids`, aux clients et à `disk`.";
     ENDLESS = "endless":
-        "A node must come to rest: its timers lie in the future, and its messages do not multiply.",
-        "Un nœud doit finir par s'arrêter : ses minuteurs visent l'avenir, et ses messages ne se multiplient pas.";
+        "A node must become idle between events: its timers must not fire continuously, and its messages must not \
+         multiply.",
+        "Un nœud doit revenir au repos entre deux événements : ses minuteurs ne doivent pas se déclencher en continu, \
+         ni ses messages se multiplier.";
 }
 
 /// Whether the node has failed to send an expected message. This decides which clues a failure gets.
@@ -238,8 +240,8 @@ impl<'a> Stage<'a> {
             let kind = twin.kind();
             let sentence = translate!(
                 self.language,
-                "A copy of that `{kind:.40}` of {src} arrived right behind it.",
-                "Une copie de ce `{kind:.40}` de {src} est arrivée juste derrière."
+                "A duplicate of that `{kind:.40}` from {src} arrived immediately afterwards.",
+                "Une copie de ce `{kind:.40}` de {src} est arrivée aussitôt après."
             );
             self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..Delivery::of(twin) });
         }
@@ -324,7 +326,8 @@ impl<'a> Stage<'a> {
             sentences.push(translate!(
                 language,
                 "Of the records that were not flushed, the disk kept the first {kept}, and lost the other {lost}.",
-                "Parmi les enregistrements sans `flush`, le disque en a gardé {kept}, et en a perdu {lost}, à la fin."
+                "Parmi les enregistrements en attente d'un `flush`, le disque en a gardé {kept} au début et perdu \
+                 {lost} à la fin."
             ));
         }
 
@@ -487,7 +490,8 @@ impl<'a> Stage<'a> {
             self,
             ENDLESS,
             "In {ms} ms you ran {turns} times and wrote {kb} kB, and there was no end in sight.",
-            "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
+            "En {ms} ms, votre programme s'est exécuté {turns} fois et a écrit {kb} ko, sans donner signe de \
+             s'arrêter."
         )
     }
 

@@ -45,7 +45,7 @@ impl Counter {
                 evidence.push((index, format!("the sum is now {sum}")));
             } else {
                 uncertain.push(delta);
-                evidence.push((index, "it may count or not".to_owned()));
+                evidence.push((index, "this addition may or may not have taken effect".to_owned()));
             }
         }
 
@@ -61,7 +61,7 @@ impl Counter {
         if !uncertain.is_empty() {
             let additions = counted(uncertain.len(), "addition");
             summary += &format!(
-                " No choice among the {additions} without an acknowledgement explains the difference."
+                " No subset of the {additions} without an acknowledgement explains the difference."
             );
         }
 
@@ -132,11 +132,13 @@ fn find_disagreement(history: &[Operation], reads: &[(usize, i64)]) -> Option<Vi
         guarantee: "In the end, all nodes must have the same value.".to_owned(),
         summary: format!(
             "After ten seconds without faults, {node} returned {value} and {other_node} returned {other_value}. An \
-             addition without an acknowledgement may count or not, but all nodes must treat it alike."
+             addition without an acknowledgement may or may not take effect, but all nodes must agree on whether it \
+             did."
         ),
         evidence: vec![(first, String::new()), (second, String::new())],
         stricter: Some(
-            "Maelstrom judges each final read alone, and each of these is possible.".to_owned(),
+            "Maelstrom judges each final read separately, and each of these values is possible."
+                .to_owned(),
         ),
         ..Violation::default()
     })

@@ -144,7 +144,8 @@ impl WithGeneralRules {
 
             let sentence = translate!(
                 language,
-                "Clients sent only {requests}, without any success. A longer run shows whether that is chance.",
+                "Clients sent only {requests}, without any success. Try a longer run to see whether this is a \
+                 coincidence.",
                 "Les clients n'ont envoyé que {requests}, sans aucun succès. Une exécution plus longue dira si \
                  c'est un hasard."
             );

@@ -437,8 +437,8 @@ fn explain_directly(
     let writer = node_name(history[newer.index].node);
     let summary = translate!(
         language,
-        "{writer} confirmed that key {key} was set to {value}. A {kind} at {node} began after that, and found {found}. \
-         No other write can have caused this in between.",
+        "{writer} confirmed that key {key} was set to {value}. A {kind} at {node} began after that, and found \
+         {found}. No other write in between can explain this result.",
         "{writer} a confirmé que la clé {key} valait {value}. Un {kind} sur {node} a commencé ensuite, et a trouvé \
          {found}. Aucune autre écriture n'a pu causer cela entre-temps."
     );

@@ -192,9 +192,8 @@ impl Set {
             stricter: (!is_last).then(|| {
                 translate!(
                     language,
-                    "Maelstrom looks only at the final read that began last, which is another one and has all values.",
-                    "Maelstrom ne regarde que la dernière lecture finale, qui est une autre et contient toutes les \
-                     valeurs."
+                    "Maelstrom looks only at the final read that began last, and that read contains all values.",
+                    "Maelstrom ne regarde que la dernière lecture finale, et celle-ci contient toutes les valeurs."
                 )
             }),
         })

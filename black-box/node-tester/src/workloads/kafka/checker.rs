@@ -340,7 +340,7 @@ impl<'a> Checker<'a> {
         let commit = highest.map(|(commit, _)| (commit, "this is the highest commit".to_owned()));
         let mut ahead = violation(
             "offset-never-committed",
-            "A listed offset must not be ahead of the committed ones, or a consumer would skip messages.",
+            "A listed offset must not be ahead of the committed offsets, or a consumer would skip messages.",
             format!(
                 "A node listed offset {listed} for log \"{key}\", but clients had committed {committed}."
             ),
@@ -390,7 +390,7 @@ fn invented_message(poll: usize, key: &str, offset: i64, value: &Value) -> Viola
         rule: "invented-value",
         guarantee: "A poll may return only messages that a client has sent to that log.".to_owned(),
         summary: format!(
-            "A poll found {value} at offset {offset} of log {key}, but no client had sent that there."
+            "A poll found {value} at offset {offset} of log {key}, but no client had sent that message to this log."
         ),
         evidence: vec![(poll, format!("it contains {value}"))],
         stricter: Some("Maelstrom does not look for messages that no client has sent.".to_owned()),

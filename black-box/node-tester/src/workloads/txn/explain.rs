@@ -128,7 +128,9 @@ fn classify(cycle: &Cycle<'_>) -> (&'static str, &'static str) {
     let has_adjacent = (0..cycle.len()).any(|position| is_anti(position) && is_anti(position + 1));
     let order = if count(Kind::RealTime) > 0 { 2 } else { count(Kind::Session).min(1) };
     let (class, meaning) = match (count(Kind::ReadWrite), count(Kind::WriteRead)) {
-        (0, 0) if order > 0 => (0, "writes took effect in another order than they were sent"),
+        (0, 0) if order > 0 => {
+            (0, "writes took effect in a different order from the order in which they were sent")
+        }
         (0, 0) => (0, "the writes of transactions are interleaved"),
         (0, _) => (1, "a transaction saw a write that should come after it"),
         (1, _) if order > 0 => (2, "a read is stale"),
@@ -148,23 +150,27 @@ const fn guarantee(model: ConsistencyModel) -> &'static str {
             "a transaction may read and overwrite only what transactions before it have written."
         }
         ConsistencyModel::MonotonicAtomicView => {
-            "a transaction sees only earlier ones, and once it has seen a write of one, it sees all its writes."
+            "a transaction may see only earlier transactions, and once it has seen one write of a transaction, it \
+             must see all of that transaction's writes."
         }
         ConsistencyModel::ReadAtomic => {
-            "a transaction sees only earlier ones, and all their writes or none."
+            "a transaction may see only earlier transactions, and must see either all or none of the writes of each."
         }
         ConsistencyModel::SnapshotIsolation => {
             "each transaction must read one snapshot of all keys."
         }
         ConsistencyModel::StrongSessionSnapshotIsolation => {
-            "each transaction must read one snapshot of all keys, with all earlier transactions of its client."
+            "each transaction must read one snapshot of all keys, which includes all earlier transactions of its \
+             client."
         }
         ConsistencyModel::StrongSnapshotIsolation => {
-            "each transaction must read one snapshot of all keys, with all transactions that ended before it began."
+            "each transaction must read one snapshot of all keys, which includes all transactions that ended before \
+             it began."
         }
         ConsistencyModel::Serializable => "transactions must seem to run one after the other.",
         ConsistencyModel::StrongSessionSerializable => {
-            "transactions must seem to run one after the other, and those of a client in the order it sent them."
+            "transactions must seem to run one after the other, and each client's transactions in the order in which \
+             they were sent."
         }
         ConsistencyModel::StrictSerializable => {
             "transactions must seem to run one after the other, each at a moment between its start and its reply."

@@ -91,8 +91,8 @@ fn find_anomaly(
         return Some(explain::explain_contradiction(&contradiction, isolation.model));
     }
     notes.push(format!(
-        "No anomaly was found, but the search for an order of all writes that satisfies {} has reached its limit. A \
-         shorter run is checked completely.",
+        "No anomaly was found, but the search for an order of all writes that satisfies {} has reached its limit. Use \
+         a shorter run to get a complete check.",
         isolation.model.name()
     ));
     None

@@ -99,9 +99,7 @@ impl KeyCheck<'_> {
             let value = *read.found.iter().find(is_aborted)?;
             let wrote = self.transactions.describe_write(self.name, value);
             let found = self.describe_read(read);
-            let summary = format!(
-                "T1 {wrote}, but ended with an error that promises no effect. Yet T2 {found}."
-            );
+            let summary = format!("T1 {wrote}, but failed with a definite error. Yet T2 {found}.");
             let guarantee =
                 "nobody may see a write of a transaction that failed (an aborted read, G1a).";
             let writer = self.key.writes[&value].transaction;
@@ -201,7 +199,8 @@ impl KeyCheck<'_> {
             self.describe_read(other),
             position + 1
         );
-        let guarantee = "a list only grows at its end, so of two reads, one must be the beginning of the other.";
+        let guarantee =
+            "a list only grows at its end, so one of any two reads must be a prefix of the other.";
         Some(self.violation("incompatible-order", guarantee, summary, &involved))
     }
 

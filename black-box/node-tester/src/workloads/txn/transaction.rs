@@ -136,8 +136,10 @@ impl<'a> Transactions<'a> {
                 && is_same(1)
                 && (is_read || is_same(2));
             if !is_match {
-                let summary =
-                    format!("The step {request} of the request is {} in the reply.", show(reply));
+                let summary = format!(
+                    "The request contains the step {request}, but the reply contains {} in its place.",
+                    show(reply)
+                );
                 return Err(wrong_steps(transaction, summary));
             }
 

@@ -17,13 +17,13 @@ pub(super) fn check(transactions: &Transactions<'_>, verdict: &mut Verdict) {
     if own_node.finds + other_node.finds == 0 && chances >= CONCLUSIVE_CHANCES {
         verdict.undecided.get_or_insert_with(|| format!(
             "The program seems to store nothing: no transaction has read what another one wrote, although {chances} \
-             reads began after a write of their key was acknowledged. The model allows that, and so does Maelstrom, \
-             but such a run tests nothing."
+             reads began after a write of their key was acknowledged. The consistency model allows that, and so does \
+             Maelstrom, but such a run tests nothing."
         ));
     } else if other_node.finds == 0 && other_node.chances >= CONCLUSIVE_CHANCES {
         verdict.notes.push(format!(
-            "The nodes seem not to replicate: none has returned a value that was written at another, although {} \
-             reads began after such a write was acknowledged. The model allows that.",
+            "The nodes seem not to replicate: no node has returned a value that was written at another node, although \
+             {} reads began after such a write was acknowledged. The consistency model allows that.",
             other_node.chances
         ));
     }
@@ -40,7 +40,7 @@ fn find_refused_kind(transactions: &Transactions<'_>) -> Option<String> {
         let count = sent.clone().count();
         let is_refused = sent.all(|index| transactions.fates[index] != Fate::Committed);
         (is_refused && count >= CONCLUSIVE_CHANCES).then(|| {
-            format!("No transaction that {verb} has succeeded, of {count} that were sent. Such a run tests nothing.")
+            format!("No transaction that {verb} has succeeded, although {count} were sent. Such a run tests nothing.")
         })
     })
 }
