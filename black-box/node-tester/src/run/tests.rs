@@ -345,7 +345,7 @@ fn calling_a_service_that_the_lab_does_not_offer_fails_the_run() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
-fn a_protocol_violation_is_reported_with_its_kind_and_the_last_input() {
+fn a_node_that_breaks_the_protocol_is_named() {
     for (style, kind, text) in [
         (Style::Mute, "no-init", "n0 has not answered `init`"),
         (Style::WrongName, "bad-line", "`dest` is \"n9\""),
