@@ -131,7 +131,7 @@ impl LabResponder {
         for pair in scenario.split_whitespace().collect::<Vec<_>>().chunks(2) {
             match pair {
                 ["--seed", text] => {
-                    seed = text.parse().map_err(|_| "the seed is not a valid number")?
+                    seed = text.parse().map_err(|_| "the seed is not a valid number")?;
                 }
                 ["--actions", text] => {
                     for item in text.split(',') {
