@@ -110,7 +110,8 @@ impl Server {
         let Some((stream, certificate)) = self.accept(stream).await else {
             return;
         };
-        let client = Client::new(Arc::clone(&self), address.map(|it| it.ip()), rate_limiter);
+        let client =
+            Client::new(Arc::clone(&self), address.map(|address| address.ip()), rate_limiter);
         let index = (client.connection_id.connection - 1) % self.event_loops.len() as u64;
         let event_loop =
             &self.event_loops[usize::try_from(index).expect("there are few event loops")];

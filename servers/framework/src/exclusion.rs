@@ -22,7 +22,7 @@ impl Exclusion {
     /// The exclusion that a role stands for, if any.
     #[must_use]
     pub fn of_role(role: &str) -> Option<Self> {
-        [Self::Removed, Self::OldCopy].into_iter().find(|it| it.role() == role)
+        [Self::Removed, Self::OldCopy].into_iter().find(|exclusion| exclusion.role() == role)
     }
 
     /// What has happened to the node of this name, as a sentence.

@@ -101,7 +101,7 @@ fn parse_rfc3339(text: &str) -> Result<u64, String> {
 
 /// The digits after a second's decimal point, as milliseconds. They are rounded up, so that nothing happens early.
 fn fraction_ms(text: &str) -> i64 {
-    let mut digits = text.chars().map_while(|it| it.to_digit(10)).fuse();
+    let mut digits = text.chars().map_while(|digit| digit.to_digit(10)).fuse();
     let ms = (0..3).fold(0, |ms, _| ms * 10 + digits.next().unwrap_or(0));
     i64::from(ms) + i64::from(digits.any(|digit| digit > 0))
 }

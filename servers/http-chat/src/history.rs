@@ -112,8 +112,9 @@ pub(crate) async fn members(
     match run_query(server, request, Query::Users { room: room.clone(), user }).await? {
         Response::Users(users) => {
             let members = users.iter().take(limit);
-            let members =
-                members.map(|it| user_json(&it.user, Some(it.status), it.since_ms)).collect();
+            let members = members
+                .map(|member| user_json(&member.user, Some(member.status), member.since_ms))
+                .collect();
             Ok(response::ApiResponse::ok(&RoomMembers {
                 room: text(&room),
                 members,

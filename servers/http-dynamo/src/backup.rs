@@ -51,8 +51,10 @@ impl QuorumSource {
         let partition = from.partition();
         let replicas = status.ring.replicas(partition, status.replicas);
         let minimum = if self.is_stale { 1 } else { replicas.len() / 2 + 1 };
-        let reachable =
-            status.members.iter().filter(|it| !it.is_suspected && replicas.contains(&it.node));
+        let reachable = status
+            .members
+            .iter()
+            .filter(|member| !member.is_suspected && replicas.contains(&member.node));
         let scan = Scan { prefix: Bytes::new(), from };
         let mut needed = reachable.count().max(minimum);
         while needed >= minimum {

@@ -26,7 +26,8 @@ fn exclusion(report: &StoreStatus) -> Option<Exclusion> {
 #[must_use]
 pub fn check_cluster(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let all: Vec<StoreStatus> = reports.iter().map(|report| api::read(&report.json)).collect();
-    let own = Vec::from_iter(all.iter().filter(|it| it.cluster == reference.status.cluster));
+    let own =
+        Vec::from_iter(all.iter().filter(|status| status.cluster == reference.status.cluster));
     let included = own.iter().copied().filter(|report| exclusion(report).is_none());
     let (starting, serving): (Vec<_>, Vec<_>) = included.partition(|report| is_starting(report));
     let mut findings = Vec::from_iter(missing_nodes(reports, reference));
@@ -36,8 +37,10 @@ pub fn check_cluster(reports: &[NodeReport], reference: &NodeReport) -> Vec<Find
     findings.extend(partitions(&serving, &cut));
     findings.extend(cut.iter().filter_map(|link| cut_link(link, &cut)));
     // An old copy has a finding of its own.
-    let members = all.iter().filter(|it| exclusion(it).is_none()).flat_map(|it| &it.members);
-    let reasons = members.filter(|it| !it.old_copy).filter_map(|it| it.refusal.as_deref());
+    let members =
+        all.iter().filter(|status| exclusion(status).is_none()).flat_map(|status| &status.members);
+    let reasons =
+        members.filter(|member| !member.old_copy).filter_map(|member| member.refusal.as_deref());
     findings.extend(refused_nodes(&reasons.collect(), reports, reference));
     findings.extend(other_clusters(reports, reference));
     findings
@@ -49,8 +52,10 @@ fn is_starting(report: &StoreStatus) -> bool {
 
 /// No majority is needed. Two nodes are enough for the default quorums.
 fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
-    let down: Names =
-        unresponsive_members(reports, reference).into_iter().map(|it| it.name.clone()).collect();
+    let down: Names = unresponsive_members(reports, reference)
+        .into_iter()
+        .map(|member| member.name.clone())
+        .collect();
     if down.is_empty() {
         return None;
     }
@@ -72,11 +77,13 @@ fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
 /// Nodes that say that they are excluded, and those whose old copies others have noticed.
 fn excluded_nodes(reports: &[&StoreStatus], is_unavailable: bool) -> Vec<Finding> {
     let members = reports.iter().flat_map(|report| &report.members);
-    let responds = |member: &RingMember| reports.iter().any(|it| it.node.id == member.id);
+    let responds = |member: &RingMember| reports.iter().any(|report| report.node.id == member.id);
     let noticed = members.filter(|member| member.old_copy && !responds(member));
     let mut excluded: BTreeMap<String, Exclusion> =
         noticed.map(|member| (member.name.clone(), Exclusion::OldCopy)).collect();
-    excluded.extend(reports.iter().filter_map(|it| Some((it.node.name.clone(), exclusion(it)?))));
+    excluded.extend(
+        reports.iter().filter_map(|report| Some((report.node.name.clone(), exclusion(report)?))),
+    );
     let severity = if is_unavailable { Severity::Unavailable } else { Severity::Problem };
     let finding = |(name, exclusion): (String, Exclusion)| {
         Finding::problem(exclusion.role(), exclusion.problem(&name), exclusion.advice())
@@ -86,7 +93,7 @@ fn excluded_nodes(reports: &[&StoreStatus], is_unavailable: bool) -> Vec<Finding
 }
 
 fn starting_node(report: &StoreStatus, reference: &NodeReport) -> Finding {
-    let is_listed = reference.members().iter().any(|it| it.id == report.node.id);
+    let is_listed = reference.members().iter().any(|member| member.id == report.node.id);
     if !is_listed {
         let name = &report.node.name;
         return Finding::problem(
@@ -137,7 +144,8 @@ fn cut_link((from, to): &Link, cut: &BTreeSet<Link>) -> Option<Finding> {
 
 /// Nodes that respond here but suspect each other. Those that suspect the same nodes are one side of a partition.
 fn partitions(serving: &[&StoreStatus], cut: &BTreeSet<Link>) -> Vec<Finding> {
-    let is_serving = |member: &&RingMember| serving.iter().any(|it| it.node.id == member.id);
+    let is_serving =
+        |member: &&RingMember| serving.iter().any(|report| report.node.id == member.id);
     let mut sides: BTreeMap<Names, Names> = BTreeMap::new();
     for report in serving {
         let suspected = report.members.iter().filter(|member| member.suspected);
@@ -145,7 +153,7 @@ fn partitions(serving: &[&StoreStatus], cut: &BTreeSet<Link>) -> Vec<Finding> {
             let own = report.node.name.clone();
             cut.contains(&(own.clone(), name.clone())) || cut.contains(&(name.clone(), own))
         };
-        let suspected = suspected.filter(is_serving).map(|it| it.name.clone());
+        let suspected = suspected.filter(is_serving).map(|member| member.name.clone());
         let suspected: Names = suspected.filter(|name| !is_explained(name)).collect();
         if !suspected.is_empty() {
             sides.entry(suspected).or_default().insert(report.node.name.clone());
@@ -193,7 +201,8 @@ mod tests {
     }
 
     fn problems(reports: &[NodeReport]) -> Vec<String> {
-        let reports = Vec::from_iter(reports.iter().map(|it| NodeReport::of(it.json.clone())));
+        let reports =
+            Vec::from_iter(reports.iter().map(|report| NodeReport::of(report.json.clone())));
         check(&reports, check_cluster).into_iter().map(|finding| finding.problem).collect()
     }
 
@@ -230,7 +239,7 @@ mod tests {
         let mut reports = [&[2][..], &[1], &[4], &[3], &[]]
             .into_iter()
             .zip(1..)
-            .map(|(it, id)| node(id, it))
+            .map(|(members, id)| node(id, members))
             .collect::<Vec<_>>();
         for (at, member, contact) in
             [(0, 1, "relayed"), (1, 0, "relayed"), (2, 3, "relayed"), (3, 2, "incoming")]

@@ -43,7 +43,8 @@ fn json_with_part(node: NodeId, member: &Member, part: &str) -> StoreMember {
 /// `GET /members`.
 pub(super) fn list(server: &DynamoServer) -> ApiResponse {
     let status = server.system.node.status();
-    let member = |it: &MemberStatus| json_with_part(it.node, &described(it), part(it.state));
+    let member =
+        |member: &MemberStatus| json_with_part(member.node, &described(member), part(member.state));
     ApiResponse::ok(&StoreMembers {
         system: "dynamo".into(),
         cluster: format!("{:032x}", server.cluster.0),

@@ -140,7 +140,7 @@ async fn execute(
             Ok(Outcome { object, nodes: describe_nodes(&status, &nodes) })
         }
         Response::TooFewNodes { needed, nodes } => {
-            let answered = nodes.iter().filter(|it| it.is_replica || !quorum.is_strict).count();
+            let answered = nodes.iter().filter(|node| node.is_replica || !quorum.is_strict).count();
             let advice = if is_read {
                 "Try again, or read from fewer nodes with a smaller r.".to_owned()
             } else {
@@ -172,7 +172,8 @@ fn describe_nodes(status: &Status, nodes: &[Participant]) -> Vec<RespondingNode>
     let now_ms = host_io::wall_ms();
     let describe = |participant: &Participant| {
         let member = status.members.iter().find(|member| member.node == participant.node);
-        let name = member.map_or_else(|| participant.node.to_string(), |it| it.name.clone());
+        let name =
+            member.map_or_else(|| participant.node.to_string(), |member| member.name.clone());
         // 0 stands for a node without a version.
         let changed_ms = Some(participant.changed_ms).filter(|changed_ms| *changed_ms > 0);
         let version_age_ms = changed_ms.map(|changed_ms| now_ms.saturating_sub(changed_ms));
@@ -204,7 +205,7 @@ fn respond(
 
 /// Adds the header with the context.
 fn with_context(response: ApiResponse, context: Option<String>) -> ApiResponse {
-    let Some(context) = context.filter(|it| it.len() <= context::HEADER_BYTES_MAX) else {
+    let Some(context) = context.filter(|context| context.len() <= context::HEADER_BYTES_MAX) else {
         return response;
     };
     let context = HeaderValue::try_from(context).expect("base64 is a valid header value");

@@ -88,7 +88,7 @@ fn describe_change(status: &Status, before: &Ring, after: &Ring, added: &[NodeId
     let moves = before.moves_to(after, status.replicas);
     RingPlan {
         moving: moves.len() as u64,
-        new_replicas: moves.iter().map(|it| it.to.len() as u64).sum(),
+        new_replicas: moves.iter().map(|transfer| transfer.to.len() as u64).sum(),
         partitions: partitions(status, after, added),
     }
 }

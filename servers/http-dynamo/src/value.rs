@@ -29,7 +29,7 @@ pub(super) fn describe(value: &Value) -> Content {
         }
         Value::Counter(_) => content.value = Some(value.sum().into()),
         Value::Set(elements) => {
-            content.elements = Some(elements.keys().map(|it| text(it)).collect());
+            content.elements = Some(elements.keys().map(|element| text(element)).collect());
         }
         Value::Map(fields) => {
             let names = content.fields.insert(Default::default());

@@ -90,8 +90,9 @@ mod tests {
 
     #[test]
     fn missing_retry_fields_keep_their_default() {
-        let read =
-            |value: Value| parse::<ConfigureQueue>(&value).map(|it| retry(&it, Retry::default()));
+        let read = |value: Value| {
+            parse::<ConfigureQueue>(&value).map(|body| retry(&body, Retry::default()))
+        };
         assert_eq!(read(json!({})), Some(Retry::default()));
         let three = read(json!({ "maxRetries": 5 })).unwrap();
         assert_eq!(three, Retry { attempts_max: 5, ..Retry::default() });

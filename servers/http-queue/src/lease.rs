@@ -112,7 +112,7 @@ mod tests {
             let fields = value.as_object().unwrap().clone();
             let sent = DeleteTask::from_object(fields).map_err(crate::fields::invalid)?.lease;
             let lease = sent.as_ref().map(Lease::of).transpose();
-            lease.map(|lease| lease.map(|it| (it.token, it.proof.map(str::to_owned))))
+            lease.map(|lease| lease.map(|lease| (lease.token, lease.proof.map(str::to_owned))))
         };
         assert_eq!(parse(json!({ "lease": "3" })).unwrap(), Some((3, None)));
         assert_eq!(parse(json!({ "lease": 3 })).unwrap(), Some((3, None)));

@@ -121,7 +121,7 @@ impl OutboxDispatcher {
             return;
         };
         let is_posted =
-            shop::bank(&view).is_ok_and(|bank| bank.is_none_or(|it| it.uses_dispatcher));
+            shop::bank(&view).is_ok_and(|bank| bank.is_none_or(|bank| bank.uses_dispatcher));
         // The order is read again, because it may be paid by now: if the shop and the bank share a log, one entry
         // orders and pays.
         let order = shop::order(&view, number).ok().flatten().filter(|_| !is_posted);

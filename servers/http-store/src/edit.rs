@@ -61,8 +61,9 @@ pub(super) fn commands(request: &ApiRequest, action: Action) -> Result<Vec<Comma
         (_, Some("zset")) => &["value", "score"],
         _ => &["value"],
     };
-    let is_required =
-        |name: &str| (request.route.body)().iter().any(|it| it.is_required && it.name == name);
+    let is_required = |name: &str| {
+        (request.route.body)().iter().any(|field| field.is_required && field.name == name)
+    };
     body.retain(|name, _| name == "type" || used.contains(&name.as_str()) || is_required(name));
     match action {
         Action::WriteItem => {

@@ -269,7 +269,8 @@ impl Client {
             self.reply_missing_parameters(message);
             return Ok(());
         };
-        let reason = message.param(2).map_or_else(|| self.nick(), |it| short_text(it).to_owned());
+        let reason =
+            message.param(2).map_or_else(|| self.nick(), |reason| short_text(reason).to_owned());
         let mut channels = channels.split(',');
         let mut channel = channels.next().unwrap_or_default();
         for (index, nick) in nicks.split(',').filter(|nick| !nick.is_empty()).enumerate() {
@@ -324,7 +325,7 @@ impl Client {
         let view = self.chat.service.local_view().await?;
         let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
         let is_operator =
-            self.channels.get(&room).is_some_and(|it| it.operators.has(&self.chat.user));
+            self.channels.get(&room).is_some_and(|channel| channel.operators.has(&self.chat.user));
         // In an invite-only channel, the others are refused below, whoever they invite.
         let may_invite = is_operator || !modes.has(Flag::InviteOnly);
         if may_invite && self.read_members(&room).await?.has(&user) {

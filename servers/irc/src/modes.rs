@@ -205,7 +205,7 @@ impl Client {
         let (people, _) = self.visible_members(room).await?;
         for (member, _) in people.iter().filter(|_| !people.has(&user_name)) {
             let profile = channel::profile(&view, member).map_err(storage_error)?;
-            if profile.is_some_and(|it| it.user_name.eq_ignore_ascii_case(&user_name)) {
+            if profile.is_some_and(|profile| profile.user_name.eq_ignore_ascii_case(&user_name)) {
                 return Ok(member.clone());
             }
         }

@@ -40,7 +40,7 @@ impl Client {
             }
             return Ok(());
         }
-        for (index, target) in targets.split(',').filter(|it| !it.is_empty()).enumerate() {
+        for (index, target) in targets.split(',').filter(|target| !target.is_empty()).enumerate() {
             if index == TARGETS_MAX {
                 let reason =
                     format!("Not sent to this and later recipients: {TARGETS_MAX} are allowed");

@@ -144,12 +144,13 @@ impl Client {
             return Ok(Vec::new());
         };
         let is_visible = |user: &Bytes| {
-            *user == self.chat.user || self.channels.values().any(|it| it.people.has(user))
+            *user == self.chat.user
+                || self.channels.values().any(|channel| channel.people.has(user))
         };
-        let matches = |it: &Presence| {
-            (mask == "0" || matches_mask(mask.as_bytes(), &it.user)) && is_visible(&it.user)
+        let matches = |person: &Presence| {
+            (mask == "0" || matches_mask(mask.as_bytes(), &person.user)) && is_visible(&person.user)
         };
-        Ok(people.into_iter().filter(matches).map(|it| (it.user, it.status)).collect())
+        Ok(people.into_iter().filter(matches).map(|person| (person.user, person.status)).collect())
     }
 
     async fn reply_whois(&mut self, name: &str) -> Result<(), ApiError> {
@@ -188,7 +189,8 @@ impl Client {
             self.reply("431", &["No nickname given"]);
             return Ok(());
         };
-        let limit = message.param(1).and_then(|limit| limit.parse().ok()).filter(|it| *it > 0);
+        let limit =
+            message.param(1).and_then(|limit| limit.parse().ok()).filter(|limit| *limit > 0);
         let view = self.chat.service.local_view().await?;
         let former_users = channel::former_users(&view, name.as_bytes()).map_err(storage_error)?;
         if former_users.is_empty() {

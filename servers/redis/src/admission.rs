@@ -74,7 +74,7 @@ impl Client {
     /// True for a command of the server that neither waits nor affects the requests behind it.
     pub(super) fn can_run_later(&self, spec: &CommandSpec, args: &[Bytes]) -> bool {
         let has_subcommand =
-            |name: &&str| args.get(1).is_some_and(|it| equals_ignoring_case(it, name));
+            |name: &&str| args.get(1).is_some_and(|arg| equals_ignoring_case(arg, name));
         match spec.name {
             "auth" | "hello" | "level" | "monitor" | "quit" | "readonly" | "readwrite"
             | "replconf" | "reset" | "sync" | "watch" => false,
@@ -83,7 +83,8 @@ impl Client {
             _ if spec.waits_for_replicas() => {
                 let replicas = str::from_utf8(&args[args.len() - 2]).ok();
                 let replicas = replicas.and_then(|text| text.parse::<u32>().ok());
-                replicas.is_none_or(|it| self.server.service.is_within_majority(it as usize + 1))
+                replicas
+                    .is_none_or(|count| self.server.service.is_within_majority(count as usize + 1))
             }
             _ => {
                 (!spec.runs_in_store() || is_about_node(spec, args))
@@ -134,7 +135,8 @@ impl Client {
             }
         }
         // `CLIENT CACHING` applies to one command.
-        let is_flipped = self.tracking.as_ref().is_some_and(|it| it.is_next_read_flipped);
+        let is_flipped =
+            self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped);
         self.pipeline.is_closed |= is_flipped && !self.pipeline.is_empty();
     }
 

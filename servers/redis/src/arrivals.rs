@@ -82,7 +82,9 @@ impl Drop for Arrival {
         let mut order = self.arrivals.order();
         order.unread.remove(&self.number);
         let first_unread = order.unread.first().copied().unwrap_or(u64::MAX);
-        while let Some(next) = order.waiting.first_entry().filter(|it| *it.key() < first_unread) {
+        while let Some(next) =
+            order.waiting.first_entry().filter(|entry| *entry.key() < first_unread)
+        {
             next.remove();
         }
     }

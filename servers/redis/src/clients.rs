@@ -251,7 +251,10 @@ impl ClientEntry {
         match COMMAND_TABLE.get(index) {
             None => "NULL".to_owned(),
             // The subcommand may be that of an earlier command.
-            Some(spec) if subcommands_of(spec.name).any(|it| short_name(it) == self.subcommand) => {
+            Some(spec)
+                if subcommands_of(spec.name)
+                    .any(|details| short_name(details) == self.subcommand) =>
+            {
                 format!("{}|{}", spec.name, self.subcommand)
             }
             Some(spec) => spec.name.to_owned(),

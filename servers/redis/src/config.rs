@@ -220,7 +220,7 @@ fn setting(name: &[u8], value: &[u8]) -> Result<Option<Change>, String> {
         }
         "maxmemory-policy" => {
             let found = Eviction::NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(&value));
-            found.map(|it| Some(Change::Store(Setting::Eviction(it.1)))).ok_or_else(|| {
+            found.map(|policy| Some(Change::Store(Setting::Eviction(policy.1)))).ok_or_else(|| {
                 let names = Eviction::NAMES.map(|(name, _)| name).join(", ");
                 failure(&format!("argument(s) must be one of the following: {names}"))
             })
@@ -231,7 +231,7 @@ fn setting(name: &[u8], value: &[u8]) -> Result<Option<Change>, String> {
                 .map(|classes| Some(Change::Store(Setting::Events(classes))))
                 .ok_or_else(|| failure("Invalid event class character. Use 'Ag$lshzxeKEtmdn'."))
         }
-        name if let Some(setting) = NODE_SETTINGS.iter().find(|it| it.name == name) => {
+        name if let Some(setting) = NODE_SETTINGS.iter().find(|setting| setting.name == name) => {
             let number = value
                 .parse::<i64>()
                 .map_err(|_| failure("argument couldn't be parsed into an integer"))?;

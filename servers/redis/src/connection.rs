@@ -102,7 +102,8 @@ impl Client {
             return self.watch(&args[1..]).await;
         }
         self.record_subcommand(spec, &args);
-        let is_help = subcommand_in(spec, &args).is_some_and(|it| short_name(it) == "help");
+        let is_help =
+            subcommand_in(spec, &args).is_some_and(|details| short_name(details) == "help");
         let is_in_front = !spec.runs_in_store() || is_about_node(spec, &args);
         if is_help && is_in_front && spec.name != "cluster" {
             self.write_help(spec);

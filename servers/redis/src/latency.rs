@@ -107,7 +107,7 @@ impl LatencyEvent {
                 graph.push('\n');
             }
             let ages: Vec<String> =
-                samples.iter().map(|it| age(now_s.saturating_sub(it.at_s))).collect();
+                samples.iter().map(|sample| age(now_s.saturating_sub(sample.at_s))).collect();
             for line in 0..ages.iter().map(String::len).max().unwrap_or(0) {
                 graph.push('\n');
                 graph.extend(ages.iter().map(|age| age.chars().nth(line).unwrap_or(' ')));
@@ -153,7 +153,7 @@ impl Client {
             }
             (b"reset", names) => {
                 let is_kept = |name: &str| {
-                    !names.is_empty() && !names.iter().any(|it| &it[..] == name.as_bytes())
+                    !names.is_empty() && !names.iter().any(|given| &given[..] == name.as_bytes())
                 };
                 let mut events = self.server.latency.events();
                 let before = events.len();

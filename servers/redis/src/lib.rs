@@ -191,8 +191,9 @@ impl Server {
     /// Serves a connection until the client disconnects or `stop` becomes true.
     async fn serve(self: Arc<Self>, stream: TcpStream, stop: watch::Receiver<bool>) {
         let peer = stream.peer_addr().ok();
-        let address_text =
-            |address: Option<SocketAddr>| address.map(|it| it.to_string()).unwrap_or_default();
+        let address_text = |address: Option<SocketAddr>| {
+            address.map(|address| address.to_string()).unwrap_or_default()
+        };
         let address = address_text(peer);
         let local = address_text(stream.local_addr().ok());
         let Some((stream, client_info)) = self.accept(stream).await else {

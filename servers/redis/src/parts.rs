@@ -200,7 +200,7 @@ impl Pipeline {
         self.release_view();
         let mut parts = std::mem::take(self).parts;
         let unanswered =
-            parts.drain(..).filter(|part| !part.is_muted).map(|it| it.requests()).sum();
+            parts.drain(..).filter(|part| !part.is_muted).map(|part| part.requests()).sum();
         // The next pipeline needs the memory again.
         parts.shrink_to(4);
         self.parts = parts;

@@ -98,7 +98,8 @@ impl Client {
                 Push::Message(Some(message)) => self.write_message(&message),
                 // The client must reconnect, or it would not notice that messages are missing.
                 Push::Message(None) => {
-                    let address = self.address.map(|it| it.to_string()).unwrap_or_default();
+                    let address =
+                        self.address.map(|address| address.to_string()).unwrap_or_default();
                     tracing::warn!(
                         "The Redis subscriber at {address} is disconnected: it or this node has fallen too far behind \
                          the published messages."

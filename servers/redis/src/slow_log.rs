@@ -191,7 +191,8 @@ mod tests {
         for name in ["one", "two", "three"] {
             log.add(&[Bytes::from(name)], Duration::from_millis(20), Default::default());
         }
-        let entries: Vec<_> = log.state().entries.iter().map(|it| (it.id, it.took_us)).collect();
+        let entries: Vec<_> =
+            log.state().entries.iter().map(|entry| (entry.id, entry.took_us)).collect();
         assert_eq!(entries, [(2, 20_000), (1, 20_000)]);
         log.threshold_us.store(-1, Ordering::Relaxed);
         assert!(!log.is_slow(Duration::from_secs(100)));

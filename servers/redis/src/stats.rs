@@ -173,7 +173,7 @@ impl Stats {
             counters
                 .into_iter()
                 .chain(&stats.histogram)
-                .for_each(|it| it.store(0, Ordering::Relaxed));
+                .for_each(|counter| counter.store(0, Ordering::Relaxed));
         }
         let counters = [
             &self.connections,
@@ -262,7 +262,8 @@ mod tests {
         let used: Vec<_> = stats
             .used_commands()
             .map(|(spec, stats)| {
-                let counts = [&stats.calls, &stats.failed].map(|it| it.load(Ordering::Relaxed));
+                let counts =
+                    [&stats.calls, &stats.failed].map(|counter| counter.load(Ordering::Relaxed));
                 (spec.name, counts, stats.histogram())
             })
             .collect();

@@ -59,7 +59,8 @@ impl Transaction {
 
     /// Its commands, those of the store first.
     pub(super) fn requests(&self) -> impl Iterator<Item = (&'static CommandSpec, &[Bytes])> {
-        let of_store = self.commands.specs().zip(self.commands.calls.iter().map(|it| &it.0[..]));
+        let of_store =
+            self.commands.specs().zip(self.commands.calls.iter().map(|call| &call.0[..]));
         of_store.chain(self.server_commands.iter().map(|(_, spec, args)| (*spec, &args[..])))
     }
 }
@@ -77,7 +78,8 @@ impl Client {
                 subcommand_error(spec, &args).or_else(|| self.permission_error(spec, &args))
             }
         };
-        let is_of_server = spec.is_some_and(|it| !it.runs_in_store() || is_about_node(it, &args));
+        let is_of_server =
+            spec.is_some_and(|spec| !spec.runs_in_store() || is_about_node(spec, &args));
         let affects_later = is_of_server
             && error.is_none()
             && spec

@@ -28,8 +28,9 @@ pub async fn session_of_caller(
     is_own_response: impl Fn(&Bytes) -> bool,
 ) -> Result<Option<Session>, ApiError> {
     let session = request.session()?;
-    let session = session
-        .map(|it| fingerprint::with_fingerprint(server, it, || fingerprint::of_call(request)));
+    let session = session.map(|session| {
+        fingerprint::with_fingerprint(server, session, || fingerprint::of_call(request))
+    });
     let Some((session, caller)) = session.zip(caller) else {
         return Ok(session);
     };
@@ -56,7 +57,7 @@ async fn has_begun_without_owner(
     let remembered = host_io::stored_response(&view, session);
     Ok(remembered
         .map_err(|error| outcome::storage_error(&error))?
-        .is_some_and(|it| is_own_response(&it)))
+        .is_some_and(|response| is_own_response(&response)))
 }
 
 /// The session for a new attempt after a refusal, because the refusal is stored under the first session. A repetition

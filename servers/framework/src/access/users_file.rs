@@ -67,7 +67,7 @@ impl UserStore for FileUserStore {
     }
 
     fn has_root_access(&self, caller: Option<&AuthenticatedUser>) -> Result<bool, ApiError> {
-        let is_root = |users: &Arc<Users>| caller.is_some_and(|it| users.is_root(&it.user));
+        let is_root = |users: &Arc<Users>| caller.is_some_and(|caller| users.is_root(&caller.user));
         Ok(self.0.as_ref().is_none_or(is_root))
     }
 
@@ -329,7 +329,8 @@ fn likely_mistake(names: &str) -> Option<&'static str> {
 /// of the name.
 #[must_use]
 pub fn items_of_line(line: &str) -> Vec<&str> {
-    let words: Vec<&str> = line.split_whitespace().take_while(|it| !it.starts_with('#')).collect();
+    let words: Vec<&str> =
+        line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
     let is_permission =
         |word: &str| NamePermission::read(word).is_some() || word.starts_with(LEVEL);
     let mut items = Vec::new();

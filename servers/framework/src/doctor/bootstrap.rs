@@ -45,8 +45,11 @@ fn founders(report: &NodeReport) -> impl Iterator<Item = &Founder> {
 
 /// Why nodes refuse each other, whether they are members or not.
 pub(super) fn refusals(reports: &[NodeReport]) -> impl Iterator<Item = &String> {
-    let conflicts = reports.iter().flat_map(|it| &it.status.bootstrap).flat_map(|it| &it.conflicts);
-    conflicts.chain(reports.iter().flat_map(NodeReport::members).flat_map(|it| &it.refusal))
+    let conflicts = reports
+        .iter()
+        .flat_map(|report| &report.status.bootstrap)
+        .flat_map(|bootstrap| &bootstrap.conflicts);
+    conflicts.chain(reports.iter().flat_map(NodeReport::members).flat_map(|member| &member.refusal))
 }
 
 fn fenced_node(report: &NodeReport, reference: &NodeReport) -> Finding {
@@ -131,8 +134,9 @@ fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
             || is_old_copy(reports, &member.id)
     };
     let voters = || reference.members().iter().filter(|member| member.part == "voter");
-    let mut erased: Vec<&str> = voters().filter(is_erased).map(|it| it.name.as_str()).collect();
-    let intact = voters().filter(|it| !is_erased(it) && !is_absent(it, reference)).count();
+    let mut erased: Vec<&str> =
+        voters().filter(is_erased).map(|voter| voter.name.as_str()).collect();
+    let intact = voters().filter(|voter| !is_erased(voter) && !is_absent(voter, reference)).count();
     let has_majority = intact > voters().count() / 2 || reference.status.role == "leader";
     if erased.is_empty() || has_majority || reference.is_fenced() {
         return None;

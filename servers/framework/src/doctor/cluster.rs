@@ -17,7 +17,7 @@ pub fn check_replicated(reports: &[NodeReport], reference: &NodeReport) -> Vec<F
     let mut findings = unreachable_members(reports, reference);
     let members = reports.iter().flat_map(NodeReport::members);
     findings.extend(refused_nodes(
-        &members.filter_map(|it| it.refusal.as_deref()).collect(),
+        &members.filter_map(|member| member.refusal.as_deref()).collect(),
         reports,
         reference,
     ));
@@ -60,7 +60,7 @@ pub fn unresponsive_members<'a>(
     reference: &'a NodeReport,
 ) -> Vec<&'a KnownMember> {
     let is_unresponsive =
-        |member: &&KnownMember| !reports.iter().any(|it| is_same_node(member, it));
+        |member: &&KnownMember| !reports.iter().any(|report| is_same_node(member, report));
     reference.members().iter().filter(is_unresponsive).collect()
 }
 
@@ -184,9 +184,11 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
     // The reason of a refusal is known, and reported instead.
     let is_refused = |member: &&KnownMember| {
         let from_leader = member.refusal.is_some();
-        from_leader || reports.iter().any(|it| is_same_node(member, it) && has_refusal(it))
+        from_leader
+            || reports.iter().any(|report| is_same_node(member, report) && has_refusal(report))
     };
-    let cut_off = reference.members().iter().filter(is_cut_off).filter(|it| !is_refused(it));
+    let cut_off =
+        reference.members().iter().filter(is_cut_off).filter(|member| !is_refused(member));
     let cut_off = cut_off.filter_map(|member| {
         let responded_here = reports.iter().any(|report| report.status.node.id == member.id);
         responded_here.then(|| cut_off_member(member, reference.name()))

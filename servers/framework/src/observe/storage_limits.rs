@@ -129,9 +129,11 @@ pub(super) fn write_metrics(server: &NodeServer, page: &mut MetricsPage) {
             page.sample(name, &[("limit", &usage.name)], value(usage));
         }
     };
-    write("limit_used", "How much is used of a limit on what the cluster stores.", |it| it.used);
-    write("limit_max", "The size of that limit.", |it| it.max);
-    write("limit_reached", "1 while that limit is reached.", |it| it.reached.into());
+    write("limit_used", "How much is used of a limit on what the cluster stores.", |limit| {
+        limit.used
+    });
+    write("limit_max", "The size of that limit.", |limit| limit.max);
+    write("limit_reached", "1 while that limit is reached.", |limit| limit.reached.into());
 }
 
 /// Measures the limits of a system with a leader, and logs those that are reached, until the task is aborted.

@@ -370,7 +370,7 @@ impl Client {
             return Ok(None);
         };
         let InSession { session } = read(message)?;
-        let named_session = session.as_ref().filter(|it| !it.is_empty());
+        let named_session = session.as_ref().filter(|name| !name.is_empty());
         let session = named_session.unwrap_or(&self.client_session);
         // Nodes of earlier versions only know long sessions, and must get the same key for a repeated message.
         let name = if self.chat.require_edits().is_err() && session.len() >= 16 {

@@ -249,7 +249,7 @@ impl CommandDetails {
             keys: keys.map_or([0; 3], |keys| numbers(keys, ' ', [0; 3])),
             key_specs: specs
                 .into_iter()
-                .flat_map(|it| it.split("; "))
+                .flat_map(|field| field.split("; "))
                 .map(KeySpec::parse)
                 .collect(),
         };
@@ -283,7 +283,8 @@ impl CommandDetails {
         reply.integer(i64::from(self.arity));
         write_flags(reply, &self.flags);
         self.keys.iter().for_each(|position| reply.integer(i64::from(*position)));
-        let categories: Vec<String> = self.categories.iter().map(|it| format!("@{it}")).collect();
+        let categories: Vec<String> =
+            self.categories.iter().map(|name| format!("@{name}")).collect();
         write_flags(reply, &categories);
         reply.set(self.tips.len() as u64);
         self.tips.iter().for_each(|tip| reply.bulk(tip.as_bytes()));
@@ -354,7 +355,8 @@ pub(crate) fn short_name(details: &CommandDetails) -> &'static str {
 /// The subcommand in a request; nothing if the command has none, or if it is unknown.
 pub(crate) fn subcommand_in(spec: &CommandSpec, args: &[Bytes]) -> Option<&'static CommandDetails> {
     let arg = args.get(1)?;
-    subcommands_of(spec.name).find(|it| arg.eq_ignore_ascii_case(short_name(it).as_bytes()))
+    subcommands_of(spec.name)
+        .find(|details| arg.eq_ignore_ascii_case(short_name(details).as_bytes()))
 }
 
 /// The error for an unknown subcommand or a wrong number of arguments; nothing if the request is valid.
@@ -443,7 +445,9 @@ mod tests {
     #[test]
     fn every_command_is_executed_by_the_flags_that_it_has_in_redis() {
         let mut found = BTreeSet::new();
-        for details in DETAILS.values().filter(|it| subcommands_of(it.name).next().is_none()) {
+        for details in
+            DETAILS.values().filter(|details| subcommands_of(details.name).next().is_none())
+        {
             let args: Vec<Bytes> = details.name.split('|').map(Bytes::from).collect();
             let spec = lookup_command(&args[0]).unwrap();
             for (flag, bit) in FLAGS {
@@ -467,7 +471,7 @@ mod tests {
 
     #[test]
     fn subcommands_are_found() {
-        let names: Vec<&str> = subcommands_of("slowlog").map(|it| it.name).collect();
+        let names: Vec<&str> = subcommands_of("slowlog").map(|details| details.name).collect();
         assert_eq!(names, ["slowlog|get", "slowlog|help", "slowlog|len", "slowlog|reset"]);
         assert_eq!(subcommands_of("restore").count() + subcommands_of("get").count(), 0);
     }

@@ -29,9 +29,9 @@ fn all_commands() -> impl Iterator<Item = &'static CommandDetails> {
 
 /// The commands and subcommands of a category of `ACL CAT`.
 pub(super) fn commands_in(category: &str) -> Vec<&'static str> {
-    let with_subcommands =
-        all_commands().flat_map(|it| std::iter::once(it).chain(subcommands_of(it.name)));
-    with_subcommands.filter(|details| details.is_in(category)).map(|it| it.name).collect()
+    let with_subcommands = all_commands()
+        .flat_map(|details| std::iter::once(details).chain(subcommands_of(details.name)));
+    with_subcommands.filter(|details| details.is_in(category)).map(|details| details.name).collect()
 }
 
 /// Finds a command, or a subcommand by `command|subcommand`.
@@ -106,8 +106,8 @@ impl Client {
             }
             _ => return self.reply.error(b"ERR syntax error"),
         };
-        let with_subcommands =
-            all_commands().flat_map(|it| std::iter::once(it).chain(subcommands_of(it.name)));
+        let with_subcommands = all_commands()
+            .flat_map(|details| std::iter::once(details).chain(subcommands_of(details.name)));
         let selected: Vec<&CommandDetails> =
             with_subcommands.filter(|details| is_selected(details)).collect();
         self.reply.list(selected.len() as u64);
@@ -129,7 +129,7 @@ impl Client {
     fn write_docs(&mut self, CommandDocs { name, group, since, summary, syntax }: &CommandDocs) {
         let command = name.split('|').next().unwrap_or(name);
         let group =
-            if group.is_empty() { docs_of(command).map_or("", |it| it.group) } else { group };
+            if group.is_empty() { docs_of(command).map_or("", |docs| docs.group) } else { group };
         let subcommands: Vec<&CommandDocs> = subcommand_docs_of(name).collect();
         // The syntax of a command with subcommands only says that it has some.
         let syntax = if subcommands.is_empty() { syntax } else { "" };

@@ -199,7 +199,10 @@ impl Client {
         };
         let mut sections = self.server.sections(&view, is_selected).await?;
         if !self.may_count_keys() {
-            sections.iter_mut().filter(|it| it.name == "keyspace").for_each(|it| it.lines.clear());
+            sections
+                .iter_mut()
+                .filter(|section| section.name == "keyspace")
+                .for_each(|section| section.lines.clear());
         }
         let mut text = String::new();
         for Section { name, lines } in sections {

@@ -164,10 +164,10 @@ impl Server {
 
     fn clients_section(&self) -> Section {
         let count = |is_counted: fn(&ClientEntry) -> bool| {
-            self.clients().values().filter(|it| is_counted(it)).count()
+            self.clients().values().filter(|client| is_counted(client)).count()
         };
-        let subscribed = count(|it| it.kind() == "pubsub");
-        let watching = count(|it| it.control.state().watched > 0);
+        let subscribed = count(|client| client.kind() == "pubsub");
+        let watching = count(|client| client.control.state().watched > 0);
         Section::new("clients")
             .with("connected_clients", self.clients().len())
             .with("cluster_connections", 0)
@@ -319,7 +319,7 @@ impl Server {
 
     fn latencystats_section(&self) -> Section {
         let used =
-            self.stats.used_commands().filter(|(_, it)| it.calls.load(Ordering::Relaxed) > 0);
+            self.stats.used_commands().filter(|(_, stats)| stats.calls.load(Ordering::Relaxed) > 0);
         used.fold(Section::new("latencystats"), |section, (spec, stats)| {
             let [half, most, nearly_all] = [500, 990, 999].map(|part| stats.percentile(part));
             let text = format!("p50={half}.000,p99={most}.000,p99.9={nearly_all}.000");

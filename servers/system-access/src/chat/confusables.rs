@@ -82,7 +82,9 @@ fn confusable_names(name: &str) -> Vec<String> {
         let used_letters = (CANDIDATES_MAX / names.len()).clamp(1, letters.len());
         names = names
             .iter()
-            .flat_map(|name| letters[..used_letters].iter().map(move |it| format!("{name}{it}")))
+            .flat_map(|name| {
+                letters[..used_letters].iter().map(move |letter| format!("{name}{letter}"))
+            })
             .collect();
     }
     let joined: Vec<String> = names
@@ -91,7 +93,7 @@ fn confusable_names(name: &str) -> Vec<String> {
         .map(|name| name.replace("rn", "m"))
         .collect();
     names.extend(joined);
-    names.retain(|it| !it.eq_ignore_ascii_case(name));
+    names.retain(|other| !other.eq_ignore_ascii_case(name));
     names.sort();
     names.dedup();
     names

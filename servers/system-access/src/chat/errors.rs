@@ -31,9 +31,8 @@ pub fn unexpected_response(response: &Response) -> ApiError {
 /// The error for a request that has failed in the service.
 pub fn chat_error(error: ChatError) -> ApiError {
     match error {
-        ChatError::Response(response) => {
-            into_result(*response).map_or_else(|error| error, |it| unexpected_response(&it))
-        }
+        ChatError::Response(response) => into_result(*response)
+            .map_or_else(|error| error, |response| unexpected_response(&response)),
         ChatError::TooManyRooms => {
             let message = format!("You are in {ROOMS_MAX} rooms already. Leave one of them first.");
             ApiError::bad_request("too_many", message)

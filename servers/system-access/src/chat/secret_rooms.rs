@@ -28,7 +28,9 @@ pub fn check_caller(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<(), A
     };
     let query = Query::Users { room: room.clone(), user: user.clone() };
     match query.respond(view).map_err(storage_error)? {
-        Response::Users(users) if users.iter().any(|it| it.user.eq_ignore_ascii_case(user)) => {
+        Response::Users(users)
+            if users.iter().any(|member| member.user.eq_ignore_ascii_case(user)) =>
+        {
             Ok(())
         }
         _ => Err(error),

@@ -113,7 +113,8 @@ impl UserStore for Names {
     }
 
     fn has_root_access(&self, caller: Option<&AuthenticatedUser>) -> Result<bool, ApiError> {
-        let is_root = caller.is_some_and(|it| it.user.as_bytes().eq_ignore_ascii_case(&ROOT));
+        let is_root =
+            caller.is_some_and(|caller| caller.user.as_bytes().eq_ignore_ascii_case(&ROOT));
         Ok(is_root || self.password(&ROOT)?.is_none())
     }
 }

@@ -30,8 +30,9 @@ impl ChatClient {
     pub fn rate_limit(&mut self) -> Option<Duration> {
         let now = Instant::now();
         let ahead = self.next_message_at.saturating_duration_since(now);
-        let wait =
-            ahead.checked_sub(MESSAGE_BURST_MAX * MESSAGE_INTERVAL).filter(|it| !it.is_zero());
+        let wait = ahead
+            .checked_sub(MESSAGE_BURST_MAX * MESSAGE_INTERVAL)
+            .filter(|delay| !delay.is_zero());
         if wait.is_none() {
             self.next_message_at = self.next_message_at.max(now) + MESSAGE_INTERVAL;
         }

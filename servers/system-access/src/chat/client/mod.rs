@@ -177,7 +177,7 @@ impl ChatClient {
                 // If not, the node has been restarted since.
                 return self.service.is_connected(user);
             }
-            links.iter().any(|it| it.node == *node && it.state == LinkState::Connected)
+            links.iter().any(|link| link.node == *node && link.state == LinkState::Connected)
         };
         Ok(!nodes.is_empty() && !nodes.iter().any(may_be_connected))
     }
