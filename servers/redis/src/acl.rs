@@ -1,13 +1,14 @@
 //! `ACL`: shows the users and what they may do. They are changed with `archipel user`, on all nodes at once.
 
 use bytes::Bytes;
-use store::commands::lookup_command;
+use store::{Reply, commands::lookup_command};
 
 use super::{
-    client::Client,
+    Server,
     command_info::{ACL_CATEGORIES, commands_in, subcommand_in},
-    connection::{DEFAULT_USER, needs_root},
+    connection::{DEFAULT_USER, needs_root, unknown_subcommand},
     info::parse_integer,
+    session::Session,
 };
 
 /// The bits of a password by `ACL GENPASS` without an argument, and the most that it makes.
@@ -23,160 +24,154 @@ struct Rules {
     channels: String,
 }
 
-impl Client {
-    /// The names of all users. Without a file of users there is only the default one, who may do everything.
-    fn user_names(&self) -> Vec<String> {
-        let users = self.server.node_server.system.users.as_ref();
-        users.map_or_else(|| vec![DEFAULT_USER.to_owned()], |users| users.names())
-    }
+/// The names of all users. Without a file of users there is only the default one, who may do everything.
+fn user_names(server: &Server) -> Vec<String> {
+    let users = server.node_server.system.users.as_ref();
+    users.map_or_else(|| vec![DEFAULT_USER.to_owned()], |users| users.names())
+}
 
-    fn rules(&self, user: &str) -> Rules {
-        let users = self.server.node_server.system.users.as_ref();
-        let everything =
-            Rules { commands: "+@all", keys: "~*".to_owned(), channels: "&*".to_owned() };
-        let Some(users) = users.filter(|users| !users.is_root(user)) else {
-            return everything;
-        };
-        let commands = "+@all -@admin";
-        let Some((read, write)) = users.permitted_names(user) else {
-            return Rules { commands, ..everything };
-        };
-        let list = |prefix: &str, names: &[Bytes]| {
-            let names =
-                names.iter().map(|name| format!("{prefix}{}", String::from_utf8_lossy(name)));
-            names.collect::<Vec<_>>()
-        };
-        let keys = [list("%R~", &read), list("%W~", &write)].concat().join(" ");
-        // A user subscribes to the channels that they may read.
-        Rules { commands, keys, channels: list("&", &read).join(" ") }
-    }
+fn rules(server: &Server, user: &str) -> Rules {
+    let users = server.node_server.system.users.as_ref();
+    let everything = Rules { commands: "+@all", keys: "~*".to_owned(), channels: "&*".to_owned() };
+    let Some(users) = users.filter(|users| !users.is_root(user)) else {
+        return everything;
+    };
+    let commands = "+@all -@admin";
+    let Some((read, write)) = users.permitted_names(user) else {
+        return Rules { commands, ..everything };
+    };
+    let list = |prefix: &str, names: &[Bytes]| {
+        let names = names.iter().map(|name| format!("{prefix}{}", String::from_utf8_lossy(name)));
+        names.collect::<Vec<_>>()
+    };
+    let keys = [list("%R~", &read), list("%W~", &write)].concat().join(" ");
+    // A user subscribes to the channels that they may read.
+    Rules { commands, keys, channels: list("&", &read).join(" ") }
+}
 
-    pub(super) fn acl(&mut self, args: &[Bytes]) {
-        match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
-            (b"whoami", []) => {
-                let user = self.user.clone().unwrap_or_else(|| DEFAULT_USER.to_owned());
-                self.reply.bulk(user.as_bytes());
-            }
-            (b"users", []) => {
-                let names = self.user_names();
-                self.reply.list(names.len() as u64);
-                names.iter().for_each(|name| self.reply.bulk(name.as_bytes()));
-            }
-            (b"list", []) => {
-                let names = self.user_names();
-                self.reply.list(names.len() as u64);
-                for name in names {
-                    let Rules { commands, keys, channels } = self.rules(&name);
-                    let password = if self.server.has_users() { "" } else { "nopass " };
-                    let line = format!("user {name} on {password}{keys} {channels} {commands}");
-                    self.reply.bulk(line.as_bytes());
-                }
-            }
-            (b"getuser", [name]) => self.write_user(&String::from_utf8_lossy(name)),
-            (b"cat", []) => {
-                self.reply.list(ACL_CATEGORIES.len() as u64);
-                ACL_CATEGORIES.iter().for_each(|name| self.reply.bulk(name.as_bytes()));
-            }
-            (b"cat", [category]) => self.write_category(category),
-            (b"genpass", bits @ ([] | [_])) => self.generate_password(bits.first()),
-            (b"log", [] | [_]) => match args.get(2) {
-                Some(arg) if arg.eq_ignore_ascii_case(b"reset") => self.reply.ok(),
-                Some(count) if parse_integer(count).is_none() => {
-                    self.reply.error(b"ERR value is not an integer or out of range");
-                }
-                _ => self.reply.list(0),
-            },
-            (b"dryrun", [user, command @ ..]) => {
-                self.dry_run(&String::from_utf8_lossy(user), command);
-            }
-            (b"setuser" | b"deluser" | b"load" | b"save", _) => {
-                self.reply.error(READ_ONLY.as_bytes());
-            }
-            _ => self.unknown_subcommand("ACL", &args[1]),
+pub(super) fn execute(session: &Session, reply: &mut Reply, args: &[Bytes]) {
+    match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
+        (b"whoami", []) => {
+            let user = session.user().unwrap_or(DEFAULT_USER);
+            reply.bulk(user.as_bytes());
         }
+        (b"users", []) => {
+            let names = user_names(&session.server);
+            reply.list(names.len() as u64);
+            names.iter().for_each(|name| reply.bulk(name.as_bytes()));
+        }
+        (b"list", []) => {
+            let names = user_names(&session.server);
+            reply.list(names.len() as u64);
+            for name in names {
+                let Rules { commands, keys, channels } = rules(&session.server, &name);
+                let password = if session.server.has_users() { "" } else { "nopass " };
+                let line = format!("user {name} on {password}{keys} {channels} {commands}");
+                reply.bulk(line.as_bytes());
+            }
+        }
+        (b"getuser", [name]) => write_user(&session.server, reply, &String::from_utf8_lossy(name)),
+        (b"cat", []) => {
+            reply.list(ACL_CATEGORIES.len() as u64);
+            ACL_CATEGORIES.iter().for_each(|name| reply.bulk(name.as_bytes()));
+        }
+        (b"cat", [category]) => write_category(reply, category),
+        (b"genpass", bits @ ([] | [_])) => generate_password(reply, bits.first()),
+        (b"log", [] | [_]) => match args.get(2) {
+            Some(arg) if arg.eq_ignore_ascii_case(b"reset") => reply.ok(),
+            Some(count) if parse_integer(count).is_none() => {
+                reply.error(b"ERR value is not an integer or out of range");
+            }
+            _ => reply.list(0),
+        },
+        (b"dryrun", [user, command @ ..]) => {
+            dry_run(&session.server, reply, &String::from_utf8_lossy(user), command);
+        }
+        (b"setuser" | b"deluser" | b"load" | b"save", _) => {
+            reply.error(READ_ONLY.as_bytes());
+        }
+        _ => unknown_subcommand(reply, "ACL", &args[1]),
     }
+}
 
-    fn write_user(&mut self, name: &str) {
-        if !self.server.has_user(name) {
-            return self.reply.null();
-        }
-        let Rules { commands, keys, channels } = self.rules(name);
-        let mut flags = vec!["on"];
-        flags.extend((!self.server.has_users()).then_some("nopass"));
-        self.reply.map(6);
-        self.reply.bulk(b"flags");
-        self.reply.set(flags.len() as u64);
-        flags.iter().for_each(|flag| self.reply.bulk(flag.as_bytes()));
-        // The hashes are secret.
-        self.reply.bulk(b"passwords");
-        self.reply.list(0);
-        for (field, value) in [("commands", commands), ("keys", &keys), ("channels", &channels)] {
-            self.reply.bulk(field.as_bytes());
-            self.reply.bulk(value.as_bytes());
-        }
-        self.reply.bulk(b"selectors");
-        self.reply.list(0);
+fn write_user(server: &Server, reply: &mut Reply, name: &str) {
+    if !server.has_user(name) {
+        return reply.null();
     }
-
-    fn write_category(&mut self, category: &[u8]) {
-        let found =
-            ACL_CATEGORIES.iter().find(|name| category.eq_ignore_ascii_case(name.as_bytes()));
-        let Some(found) = found else {
-            let category = String::from_utf8_lossy(category).into_owned();
-            return self.reply.error(format!("ERR Unknown category '{category}'").as_bytes());
-        };
-        let names = commands_in(found);
-        self.reply.list(names.len() as u64);
-        names.iter().for_each(|name| self.reply.bulk(name.as_bytes()));
+    let Rules { commands, keys, channels } = rules(server, name);
+    let mut flags = vec!["on"];
+    flags.extend((!server.has_users()).then_some("nopass"));
+    reply.map(6);
+    reply.bulk(b"flags");
+    reply.set(flags.len() as u64);
+    flags.iter().for_each(|flag| reply.bulk(flag.as_bytes()));
+    // The hashes are secret.
+    reply.bulk(b"passwords");
+    reply.list(0);
+    for (field, value) in [("commands", commands), ("keys", &keys), ("channels", &channels)] {
+        reply.bulk(field.as_bytes());
+        reply.bulk(value.as_bytes());
     }
+    reply.bulk(b"selectors");
+    reply.list(0);
+}
 
-    fn generate_password(&mut self, bits: Option<&Bytes>) {
-        let parse = |arg: &Bytes| std::str::from_utf8(arg).ok()?.parse::<i64>().ok();
-        let Some(bits) = bits.map_or(Some(PASSWORD_BITS.0), parse) else {
-            return self.reply.error(b"ERR value is not an integer or out of range");
-        };
-        if !(1..=PASSWORD_BITS.1).contains(&bits) {
-            return self.reply.error(
-                b"ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to \
-                  4096",
-            );
-        }
-        let digits = usize::try_from(bits).expect("it is positive").div_ceil(4);
-        let mut password = String::new();
-        while password.len() < digits {
-            password += &format!("{:016x}", host_io::random_u64());
-        }
-        self.reply.bulk(&password.as_bytes()[..digits]);
+fn write_category(reply: &mut Reply, category: &[u8]) {
+    let found = ACL_CATEGORIES.iter().find(|name| category.eq_ignore_ascii_case(name.as_bytes()));
+    let Some(found) = found else {
+        let category = String::from_utf8_lossy(category).into_owned();
+        return reply.error(format!("ERR Unknown category '{category}'").as_bytes());
+    };
+    let names = commands_in(found);
+    reply.list(names.len() as u64);
+    names.iter().for_each(|name| reply.bulk(name.as_bytes()));
+}
+
+fn generate_password(reply: &mut Reply, bits: Option<&Bytes>) {
+    let parse = |arg: &Bytes| std::str::from_utf8(arg).ok()?.parse::<i64>().ok();
+    let Some(bits) = bits.map_or(Some(PASSWORD_BITS.0), parse) else {
+        return reply.error(b"ERR value is not an integer or out of range");
+    };
+    if !(1..=PASSWORD_BITS.1).contains(&bits) {
+        return reply.error(
+            b"ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to \
+              4096",
+        );
     }
+    let digits = usize::try_from(bits).expect("it is positive").div_ceil(4);
+    let mut password = String::new();
+    while password.len() < digits {
+        password += &format!("{:016x}", host_io::random_u64());
+    }
+    reply.bulk(&password.as_bytes()[..digits]);
+}
 
-    fn dry_run(&mut self, user: &str, args: &[Bytes]) {
-        if !self.server.has_user(user) {
-            return self.reply.error(format!("ERR User '{user}' not found").as_bytes());
-        }
-        let Some(spec) = lookup_command(&args[0]) else {
-            let name = String::from_utf8_lossy(&args[0]);
-            return self.reply.error(format!("ERR Command '{name}' not found").as_bytes());
-        };
-        if !spec.accepts_arg_count(args.len()) {
-            return self.reply.error(
-                format!("ERR wrong number of arguments for '{}' command", spec.name).as_bytes(),
-            );
-        }
-        let users = self.server.node_server.system.users.as_ref();
-        let Some(users) = users.filter(|users| !users.is_root(user)) else {
-            return self.reply.ok();
-        };
-        if needs_root(spec, args) {
-            let name = subcommand_in(spec, args).map_or(spec.name, |subcommand| subcommand.name);
-            let text = format!("User {user} has no permissions to run the '{name}' command");
-            self.reply.bulk(text.as_bytes());
-        } else if system_access::store::is_allowed(users, user, spec, args) {
-            self.reply.ok();
-        } else {
-            let text = format!(
-                "User {user} has no permissions to access one of the keys used as arguments"
-            );
-            self.reply.bulk(text.as_bytes());
-        }
+fn dry_run(server: &Server, reply: &mut Reply, user: &str, args: &[Bytes]) {
+    if !server.has_user(user) {
+        return reply.error(format!("ERR User '{user}' not found").as_bytes());
+    }
+    let Some(spec) = lookup_command(&args[0]) else {
+        let name = String::from_utf8_lossy(&args[0]);
+        return reply.error(format!("ERR Command '{name}' not found").as_bytes());
+    };
+    if !spec.accepts_arg_count(args.len()) {
+        return reply.error(
+            format!("ERR wrong number of arguments for '{}' command", spec.name).as_bytes(),
+        );
+    }
+    let users = server.node_server.system.users.as_ref();
+    let Some(users) = users.filter(|users| !users.is_root(user)) else {
+        return reply.ok();
+    };
+    if needs_root(spec, args) {
+        let name = subcommand_in(spec, args).map_or(spec.name, |subcommand| subcommand.name);
+        let text = format!("User {user} has no permissions to run the '{name}' command");
+        reply.bulk(text.as_bytes());
+    } else if system_access::store::is_allowed(users, user, spec, args) {
+        reply.ok();
+    } else {
+        let text =
+            format!("User {user} has no permissions to access one of the keys used as arguments");
+        reply.bulk(text.as_bytes());
     }
 }

@@ -7,11 +7,15 @@ use bytes::Bytes;
 use store::{ProtocolVersion, commands::CommandSpec};
 
 use super::{
+    Server,
     blocking::blocking_timeout,
-    client::{Client, ReplyMode},
+    client::Client,
     connection::equals_ignoring_case,
+    format::lacks_format,
     info::is_about_node,
     parts::{Content, Part, bytes_of},
+    pubsub::unreported_subscribers,
+    slow_log::{logged_args, record_server_command},
 };
 
 /// The subcommands of `CLIENT` that affect later requests, of this client or of others.
@@ -40,13 +44,13 @@ impl Client {
         if self.is_store_request(known, args) {
             return Some(Admission::Store(known));
         }
-        if self.lacks_format(known, args) {
+        if lacks_format(&self.session.server, known, args) {
             return None;
         }
         if self.needs_only_connection(known, args) {
             return Some(Admission::AtOnce(spec));
         }
-        (!self.pipeline.is_empty() && self.can_run_later(known, args))
+        (!self.pipeline.is_empty() && can_run_later(&self.session.server, known, args))
             .then_some(Admission::Later(known))
     }
 
@@ -55,49 +59,29 @@ impl Client {
         spec.runs_in_store()
             && !spec.changes_connection()
             && !is_about_node(spec, args)
-            && self.transaction.is_none()
-            && (self.subscription.is_none() || self.reply.version == ProtocolVersion::Resp3)
+            && !self.transaction.is_open()
+            && (!self.subscriptions.is_active() || self.reply.version == ProtocolVersion::Resp3)
             && spec.accepts_arg_count(args.len())
             && !(spec.has(CommandSpec::BLOCKING) && blocking_timeout(spec, args).is_some())
-            && !(spec.has(CommandSpec::PUBSUB) && self.unreported_subscribers(spec, args) > 0)
-            && self.permission_error(spec, args).is_none()
+            && !(spec.has(CommandSpec::PUBSUB)
+                && unreported_subscribers(&self.session.server, spec, args) > 0)
+            && self.session.permission_error(spec, args).is_none()
     }
 
     /// True if [`Client::respond_at_once`] handles a request.
     pub(super) fn needs_only_connection(&self, spec: &'static CommandSpec, args: &[Bytes]) -> bool {
-        self.transaction.is_some() && !spec.runs_in_multi()
+        self.transaction.is_open() && !spec.runs_in_multi()
             || matches!(spec.name, "multi" | "exec" | "discard" | "select" | "unwatch")
             || self.check_request(Some(spec), args).is_err()
             || spec.name == "client" && equals_ignoring_case(&args[1], "reply")
     }
 
-    /// True for a command of the server that neither waits nor affects the requests behind it.
-    pub(super) fn can_run_later(&self, spec: &CommandSpec, args: &[Bytes]) -> bool {
-        let has_subcommand =
-            |name: &&str| args.get(1).is_some_and(|arg| equals_ignoring_case(arg, name));
-        match spec.name {
-            "auth" | "hello" | "level" | "monitor" | "quit" | "readonly" | "readwrite"
-            | "replconf" | "reset" | "sync" | "watch" => false,
-            "client" => !CLIENT_CONTROLS.iter().any(has_subcommand),
-            "config" => !has_subcommand(&"set"),
-            _ if spec.waits_for_replicas() => {
-                let replicas = str::from_utf8(&args[args.len() - 2]).ok();
-                let replicas = replicas.and_then(|text| text.parse::<u32>().ok());
-                replicas
-                    .is_none_or(|count| self.server.service.is_within_majority(count as usize + 1))
-            }
-            _ => {
-                (!spec.runs_in_store() || is_about_node(spec, args))
-                    && !spec.changes_subscriptions()
-            }
-        }
-    }
-
     /// By how many bytes a request lets the pipeline grow.
     pub(super) fn admitted_bytes(&self, admission: Admission, args: &[Bytes]) -> usize {
-        match (admission, &self.transaction) {
+        match (admission, self.transaction.open()) {
             (Admission::AtOnce(Some(spec)), Some(transaction)) if spec.name == "exec" => {
-                let watched = self.watched.iter().map(|watched| watched.key.len() + 16);
+                let watched =
+                    self.transaction.watched().iter().map(|watched| watched.key.len() + 16);
                 transaction.entry_bytes + watched.sum::<usize>()
             }
             (Admission::AtOnce(_), _) => 0,
@@ -107,36 +91,42 @@ impl Client {
 
     /// Adds a request of so many bytes to the pipeline.
     pub(super) fn admit(&mut self, admission: Admission, args: Vec<Bytes>, bytes: usize) {
-        let database = self.database;
+        let database = self.session.database;
         match admission {
             Admission::Store(spec) => {
-                let is_muted = self.mutes_next_reply();
-                self.pipeline.add_command((database, is_muted), spec, args);
+                let is_muted = self.reply_mode.mutes_next_reply();
+                self.pipeline.add_command(database, is_muted, spec, args);
             }
             Admission::Later(spec) => {
-                let is_muted = self.mutes_next_reply();
+                let is_muted = self.reply_mode.mutes_next_reply();
                 let content = Content::ServerCommand(spec, args);
                 self.pipeline.add_part(Part { database, is_muted, content }, bytes);
             }
             Admission::AtOnce(spec) => {
                 let begin = self.reply.bytes.len();
-                let logged = Self::logged_args(spec, &args);
+                let logged = logged_args(spec, &args);
                 let transaction = self.respond_at_once(spec, args);
-                self.has_unpublished_state = true;
-                let is_muted = self.mutes_next_reply();
+                self.listing.is_stale = true;
+                let is_muted = self.reply_mode.mutes_next_reply();
                 if let Some(transaction) = transaction {
                     self.pipeline.is_closed |= transaction.affects_later_requests;
                     let content = Content::Transaction(transaction);
                     self.pipeline.add_part(Part { database, is_muted, content }, bytes);
                 } else {
-                    self.record_server_command((spec, logged), Duration::ZERO, begin);
+                    record_server_command(
+                        &self.session,
+                        &self.reply,
+                        spec,
+                        logged,
+                        Duration::ZERO,
+                        begin,
+                    );
                     self.hold_reply(begin, is_muted);
                 }
             }
         }
         // `CLIENT CACHING` applies to one command.
-        let is_flipped =
-            self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped);
+        let is_flipped = self.tracking.is_next_read_flipped();
         self.pipeline.is_closed |= is_flipped && !self.pipeline.is_empty();
     }
 
@@ -150,15 +140,22 @@ impl Client {
         }
         self.reply.bytes.truncate(begin);
     }
+}
 
-    /// Counts a request for `CLIENT REPLY`. True if the client does not want its reply.
-    pub(super) fn mutes_next_reply(&mut self) -> bool {
-        let is_muted = self.reply_mode != ReplyMode::On;
-        self.reply_mode = match self.reply_mode {
-            ReplyMode::SkipThisAndNext => ReplyMode::SkipNext,
-            ReplyMode::On | ReplyMode::SkipNext => ReplyMode::On,
-            ReplyMode::Off => ReplyMode::Off,
-        };
-        is_muted
+/// True for a command of the server that neither waits nor affects the requests behind it.
+pub(super) fn can_run_later(server: &Server, spec: &CommandSpec, args: &[Bytes]) -> bool {
+    let has_subcommand =
+        |name: &&str| args.get(1).is_some_and(|arg| equals_ignoring_case(arg, name));
+    match spec.name {
+        "auth" | "hello" | "level" | "monitor" | "quit" | "readonly" | "readwrite" | "replconf"
+        | "reset" | "sync" | "watch" => false,
+        "client" => !CLIENT_CONTROLS.iter().any(has_subcommand),
+        "config" => !has_subcommand(&"set"),
+        _ if spec.waits_for_replicas() => {
+            let replicas = str::from_utf8(&args[args.len() - 2]).ok();
+            let replicas = replicas.and_then(|text| text.parse::<u32>().ok());
+            replicas.is_none_or(|count| server.service.is_within_majority(count as usize + 1))
+        }
+        _ => (!spec.runs_in_store() || is_about_node(spec, args)) && !spec.changes_subscriptions(),
     }
 }

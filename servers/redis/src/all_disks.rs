@@ -18,7 +18,7 @@ use store::{
     commands::{CommandSpec, lookup_command},
 };
 
-use super::client::Client;
+use super::{Server, session::Session};
 
 /// Writes that need no permission to read, although their reply is an id or says whether they have won a race.
 const DECIDING_WRITES: [&str; 7] =
@@ -83,44 +83,46 @@ pub(super) fn replace_confirmations(batch: &Batch, replies: &[u8], text: &str) -
     replaced.bytes.into()
 }
 
-impl Client {
-    /// The error for batches that must not be executed, because they return data and a disk is missing.
-    pub(super) async fn check_all_disks(&self, batches: &[Batch]) -> Option<String> {
-        if self.level.write != WriteConcern::All || !batches.iter().any(returns_data) {
-            return None;
-        }
-        self.missing_disks().await.map(|(written, total)| {
-            format!(
-                "NOREPLICAS Only {written} of {total} disks are up to date, so nothing was done. Try again, or use \
-                 LEVEL majority."
-            )
-        })
+/// The error for batches that must not be executed, because they return data and a disk is missing.
+pub(super) async fn check_all_disks(session: &Session, batches: &[Batch]) -> Option<String> {
+    if session.level.write != WriteConcern::All || !batches.iter().any(returns_data) {
+        return None;
     }
+    missing_disks(&session.server).await.map(|(written, total)| {
+        format!(
+            "NOREPLICAS Only {written} of {total} disks are up to date, so nothing was done. Try again, or use \
+             LEVEL majority."
+        )
+    })
+}
 
-    /// Waits until as many disks as the client wants have its last write. Returns the text for
-    /// [`replace_confirmations`] if some do not have it in time.
-    pub(super) async fn wait_for_all_disks(&self) -> Option<String> {
-        if self.level.write != WriteConcern::All {
-            return None;
-        }
-        self.missing_disks().await.map(|(written, total)| {
-            format!("NOTALL The write succeeded, but only {written} of {total} disks have it yet")
-        })
+/// Waits until as many disks as the client wants have its last write. Returns the text for
+/// [`replace_confirmations`] if some do not have it in time.
+pub(super) async fn wait_for_all_disks(session: &Session) -> Option<String> {
+    if session.level.write != WriteConcern::All {
+        return None;
     }
+    missing_disks(&session.server).await.map(|(written, total)| {
+        format!("NOTALL The write succeeded, but only {written} of {total} disks have it yet")
+    })
+}
 
-    async fn missing_disks(&self) -> Option<(usize, usize)> {
-        let timeout = self.server.node_server.limits.request_timeout;
-        let (written, total) = self.wait_for_disks(usize::MAX, timeout).await;
-        (written < total).then_some((written, total))
-    }
+async fn missing_disks(server: &Server) -> Option<(usize, usize)> {
+    let timeout = server.node_server.limits.request_timeout;
+    let (written, total) = wait_for_disks(server, usize::MAX, timeout).await;
+    (written < total).then_some((written, total))
+}
 
-    /// Waits until `wanted` disks have all writes of this client. Returns how many have them and how many there are.
-    pub(super) async fn wait_for_disks(&self, wanted: usize, timeout: Duration) -> (usize, usize) {
-        let service = &self.server.service;
-        let limit = self.server.node_server.limits.request_timeout;
-        // A busy node refuses views for a moment, which must not cost the client its reply.
-        let view = service.node.timeout(limit, service.node.wait_for_local_view()).await;
-        let last = view.flatten().map_or(u64::MAX, |view| view.meta().applied.index.0);
-        service.wait_for_disks(last, wanted, timeout).await
-    }
+/// Waits until `wanted` disks have all writes of this client. Returns how many have them and how many there are.
+pub(super) async fn wait_for_disks(
+    server: &Server,
+    wanted: usize,
+    timeout: Duration,
+) -> (usize, usize) {
+    let service = &server.service;
+    let limit = server.node_server.limits.request_timeout;
+    // A busy node refuses views for a moment, which must not cost the client its reply.
+    let view = service.node.timeout(limit, service.node.wait_for_local_view()).await;
+    let last = view.flatten().map_or(u64::MAX, |view| view.meta().applied.index.0);
+    service.wait_for_disks(last, wanted, timeout).await
 }

@@ -7,12 +7,16 @@ use std::{io, sync::atomic::Ordering, time::Duration};
 
 use event_loop::Socket;
 use framework::body::MemoryPermit;
+use store::Reply;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    client::{Client, REPLY_BUFFER_BYTES},
+    client::REPLY_BUFFER_BYTES,
     decoder::Decoder,
-    limits::SMALL_BYTES_MAX,
+    limits::{ResourceUsage, SMALL_BYTES_MAX},
+    placement::{self, Work},
+    session::Session,
+    transport::Transport,
 };
 
 /// The limit of the backlog without `--memory-mib`, in bytes.
@@ -71,12 +75,13 @@ impl Stall {
 
 /// Reads requests while the client reads no replies. Cancel safe.
 async fn read_backlog(
-    (decoder, socket): (&mut Decoder, &Socket),
+    decoder: &mut Decoder,
+    socket: &Socket,
     memory: &mut MemoryPermit,
     bytes_max: usize,
     stall: &mut Stall,
 ) -> BacklogEnd {
-    event_loop::leave().await;
+    placement::prepare_for(Work::Backpressure).await;
     // The client must get the error before the system closes the connection.
     let mut deadline = Instant::now() + stall.client_timeout / 2;
     loop {
@@ -103,84 +108,86 @@ async fn read_backlog(
     }
 }
 
-impl Client {
-    /// Writes all replies, and reads ahead meanwhile.
-    ///
-    /// # Errors
-    /// If the connection fails, or if the backlog is refused. [`Client::refuse_backlog`] then has to follow.
-    pub(super) async fn write_replies(
-        &mut self,
-        decoder: &mut Decoder,
-        socket: &Socket,
-    ) -> io::Result<()> {
-        let limits = &self.server.node_server.limits;
-        let bytes_max =
-            limits.response_bytes_max.map_or(BACKLOG_BYTES_MAX, |bytes| bytes.max(64 << 20));
-        let mut sent = 0;
-        let mut reads_ahead = !self.must_authenticate();
-        let mut stall = Stall::begin(limits.client_timeout);
-        loop {
-            let memory = &mut self.usage.requests;
-            tokio::select! {
-                biased;
-                written = socket.write_all(&self.reply.bytes, &mut sent) => break written?,
-                end = read_backlog((decoder, socket), memory, bytes_max, &mut stall), if reads_ahead => {
-                    reads_ahead = false;
-                    if let BacklogEnd::Refused(text) = end {
-                        self.reply.bytes.drain(..sent);
-                        self.backlog_error = Some((text, stall));
-                        return Err(io::Error::other("the backlog is refused"));
-                    }
+/// Writes all replies, and reads ahead meanwhile.
+///
+/// # Errors
+/// If the connection fails, or if the backlog is refused. [`refuse_backlog`] then has to follow.
+pub(super) async fn write_replies(
+    session: &Session,
+    usage: &mut ResourceUsage,
+    reply: &mut Reply,
+    transport: &mut Transport,
+) -> io::Result<()> {
+    let Transport { socket, decoder, backlog_error, .. } = transport;
+    let limits = &session.server.node_server.limits;
+    let bytes_max =
+        limits.response_bytes_max.map_or(BACKLOG_BYTES_MAX, |bytes| bytes.max(64 << 20));
+    let mut sent = 0;
+    let mut reads_ahead = !session.must_authenticate();
+    let mut stall = Stall::begin(limits.client_timeout);
+    loop {
+        let memory = &mut usage.requests;
+        tokio::select! {
+            biased;
+            written = socket.write_all(&reply.bytes, &mut sent) => break written?,
+            end = read_backlog(decoder, socket, memory, bytes_max, &mut stall), if reads_ahead => {
+                reads_ahead = false;
+                if let BacklogEnd::Refused(text) = end {
+                    reply.bytes.drain(..sent);
+                    *backlog_error = Some((text, stall));
+                    return Err(io::Error::other("the backlog is refused"));
                 }
             }
         }
-        stall.end(socket);
-        self.server.stats.output_bytes.fetch_add(sent as u64, Ordering::Relaxed);
-        Ok(())
     }
+    stall.end(socket);
+    session.server.stats.output_bytes.fetch_add(sent as u64, Ordering::Relaxed);
+    Ok(())
+}
 
-    /// Sends the remaining replies, and an error for each further request, until the client pauses. The connection has
-    /// to be closed afterwards, since a refused request may have been a part of a transaction, or `SELECT`.
-    pub(super) async fn refuse_backlog(
-        &mut self,
-        text: &str,
-        mut stall: Stall,
-        decoder: &mut Decoder,
-        socket: &Socket,
-    ) -> io::Result<()> {
-        let mut refused = self.pipeline.clear() + usize::from(self.has_open_request);
-        let mut is_reading = true;
-        loop {
-            while is_reading {
-                match decoder.next(false) {
-                    Ok(Some(_)) => refused += 1,
-                    Ok(None) => break,
-                    Err(_) => is_reading = false,
-                }
+/// Sends the remaining replies, and an error for each further request, until the client pauses. The connection has
+/// to be closed afterwards, since a refused request may have been a part of a transaction, or `SELECT`.
+pub(super) async fn refuse_backlog(
+    usage: &mut ResourceUsage,
+    reply: &mut Reply,
+    text: &str,
+    mut stall: Stall,
+    unanswered: usize,
+    transport: &mut Transport,
+) -> io::Result<()> {
+    let Transport { socket, decoder, .. } = transport;
+    let mut refused = unanswered;
+    let mut is_reading = true;
+    loop {
+        while is_reading {
+            match decoder.next(false) {
+                Ok(Some(_)) => refused += 1,
+                Ok(None) => break,
+                Err(_) => is_reading = false,
             }
-            decoder.discard_partial_request();
-            self.usage.requests.shrink(decoder.received.len());
-            // The last error waits for the end, or a client could take the connection for usable and send more.
-            while refused > usize::from(is_reading) && self.reply.bytes.len() < REPLY_BUFFER_BYTES {
-                self.reply.error(text.as_bytes());
-                refused -= 1;
+        }
+        decoder.discard_partial_request();
+        usage.requests.shrink(decoder.received.len());
+        // The last error waits for the end, or a client could take the connection for usable and send more.
+        while refused > usize::from(is_reading) && reply.bytes.len() < REPLY_BUFFER_BYTES {
+            reply.error(text.as_bytes());
+            refused -= 1;
+        }
+        let has_replies = !reply.bytes.is_empty();
+        decoder.received.reserve(REPLY_BUFFER_BYTES);
+        tokio::select! {
+            biased;
+            written = socket.write(&reply.bytes), if has_replies => match written? {
+                0 => return Err(io::ErrorKind::WriteZero.into()),
+                count => drop(reply.bytes.drain(..count)),
+            },
+            read = socket.read(&mut decoder.received), if is_reading => {
+                let bytes = read?;
+                stall.extend(bytes, socket);
+                is_reading = bytes > 0;
             }
-            let has_replies = !self.reply.bytes.is_empty();
-            decoder.received.reserve(REPLY_BUFFER_BYTES);
-            tokio::select! {
-                biased;
-                written = socket.write(&self.reply.bytes), if has_replies => match written? {
-                    0 => return Err(io::ErrorKind::WriteZero.into()),
-                    count => drop(self.reply.bytes.drain(..count)),
-                },
-                read = socket.read(&mut decoder.received), if is_reading => {
-                    let bytes = read?;
-                    stall.extend(bytes, socket);
-                    is_reading = bytes > 0;
-                }
-                () = sleep(PIPELINE_PAUSE), if is_reading && !has_replies => is_reading = false,
-                else => return Ok(()),
-            }
+            () = sleep(PIPELINE_PAUSE), if is_reading && !has_replies => is_reading = false,
+            else => return Ok(()),
         }
     }
 }

@@ -5,7 +5,7 @@
 use std::{io, pin::pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use event_loop::{Socket, sleep_until_deadline};
+use event_loop::sleep_until_deadline;
 use framework::{level::WriteConcern, server::wait_for_stop};
 use host_io::RequestError;
 use store::{
@@ -13,20 +13,22 @@ use store::{
     commands::{CommandSpec, TimeoutArgument},
 };
 use store_service::{ArrivedPop, PopOutcome, is_empty_reply};
-use tokio::{
-    sync::watch,
-    time::{Instant, timeout},
-};
+use tokio::time::{Instant, timeout};
 
 use super::{
+    all_disks::{check_all_disks, wait_for_all_disks},
     arrivals::Arrival,
-    client::{Client, NextStep, REPLY_BUFFER_BYTES},
+    client::{Client, NextStep},
     clients::Unblock,
     connection::equals_ignoring_case,
-    decoder::Decoder,
     disconnect::{read_ahead, wait_for_disconnect},
+    pipeline::reply_error,
+    placement::{self, Work},
     push::Push,
+    session::Session,
+    slow_log::record_commands,
     stats::short_index_of,
+    transport::Transport,
 };
 
 const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
@@ -61,9 +63,7 @@ struct BlockingCall<'a> {
     spec: &'static CommandSpec,
     args: Vec<Bytes>,
     deadline: Option<Instant>,
-    decoder: &'a mut Decoder,
-    socket: &'a Socket,
-    stop: &'a mut watch::Receiver<bool>,
+    transport: &'a mut Transport,
 }
 
 /// The client is disconnected, because it may have lost an item.
@@ -85,13 +85,13 @@ impl Client {
                 && spec.has(CommandSpec::WRITE)
                 && self.pipeline.is_empty()
                 && self.reply.bytes.is_empty()
-                && self.level.write != WriteConcern::All
-                && !self.server.supervision.is_active()
+                && self.session.level.write != WriteConcern::All
+                && !self.session.server.supervision.is_active()
                 && self.blocks(spec, args)
         };
         if let Some(spec) = spec.filter(is_pop) {
             let number = arrival.as_ref().map(|arrival| arrival.number);
-            self.arrived_pop = Some(Box::new(self.enqueue(spec, args, number)));
+            self.request.arrived_pop = Some(Box::new(self.enqueue(spec, args, number)));
         }
         drop(arrival);
     }
@@ -100,7 +100,7 @@ impl Client {
     pub(super) fn blocks(&self, spec: &CommandSpec, args: &[Bytes]) -> bool {
         spec.has(CommandSpec::BLOCKING)
             && self.is_allowed(spec, args)
-            && self.subscriber_error(spec, args).is_none()
+            && self.subscriptions.subscriber_error(&self.reply, spec, args).is_none()
             && blocking_timeout(spec, args).is_some()
     }
 
@@ -110,9 +110,9 @@ impl Client {
         args: &[Bytes],
         arrival: Option<u64>,
     ) -> (ArrivedPop, u64) {
-        let arrival = arrival.unwrap_or_else(|| self.server.arrivals.next_number());
-        let batch = self.batch_of(self.database, vec![CommandArgs(args.to_vec())]);
-        (self.server.service.enqueue_pop((spec, batch), arrival), arrival)
+        let arrival = arrival.unwrap_or_else(|| self.session.server.arrivals.next_number());
+        let batch = self.batch_of(self.session.database, vec![CommandArgs(args.to_vec())]);
+        (self.session.server.service.enqueue_pop((spec, batch), arrival), arrival)
     }
 
     /// Executes a command that may block. All earlier replies have been sent.
@@ -120,13 +120,11 @@ impl Client {
         &mut self,
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
         self.publish_state();
         // Permissions may have changed while those replies were sent.
-        if let Some(text) = self.permission_error(spec, &args) {
+        if let Some(text) = self.session.permission_error(spec, &args) {
             self.reply.error(&text);
             return Ok(NextStep::Continue);
         }
@@ -134,10 +132,10 @@ impl Client {
             return self.execute_alone(spec, args).await.map(|()| NextStep::Continue);
         };
         let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
-        let call = BlockingCall { spec, args, deadline, decoder, socket, stop };
+        let call = BlockingCall { spec, args, deadline, transport };
         let result =
             if spec.reads_streams() { self.read_streams(call).await } else { self.pop(call).await };
-        self.set_blocked(false);
+        self.session.set_blocked(false);
         match result? {
             None => {}
             Some(Interruption::TimedOut) => self.reply.null_list(),
@@ -151,29 +149,32 @@ impl Client {
     async fn pop(&mut self, mut call: BlockingCall<'_>) -> io::Result<Option<Interruption>> {
         let commands = [CommandArgs(call.args.clone())];
         let started = Instant::now();
-        self.track_reads(&commands);
-        self.control.take_unblock();
-        let (pop, arrival) = match self.arrived_pop.take() {
+        self.tracking.track_reads(&commands);
+        self.session.control.take_unblock();
+        let (pop, arrival) = match self.request.arrived_pop.take() {
             Some(arrived) => *arrived,
             None => {
-                let batch = self.batch_of(self.database, commands.to_vec());
-                if let Some(text) = self.check_all_disks(&[batch]).await {
+                let batch = self.batch_of(self.session.database, commands.to_vec());
+                if let Some(text) = check_all_disks(&self.session, &[batch]).await {
                     return Ok(Some(Interruption::Error(text.into_bytes())));
                 }
                 self.enqueue(call.spec, &call.args, None)
             }
         };
-        self.server.arrivals.wait_for_earlier(arrival).await;
-        let blocked = match pop.attempt(self.retry_budget(), &self.control.is_blocked).await {
+        self.session.server.arrivals.wait_for_earlier(arrival).await;
+        let blocked = match pop
+            .attempt(self.session.retry_budget(), &self.session.control.is_blocked)
+            .await
+        {
             Ok(PopOutcome::Blocked(blocked)) => Some(blocked),
             Ok(PopOutcome::Reply(reply)) => {
                 self.reply_item(&reply).await;
                 None
             }
-            Err(error) => self.reply_error(&error, 1).map(|()| None)?,
+            Err(error) => reply_error(&mut self.reply, &error, 1).map(|()| None)?,
         };
         let indexes = [short_index_of(call.spec)];
-        self.record_commands((&commands, &indexes), started.elapsed(), &self.reply.bytes);
+        record_commands(&self.session, &commands, &indexes, started.elapsed(), &self.reply.bytes);
         let Some(mut blocked) = blocked else { return Ok(None) };
         let reply = match self.wait_for(blocked.served(), &mut call).await? {
             Ok(reply) => reply.map_err(unknown_outcome)?,
@@ -190,12 +191,10 @@ impl Client {
 
     /// Adds the reply to a pop. The client gets its item even if a disk is missing that it has asked for.
     async fn reply_item(&mut self, reply: &[u8]) {
-        self.wait_for_all_disks().await;
-        if reply.len() > REPLY_BUFFER_BYTES {
-            event_loop::leave().await;
-        }
+        wait_for_all_disks(&self.session).await;
+        placement::prepare_for(Work::Replies { bytes: reply.len() }).await;
         self.reply.bytes.extend_from_slice(reply);
-        self.count_write_replies();
+        self.usage.count_write_replies(&self.session.server, &self.reply);
     }
 
     /// Reads streams again after each of their changes, until there is an entry.
@@ -203,15 +202,17 @@ impl Client {
         &mut self,
         mut call: BlockingCall<'_>,
     ) -> io::Result<Option<Interruption>> {
-        self.resolve_last_ids(&mut call.args).await?;
-        let service = Arc::clone(&self.server.service);
+        resolve_last_ids(&self.session, &mut call.args).await?;
+        let service = Arc::clone(&self.session.server.service);
         let keys = call.spec.source_keys(&call.args);
         loop {
-            let seen =
-                service.key_revisions(self.database, &keys).await.map_err(unknown_outcome)?;
+            let seen = service
+                .key_revisions(self.session.database, &keys)
+                .await
+                .map_err(unknown_outcome)?;
             // The command was permitted when it arrived, but may not be any more.
-            if self.have_permissions_changed()
-                && let Some(text) = self.permission_error(call.spec, &call.args)
+            if self.session.have_permissions_changed()
+                && let Some(text) = self.session.permission_error(call.spec, &call.args)
             {
                 return Ok(Some(Interruption::Error(text)));
             }
@@ -220,8 +221,8 @@ impl Client {
                 return Ok(None);
             }
             self.reply.bytes.clear();
-            self.set_blocked(true);
-            let guard = service.block_read(self.database, seen);
+            self.session.set_blocked(true);
+            let guard = service.block_read(self.session.database, seen);
             if let Err(interruption) = self.wait_for(guard.woken(), &mut call).await? {
                 return Ok(Some(interruption));
             }
@@ -241,11 +242,14 @@ impl Client {
                 result = &mut event => return Ok(Ok(result)),
                 push = self.next_push() => push,
                 () = sleep_until_deadline(call.deadline) => break Interruption::TimedOut,
-                () = wait_for_disconnect(call.decoder, call.socket) => break Interruption::Disconnected,
-                () = wait_for_stop(call.stop) => break Interruption::Disconnected,
+                () = wait_for_disconnect(&mut call.transport.decoder, &call.transport.socket) => {
+                    break Interruption::Disconnected;
+                }
+                () = wait_for_stop(&mut call.transport.stop) => break Interruption::Disconnected,
             };
-            event_loop::leave().await;
-            match matches!(push, Push::Woken).then(|| self.control.take_unblock()).flatten() {
+            placement::prepare_for(Work::Pushes).await;
+            match matches!(push, Push::Woken).then(|| self.session.control.take_unblock()).flatten()
+            {
                 Some(Unblock::Error) => break Interruption::Error(UNBLOCKED.into()),
                 Some(_) => break Interruption::TimedOut,
                 None => {}
@@ -253,8 +257,8 @@ impl Client {
             if self.write_pushes(push) == NextStep::Close {
                 break Interruption::Disconnected;
             }
-            self.send(call.decoder, call.socket).await?;
-            if let Some(text) = self.permission_error(call.spec, &call.args) {
+            self.send(call.transport).await?;
+            if let Some(text) = self.session.permission_error(call.spec, &call.args) {
                 break Interruption::Error(text);
             }
         };
@@ -268,47 +272,45 @@ impl Client {
         &mut self,
         spec: Option<&'static CommandSpec>,
         args: Vec<Bytes>,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
-        let time_limit = self.server.node_server.limits.request_timeout;
+        let time_limit = self.session.server.node_server.limits.request_timeout;
         let mut response = pin!(self.respond(spec, args));
         tokio::select! {
             then = &mut response => then,
-            () = read_ahead(decoder, socket) => {
+            () = read_ahead(&mut transport.decoder, &transport.socket) => {
                 timeout(time_limit, response).await.unwrap_or(Ok(NextStep::Close))
             }
-            () = wait_for_stop(stop) => Ok(NextStep::Close),
+            () = wait_for_stop(&mut transport.stop) => Ok(NextStep::Close),
         }
     }
+}
 
-    /// Replaces `$` by the id of the last entry. Otherwise it would mean another entry at each try.
-    async fn resolve_last_ids(&mut self, args: &mut [Bytes]) -> io::Result<()> {
-        let Some(first) = args
-            .iter()
-            .position(|arg| equals_ignoring_case(arg, "streams"))
-            .map(|position| position + 1)
-        else {
-            return Ok(());
-        };
-        let count = (args.len() - first) / 2;
-        if !args[first + count..].iter().any(|arg| &arg[..] == b"$") {
-            return Ok(());
-        }
-        let budget = self.retry_budget();
-        let view = self
-            .server
-            .service
-            .read_view(budget)
-            .await
-            .map_err(|error| io::Error::other(error.to_string()))?;
-        for number in first..first + count {
-            if &args[number + count][..] == b"$" {
-                let last = store::last_stream_id(&view, self.database, &args[number]);
-                args[number + count] = last.map_err(|fault| io::Error::other(fault.to_string()))?;
-            }
-        }
-        Ok(())
+/// Replaces `$` by the id of the last entry. Otherwise it would mean another entry at each try.
+async fn resolve_last_ids(session: &Session, args: &mut [Bytes]) -> io::Result<()> {
+    let Some(first) = args
+        .iter()
+        .position(|arg| equals_ignoring_case(arg, "streams"))
+        .map(|position| position + 1)
+    else {
+        return Ok(());
+    };
+    let count = (args.len() - first) / 2;
+    if !args[first + count..].iter().any(|arg| &arg[..] == b"$") {
+        return Ok(());
     }
+    let budget = session.retry_budget();
+    let view = session
+        .server
+        .service
+        .read_view(budget)
+        .await
+        .map_err(|error| io::Error::other(error.to_string()))?;
+    for number in first..first + count {
+        if &args[number + count][..] == b"$" {
+            let last = store::last_stream_id(&view, session.database, &args[number]);
+            args[number + count] = last.map_err(|fault| io::Error::other(fault.to_string()))?;
+        }
+    }
+    Ok(())
 }

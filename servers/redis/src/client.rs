@@ -1,50 +1,44 @@
-//! [`Client`]: a Redis connection.
+//! [`Client`]: the task of a Redis connection, which reads requests, has them executed, and sends the replies.
 
 use std::{
-    collections::BTreeSet,
     io,
-    net::IpAddr,
     pin::pin,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
-use bytes::{Bytes, BytesMut};
-use event_loop::{Socket, sleep_until_deadline};
-use framework::level::ConsistencyLevel;
+use bytes::Bytes;
+use event_loop::sleep_until_deadline;
 use framework::{ClientInfo, server::wait_for_stop};
-use kernel::Index;
 use store::{
-    CommandArgs, ProtocolVersion, Reply, WatchedKey,
+    ProtocolVersion, Reply, SubscriptionKind,
     commands::{CommandSpec, lookup_command},
 };
-use store_service::{ArrivedPop, ChannelFilter, Subscription};
-use tokio::{
-    sync::{mpsc, watch},
-    time::{Instant, timeout},
-};
+use store_service::ArrivedPop;
+use tokio::{sync::mpsc, time::Instant};
 
 use super::{
-    Server,
     arrivals::{Arrival, ArrivalWaker},
-    backlog::Stall,
-    clients::{ClientControl, ClientState, Mail},
+    backlog,
+    clients::{ClientState, Listing, Mail},
     decoder::Decoder,
     disconnect::watch_disconnect,
-    limits::{ResourceUsage, SMALL_BYTES_MAX},
-    parts::{Pipeline, bytes_of},
-    stats::{index_of, short_index_of},
+    format::{lacks_format, wait_for_format},
+    limits::{self, ResourceUsage, SMALL_BYTES_MAX},
+    parts::Pipeline,
+    placement::{self, Placement, Work},
+    pubsub::Subscriptions,
+    reply_mode::ReplyMode,
+    session::Session,
+    slow_log::{logged_args, record_server_command},
+    stats::index_of,
+    supervision,
     sync::SyncOptions,
     time_slice::TimeSlice,
     tracking::Tracking,
-    transaction::Transaction,
+    transaction::{Transaction, TransactionState},
+    transport::{READ_BYTES, Transport, linger},
 };
-
-/// How many bytes are read at a time.
-const READ_BYTES: usize = 16 << 10;
 
 /// Fewer bytes of requests cannot have filled a read, so nothing else had arrived.
 const FULL_READ_BYTES_MIN: u64 = READ_BYTES as u64 / 4;
@@ -55,80 +49,38 @@ const PIPELINE_WAIT_MAX: Duration = Duration::from_millis(10);
 /// Replies are sent when the buffer has this many bytes.
 pub(super) const REPLY_BUFFER_BYTES: usize = 256 << 10;
 
-/// After this many requests for keys in a row, the task of a client moves to an event loop.
-const REQUESTS_BEFORE_LOOP: u64 = 8;
-
-/// A pop counts as so many of them. Only pops that the same executor reads have an exact order.
-const REQUESTS_PER_POP: u64 = REQUESTS_BEFORE_LOOP / 2;
-
-/// A pop with more arguments is too much work for an event loop, and so is watching more keys.
-const LOOP_ARGS_MAX: usize = 32;
-
-/// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
-/// not receive the last reply.
-const LINGER_TIME: Duration = Duration::from_secs(1);
-const LINGER_BYTES_MAX: usize = 64 << 20;
-
-/// Commands that the slow log leaves out: they contain passwords, or others that are noted themselves.
-const UNLOGGED: [&str; 3] = ["auth", "exec", "hello"];
-
-/// A Redis client.
+/// A Redis client. It coordinates its parts, and passes most command handlers only the parts that they need.
 pub(super) struct Client {
-    pub(super) server: Arc<Server>,
-    pub(super) number: u64,
-    pub(super) database: u8,
-    /// The user, if the store has users and the client is authenticated.
-    pub(super) user: Option<String>,
-    /// Changes when users or roles do.
-    pub(super) user_changes: Option<watch::Receiver<()>>,
-    /// The user name in the client's certificate.
-    pub(super) certificate_user: Option<String>,
-    pub(super) address: Option<IpAddr>,
-    pub(super) transaction: Option<Box<Transaction>>,
-    pub(super) watched: Vec<WatchedKey>,
-    pub(super) subscription: Option<Subscription>,
-    pub(super) filters: BTreeSet<ChannelFilter>,
-    /// True if the other nodes may not see the client's last subscriptions yet.
-    pub(super) has_unreported_channels: bool,
-    pub(super) tracking: Option<Tracking>,
-    /// The consistency level of the client's requests.
-    pub(super) level: ConsistencyLevel,
-    /// The last log entry that the client has seen at another node.
-    pub(super) last_seen: Index,
+    pub(super) session: Session,
+    pub(super) transaction: TransactionState,
+    pub(super) subscriptions: Subscriptions,
+    pub(super) tracking: Tracking,
+    pub(super) sync: SyncOptions,
     /// Requests that have no reply yet.
     pub(super) pipeline: Pipeline,
-    /// The present request if it is a pop that has its place, with the number of its arrival.
-    pub(super) arrived_pop: Option<Box<(ArrivedPop, u64)>>,
+    pub(super) request: CurrentRequest,
+    /// Replies that are not sent yet.
     pub(super) reply: Reply,
-    /// Becomes true when the client closes its side of the connection. It may have given up on its requests.
-    pub(super) has_disconnected: Arc<AtomicBool>,
-    /// Which replies the client wants (`CLIENT REPLY`).
     pub(super) reply_mode: ReplyMode,
-    /// The memory and the requests per second that the client uses.
-    pub(super) usage: ResourceUsage,
-    /// How other clients reach this one, and what they have sent.
-    pub(super) control: Arc<ClientControl>,
+    /// What other clients have sent to this client.
     pub(super) mail: mpsc::UnboundedReceiver<Mail>,
-    /// The state that `CLIENT LIST` shows.
-    pub(super) published: ClientState,
-    /// True if requests in the pipeline may have changed that state.
-    pub(super) has_unpublished_state: bool,
-    pub(super) sync: SyncOptions,
-    /// True after `MONITOR`.
-    pub(super) is_monitor: bool,
-    /// True after `CLIENT NO-EVICT on`.
-    pub(super) is_protected: bool,
-    /// True while commands of a transaction or a pipeline run that must not wait.
-    pub(super) is_executing: bool,
-    /// True if such a command has ended the connection.
-    pub(super) is_closing: bool,
-    /// True while a request is decoded, but neither in the pipeline nor answered.
-    pub(super) has_open_request: bool,
-    /// The error for all further requests, if too many have waited.
-    pub(super) backlog_error: Option<(String, Stall)>,
-    /// The number of requests for keys in a row.
-    key_requests: u64,
+    pub(super) usage: ResourceUsage,
+    pub(super) placement: Placement,
+    pub(super) listing: Listing,
     uncounted: RequestCount,
+}
+
+/// The progress of the request that is being handled.
+#[derive(Default)]
+pub(super) struct CurrentRequest {
+    /// True while the request is decoded, but neither in the pipeline nor answered.
+    is_open: bool,
+    /// The request if it is a pop that is queued in the service, with the number of its arrival.
+    pub(super) arrived_pop: Option<Box<(ArrivedPop, u64)>>,
+    /// True while a deferred command of a transaction or a pipeline runs. Such a command must not wait.
+    pub(super) is_deferred: bool,
+    /// True if a deferred command has ended the connection.
+    pub(super) closes_connection: bool,
 }
 
 /// Requests that the statistics do not have yet. They are added once for each pipeline.
@@ -137,17 +89,6 @@ struct RequestCount {
     requests: u64,
     bytes: u64,
     last_command: Option<&'static CommandSpec>,
-}
-
-/// Which replies a client wants (`CLIENT REPLY`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ReplyMode {
-    On,
-    /// All but the next one.
-    SkipNext,
-    /// All but the reply to `CLIENT REPLY SKIP` itself and the next one.
-    SkipThisAndNext,
-    Off,
 }
 
 /// Whether a client is served further after a request.
@@ -159,82 +100,49 @@ pub(super) enum NextStep {
 
 impl Client {
     pub(super) fn new(
-        server: Arc<Server>,
-        number: u64,
+        session: Session,
         client_info: &ClientInfo,
-        (control, mail): (Arc<ClientControl>, mpsc::UnboundedReceiver<Mail>),
+        mail: mpsc::UnboundedReceiver<Mail>,
     ) -> Self {
-        let mut client = Self {
-            user_changes: server.user_changes(),
-            usage: ResourceUsage::new(&server.node_server, client_info),
-            server,
-            number,
-            database: 0,
-            user: None,
-            certificate_user: client_info.name().map(str::to_owned),
-            address: client_info.address,
-            transaction: None,
-            watched: Vec::new(),
-            subscription: None,
-            filters: BTreeSet::new(),
-            has_unreported_channels: false,
-            tracking: None,
-            level: ConsistencyLevel::default(),
-            last_seen: Index(0),
-            pipeline: Pipeline::default(),
-            arrived_pop: None,
-            reply: Reply::new(ProtocolVersion::Resp2),
-            has_disconnected: Arc::default(),
-            reply_mode: ReplyMode::On,
-            control,
-            mail,
-            published: ClientState::default(),
-            has_unpublished_state: false,
+        Self {
+            usage: ResourceUsage::new(&session.server.node_server, client_info),
+            session,
+            transaction: TransactionState::default(),
+            subscriptions: Subscriptions::default(),
+            tracking: Tracking::default(),
             sync: SyncOptions::default(),
-            is_monitor: false,
-            is_protected: false,
-            is_executing: false,
-            is_closing: false,
-            has_open_request: false,
-            backlog_error: None,
-            key_requests: 0,
+            pipeline: Pipeline::default(),
+            request: CurrentRequest::default(),
+            reply: Reply::new(ProtocolVersion::Resp2),
+            reply_mode: ReplyMode::On,
+            mail,
+            placement: Placement::default(),
+            listing: Listing::default(),
             uncounted: RequestCount::default(),
-        };
-        client.user = client.initial_user();
-        client.level = client.default_level();
-        if let Some(user) = client.user.clone() {
-            client.update_entry(|entry| entry.user = user);
         }
-        client
     }
 
     /// Serves the client until it disconnects or has to be disconnected.
-    pub(super) async fn run(
-        mut self,
-        socket: Socket,
-        mut stop: watch::Receiver<bool>,
-    ) -> io::Result<()> {
-        socket.set_idle_timeouts(self.server.node_server.limits.client_timeout);
-        let mut decoder = Decoder::default();
-        let result = self.converse(&mut decoder, &socket, &mut stop).await;
-        event_loop::leave().await;
+    pub(super) async fn run(mut self, mut transport: Transport) -> io::Result<()> {
+        transport.socket.set_idle_timeouts(self.session.server.node_server.limits.client_timeout);
+        let result = self.converse(&mut transport).await;
+        placement::prepare_for(Work::Disconnect).await;
         if let Err(error) = result {
-            self.handle_failure(error, &mut decoder, &socket).await?;
+            self.handle_failure(error, &mut transport).await?;
         }
         // The client must not count as connected any more while it reads the last reply.
-        drop((self, decoder));
-        linger(&socket).await
+        drop((self, transport.decoder));
+        linger(&transport.socket).await
     }
 
     /// Logs why a client that does not read is disconnected, and tells it if that is possible.
     async fn handle_failure(
         &mut self,
         error: io::Error,
-        decoder: &mut Decoder,
-        socket: &Socket,
+        transport: &mut Transport,
     ) -> io::Result<()> {
-        let address = self.address.map(|address| address.to_string()).unwrap_or_default();
-        let Some((text, stall)) = self.backlog_error.take() else {
+        let address = self.session.address.map(|address| address.to_string()).unwrap_or_default();
+        let Some((text, stall)) = transport.backlog_error.take() else {
             if error.kind() == io::ErrorKind::TimedOut && !self.reply.bytes.is_empty() {
                 tracing::warn!(
                     "The Redis client at {address} is disconnected: it has not read its replies within \
@@ -246,50 +154,61 @@ impl Client {
         tracing::warn!(
             "The rest of a pipeline of the Redis client at {address} is refused: {text}"
         );
-        self.refuse_backlog(&text, stall, decoder, socket).await
+        let unanswered = self.pipeline.clear() + usize::from(self.request.is_open);
+        backlog::refuse_backlog(
+            &mut self.usage,
+            &mut self.reply,
+            &text,
+            stall,
+            unanswered,
+            transport,
+        )
+        .await
     }
 
     /// Reads requests and sends replies until the connection is to be closed.
-    async fn converse(
-        &mut self,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
-    ) -> io::Result<()> {
-        let waker = ArrivalWaker::new(Arc::clone(&self.server.arrivals));
+    async fn converse(&mut self, transport: &mut Transport) -> io::Result<()> {
+        let waker = ArrivalWaker::new(Arc::clone(&self.session.server.arrivals));
         let mut arrival = None;
         loop {
-            let mut next_step = self.handle_requests(arrival.take(), decoder, socket, stop).await?;
+            let mut next_step = self.handle_requests(arrival.take(), transport).await?;
             if next_step == NextStep::Continue {
                 next_step = self.write_queued_invalidations();
             }
-            let received_before = decoder.received.len();
-            self.send(decoder, socket).await?;
-            if let Some(invalidations) = self.invalidations() {
+            let received_before = transport.decoder.received.len();
+            self.send(transport).await?;
+            if let Some(invalidations) = self.tracking.invalidations() {
                 invalidations.confirm_sent();
             }
             if next_step == NextStep::Close {
                 return Ok(());
             }
-            if decoder.received.len() > received_before {
+            if transport.decoder.received.len() > received_before {
                 continue;
             }
-            if !self.reserve_request_memory(decoder, stop).await {
+            let request_bytes = self.request_bytes(&transport.decoder);
+            let server = &self.session.server;
+            let reserving = self.usage.reserve_request_memory(
+                server,
+                &mut self.reply,
+                request_bytes,
+                transport,
+            );
+            if !reserving.await {
                 break;
             }
-            self.join_loop_if_due(decoder, socket).await;
+            self.placement.join_loop_if_due(&self.session, transport, self.expects_pushes()).await;
+
+            let Transport { socket, decoder, stop, .. } = transport;
             decoder.received.reserve(decoder.missing_bytes().clamp(READ_BYTES, 1 << 20));
-            let deadline = decoder.deadline(self.server.node_server.limits.client_timeout);
-            match self
-                .control
-                .unless_interrupted(socket.read(&mut decoder.received), deadline)
-                .await
-            {
+            let deadline = decoder.deadline(server.node_server.limits.client_timeout);
+            let reading = socket.read(&mut decoder.received);
+            match self.session.control.unless_interrupted(reading, deadline).await {
                 Some(Ok(1..)) => continue,
                 Some(end) => return end.map(drop),
-                None => event_loop::leave().await,
+                None => placement::prepare_for(Work::Pushes).await,
             }
-            if self.control.is_killed() {
+            if self.session.control.is_killed() {
                 return Ok(());
             }
             let push = tokio::select! {
@@ -301,81 +220,59 @@ impl Client {
                     }
                     continue;
                 }
-                () = sleep_until_deadline(deadline) => break self.reply_too_slow(),
+                () = sleep_until_deadline(deadline) => break limits::reply_too_slow(&mut self.reply),
                 () = wait_for_stop(stop) => return Ok(()),
             };
             if self.write_pushes(push) == NextStep::Close {
                 break;
             }
         }
-        self.send(decoder, socket).await
+        self.send(transport).await
     }
 
-    async fn join_loop_if_due(&mut self, decoder: &Decoder, socket: &Socket) {
-        if event_loop::is_current() {
-            self.key_requests = 0;
-        } else if self.may_join_loop() && decoder.received.len() <= SMALL_BYTES_MAX {
-            self.key_requests = 0;
-            socket.enter_event_loop().await;
-            self.control.register_task().await;
-        }
-    }
-
-    /// Continues on tokio's threads until the client has sent only short requests for a while.
-    pub(super) async fn leave_loop(&mut self) {
-        self.key_requests = 0;
-        event_loop::leave().await;
-    }
-
-    /// True if the client has only used keys for a while, at the default consistency level, and expects no pushes.
-    fn may_join_loop(&self) -> bool {
-        self.key_requests >= REQUESTS_BEFORE_LOOP
-            && self.subscription.is_none()
-            && self.tracking.is_none()
-            && self.level == ConsistencyLevel::default()
-            && !self.is_monitor
-            && !self.server.supervision.is_active()
+    const fn expects_pushes(&self) -> bool {
+        self.subscriptions.is_active() || self.tracking.is_on() || self.listing.is_monitor
     }
 
     /// Sends the replies. Reads ahead meanwhile: a client that sends many requests before it reads replies would
     /// otherwise block, and so would this node.
-    pub(super) async fn send(&mut self, decoder: &mut Decoder, socket: &Socket) -> io::Result<()> {
+    pub(super) async fn send(&mut self, transport: &mut Transport) -> io::Result<()> {
         if self.reply.bytes.is_empty() {
             return Ok(());
         }
         // A subscriber may publish at another node as soon as it has the confirmation, and count the receivers.
-        if std::mem::take(&mut self.has_unreported_channels) {
-            self.server.service.wait_until_reported().await;
+        if self.subscriptions.take_unreported_change() {
+            self.session.server.service.wait_until_reported().await;
         }
-        self.write_replies(decoder, socket).await?;
+        backlog::write_replies(&self.session, &mut self.usage, &mut self.reply, transport).await?;
         self.reply.bytes.clear();
         self.reply.bytes.shrink_to(SMALL_BYTES_MAX);
-        self.usage.replies.resize(0);
-        self.usage.excess_replies = None;
+        self.usage.release_replies();
         Ok(())
     }
 
     /// Executes the pipeline. Replies are sent when there are many, and after each command that takes long, which also
     /// shows whether the client is still connected.
-    async fn drain_pipeline(&mut self, decoder: &mut Decoder, socket: &Socket) -> io::Result<()> {
+    async fn drain_pipeline(&mut self, transport: &mut Transport) -> io::Result<()> {
         self.publish_request_count();
         let mut time_slice = TimeSlice::default();
         while !self.pipeline.is_empty() {
             // The applier has a budget of its own for the reads in an entry.
             let may_be_long = self.pipeline.is_long_running && !self.pipeline.has_writes;
-            let has_disconnected = Arc::clone(&self.has_disconnected);
-            watch_disconnect(pin!(self.execute_pipeline()), &has_disconnected, decoder, socket)
-                .await?;
-            if !self.pipeline.is_empty() || may_be_long && self.reply.bytes.len() > SMALL_BYTES_MAX
-            {
-                self.leave_loop().await;
-            }
+            let has_disconnected = Arc::clone(&self.session.has_disconnected);
+            watch_disconnect(pin!(self.execute_pipeline()), &has_disconnected, transport).await?;
+            let rest = Work::RestOfPipeline {
+                has_requests: !self.pipeline.is_empty(),
+                had_long_reads: may_be_long,
+                reply_bytes: self.reply.bytes.len(),
+            };
+            self.placement.prepare_for_recurring(rest).await;
             if !event_loop::is_current() && (may_be_long || !self.pipeline.is_empty()) {
-                self.send(decoder, socket).await?;
+                self.send(transport).await?;
                 time_slice.yield_if_used().await;
             }
         }
-        if std::mem::take(&mut self.has_unpublished_state) {
+        if std::mem::take(&mut self.listing.is_stale) {
             self.publish_state();
         }
         Ok(())
@@ -385,60 +282,56 @@ impl Client {
     async fn handle_requests(
         &mut self,
         mut arrival: Option<Arrival>,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
         let mut time_slice = TimeSlice::default();
         loop {
-            if decoder.received.len() >= event_loop::READ_BYTES_MAX {
-                event_loop::leave().await;
-            }
+            placement::prepare_for(Work::Requests { bytes: transport.decoder.received.len() })
+                .await;
             // Other clients may wait for the memory of a backlog.
-            self.usage.requests.shrink(self.request_bytes(decoder));
+            self.usage.requests.shrink(self.request_bytes(&transport.decoder));
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
                 arrival = None;
-                self.send(decoder, socket).await?;
+                self.send(transport).await?;
             }
-            let args = match decoder.next(self.must_authenticate()) {
+            let args = match transport.decoder.next(self.session.must_authenticate()) {
                 Ok(Some(args)) => args,
                 Ok(None) => {
                     arrival = None;
-                    if self.may_extend_pipeline(decoder)
-                        && !*stop.borrow()
-                        && self.read_rest_of_pipeline(decoder, socket).await
+                    if self.may_extend_pipeline(&transport.decoder)
+                        && !*transport.stop.borrow()
+                        && self.read_rest_of_pipeline(transport).await
                     {
                         continue;
                     }
-                    let received_before = decoder.received.len();
-                    self.drain_pipeline(decoder, socket).await?;
+                    let received_before = transport.decoder.received.len();
+                    self.drain_pipeline(transport).await?;
                     // More requests may have arrived meanwhile.
-                    if decoder.received.len() == received_before {
+                    if transport.decoder.received.len() == received_before {
                         return Ok(NextStep::Continue);
                     }
                     // A client that never pauses must get its replies too.
-                    self.send(decoder, socket).await?;
-                    if self.control.is_killed() || *stop.borrow() {
+                    self.send(transport).await?;
+                    if self.session.control.is_killed() || *transport.stop.borrow() {
                         return Ok(NextStep::Close);
                     }
                     continue;
                 }
                 Err(problem) => {
                     drop(arrival);
-                    self.drain_pipeline(decoder, socket).await?;
+                    self.drain_pipeline(transport).await?;
                     self.reply.error(format!("ERR Protocol error: {problem}").as_bytes());
                     return Ok(NextStep::Close);
                 }
             };
-            self.has_open_request = true;
+            self.request.is_open = true;
             let spec = lookup_command(&args[0]);
             self.record_request(spec, &args);
             self.enqueue_at_once(spec, &args, arrival.take());
-            let request = (spec, args, &mut time_slice);
-            let next_step = self.dispatch(request, decoder, socket, stop).await?;
-            self.has_open_request = false;
-            self.arrived_pop = None;
-            if next_step == NextStep::Close || self.is_closing {
+            let next_step = self.dispatch(spec, args, &mut time_slice, transport).await?;
+            self.request.is_open = false;
+            self.request.arrived_pop = None;
+            if next_step == NextStep::Close || self.request.closes_connection {
                 return Ok(NextStep::Close);
             }
         }
@@ -447,53 +340,57 @@ impl Client {
     /// Adds a request to the pipeline, or handles it after the pipeline.
     async fn dispatch(
         &mut self,
-        (spec, args, time_slice): (Option<&'static CommandSpec>, Vec<Bytes>, &mut TimeSlice),
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        spec: Option<&'static CommandSpec>,
+        args: Vec<Bytes>,
+        time_slice: &mut TimeSlice,
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
-        if self.server.supervision.is_active() {
-            self.arrived_pop = None;
-            if self.supervise((spec, &args), decoder, socket, stop).await? == NextStep::Close {
+        if self.session.server.supervision.is_active() {
+            self.request.arrived_pop = None;
+            if self.supervise(spec, &args, transport).await? == NextStep::Close {
                 return Ok(NextStep::Close);
             }
         }
-        let is_over_rate = self.is_over_rate(spec).await;
+        let is_over_rate = self.usage.is_over_rate(spec).await;
         if let Some(spec) = spec
-            && self.arrived_pop.is_some()
+            && self.request.arrived_pop.is_some()
             && !is_over_rate
         {
-            let next_step = self.handle_pop(spec, args, decoder, socket, stop).await?;
+            let next_step = self.handle_pop(spec, args, transport).await?;
             if !event_loop::is_current() {
                 time_slice.yield_if_used().await;
             }
             return Ok(next_step);
         }
         if !is_over_rate && self.is_short_watch(spec, &args) {
-            self.drain_pipeline(decoder, socket).await?;
-            self.key_requests += 1;
-            return self.handle_request(spec, args, decoder, socket, stop).await;
+            self.drain_pipeline(transport).await?;
+            self.placement.count_key_request();
+            return self.handle_request(spec, args, transport).await;
         }
-        let admission = self.admission(spec, &args).filter(|_| !is_over_rate);
+        let admission = if is_over_rate { None } else { self.admission(spec, &args) };
         let bytes = admission.map_or(0, |admission| self.admitted_bytes(admission, &args));
-        if admission.is_none() || !self.pipeline.has_room_for(bytes) {
-            event_loop::leave().await;
-            self.drain_pipeline(decoder, socket).await?;
-        } else if bytes >= event_loop::READ_BYTES_MAX {
-            event_loop::leave().await;
+        let joins_pipeline = admission.is_some() && self.pipeline.has_room_for(bytes);
+        let work = match admission {
+            Some(_) if joins_pipeline => Work::Requests { bytes },
+            Some(_) => Work::LargePipeline,
+            None => Work::Command,
+        };
+        placement::prepare_for(work).await;
+        if !joins_pipeline {
+            self.drain_pipeline(transport).await?;
         }
         if is_over_rate {
-            self.refuse_over_rate();
+            limits::refuse_over_rate(&mut self.transaction, &mut self.reply);
         } else if let Some(admission) = admission {
             self.admit(admission, args, bytes);
-            self.key_requests += 1;
-            self.has_open_request = false;
+            self.placement.count_key_request();
+            self.request.is_open = false;
             if self.pipeline.is_closed {
-                self.drain_pipeline(decoder, socket).await?;
+                self.drain_pipeline(transport).await?;
             }
         } else {
-            self.key_requests = 0;
-            let next_step = self.handle_request(spec, args, decoder, socket, stop).await?;
+            self.placement.restart_count();
+            let next_step = self.handle_request(spec, args, transport).await?;
             time_slice.yield_if_used().await;
             return Ok(next_step);
         }
@@ -503,8 +400,7 @@ impl Client {
     /// True for a `WATCH` that may stay on an event loop.
     fn is_short_watch(&self, spec: Option<&'static CommandSpec>, args: &[Bytes]) -> bool {
         spec.is_some_and(|spec| spec.name == "watch" && !self.needs_only_connection(spec, args))
-            && is_short(args)
-            && self.watched.len() <= LOOP_ARGS_MAX
+            && Work::Watch { args, watched_keys: self.transaction.watched().len() }.fits_on_loop()
     }
 
     /// Handles a pop that has its place. It may wait on the first event loop.
@@ -512,23 +408,19 @@ impl Client {
         &mut self,
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
         self.publish_request_count();
-        self.control.is_consumer.store(true, Ordering::Relaxed);
-        let is_short = is_short(&args);
-        if !is_short || !matches!(event_loop::number_and_connections(), Some((0, _))) {
-            event_loop::leave().await;
-        }
-        let next_step = self.handle_request(Some(spec), args, decoder, socket, stop).await?;
-        self.arrived_pop = None;
+        self.session.control.is_consumer.store(true, Ordering::Relaxed);
+        let is_short = placement::is_short(&args);
+        placement::prepare_for(Work::Pop { args: &args }).await;
+        let next_step = self.handle_request(Some(spec), args, transport).await?;
+        self.request.arrived_pop = None;
         // The task moves before the reply, or the next pop could be overtaken meanwhile.
         if is_short && next_step == NextStep::Continue && self.reply.bytes.len() <= SMALL_BYTES_MAX
         {
-            self.key_requests += REQUESTS_PER_POP;
-            self.join_loop_if_due(decoder, socket).await;
+            self.placement.count_pop();
+            self.placement.join_loop_if_due(&self.session, transport, self.expects_pushes()).await;
         }
         Ok(next_step)
     }
@@ -539,22 +431,23 @@ impl Client {
             && !self.pipeline.is_empty()
             && self.pipeline.has_room_for(decoder.received.len() + decoder.missing_bytes())
             && self.reply.bytes.len() <= SMALL_BYTES_MAX
-            && !self.control.is_killed()
+            && !self.session.control.is_killed()
     }
 
     /// Reads what else has arrived, and waits briefly for the rest of a request. False if there is nothing.
-    async fn read_rest_of_pipeline(&mut self, decoder: &mut Decoder, socket: &Socket) -> bool {
-        let is_coming = !decoder.received.is_empty() || socket.has_unread_bytes();
+    async fn read_rest_of_pipeline(&mut self, transport: &mut Transport) -> bool {
+        let is_coming =
+            !transport.decoder.received.is_empty() || transport.socket.has_unread_bytes();
         if !is_coming && event_loop::is_current()
-            || !self.usage.requests.resize(self.request_bytes(decoder))
+            || !self.usage.requests.resize(self.request_bytes(&transport.decoder))
         {
             return false;
         }
         let first_wait = *self.pipeline.waits_since.get_or_insert_with(std::time::Instant::now);
-        decoder.received.reserve(READ_BYTES);
+        transport.decoder.received.reserve(READ_BYTES);
         tokio::select! {
             biased;
-            read = socket.read(&mut decoder.received) => matches!(read, Ok(1..)),
+            read = transport.socket.read(&mut transport.decoder.received) => matches!(read, Ok(1..)),
             // That one attempt has found what TLS had buffered.
             () = std::future::ready(()), if !is_coming => false,
             () = event_loop::sleep_until(first_wait + PIPELINE_WAIT_MAX) => false,
@@ -564,25 +457,27 @@ impl Client {
     /// Holds a request back while clients are paused, and shows it to monitors.
     async fn supervise(
         &mut self,
-        (spec, args): (Option<&'static CommandSpec>, &[Bytes]),
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        spec: Option<&'static CommandSpec>,
+        args: &[Bytes],
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
-        event_loop::leave().await;
-        if self.is_paused(spec) {
-            self.drain_pipeline(decoder, socket).await?;
-            self.send(decoder, socket).await?;
-            if self.wait_while_paused(spec, decoder, socket, stop).await == NextStep::Close {
+        placement::prepare_for(Work::Observers).await;
+        let writes = spec.is_some_and(|spec| self.transaction.is_write(spec));
+        if supervision::is_paused(&self.session.server, writes) {
+            self.drain_pipeline(transport).await?;
+            self.send(transport).await?;
+            if supervision::wait_while_paused(&self.session, writes, transport).await
+                == NextStep::Close
+            {
                 return Ok(NextStep::Close);
             }
         }
-        self.show_to_monitors(spec, args);
+        supervision::show_to_monitors(&self.session, spec, args);
         Ok(NextStep::Continue)
     }
 
-    pub(super) fn record_request(&mut self, spec: Option<&'static CommandSpec>, args: &[Bytes]) {
-        if let Some(invalidations) = self.invalidations() {
+    fn record_request(&mut self, spec: Option<&'static CommandSpec>, args: &[Bytes]) {
+        if let Some(invalidations) = self.tracking.invalidations() {
             invalidations.set_idle(false);
         }
         self.uncounted.requests += 1;
@@ -593,11 +488,12 @@ impl Client {
 
     fn publish_request_count(&mut self) {
         let RequestCount { requests, bytes, last_command } = std::mem::take(&mut self.uncounted);
-        self.server.stats.command_count.fetch_add(requests, Ordering::Relaxed);
-        self.server.node_server.traffic.batched_commands.fetch_add(requests, Ordering::Relaxed);
-        self.server.stats.input_bytes.fetch_add(bytes, Ordering::Relaxed);
+        let server = &self.session.server;
+        server.stats.command_count.fetch_add(requests, Ordering::Relaxed);
+        server.node_server.traffic.batched_commands.fetch_add(requests, Ordering::Relaxed);
+        server.stats.input_bytes.fetch_add(bytes, Ordering::Relaxed);
         if let Some(spec) = last_command {
-            self.control.record_command(index_of(spec));
+            self.session.control.record_command(index_of(spec));
         }
     }
 
@@ -606,90 +502,73 @@ impl Client {
         &mut self,
         spec: Option<&'static CommandSpec>,
         args: Vec<Bytes>,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
+        transport: &mut Transport,
     ) -> io::Result<NextStep> {
-        if spec.is_some_and(|spec| self.lacks_format(spec, &args)) {
-            self.wait_for_format(decoder, socket).await;
+        if spec.is_some_and(|spec| lacks_format(&self.session.server, spec, &args)) {
+            wait_for_format(&self.session, &self.reply, transport).await;
         }
         if self.sync.is_export()
             && spec.is_some_and(|spec| spec.name == "sync" && self.is_allowed(spec, &args))
         {
-            return self.send_rdb(decoder, socket, stop).await;
+            return self.send_rdb(transport).await;
         }
         let blocks = spec.is_some_and(|spec| self.blocks(spec, &args));
         if blocks {
-            self.send(decoder, socket).await?;
+            self.send(transport).await?;
         }
         let begin = self.reply.bytes.len();
         let started = Instant::now();
-        let logged = Self::logged_args(spec, &args);
+        let logged = logged_args(spec, &args);
         let then = match spec {
-            Some(spec) if blocks => self.run_blocking(spec, args, decoder, socket, stop).await?,
+            Some(spec) if blocks => self.run_blocking(spec, args, transport).await?,
             // `WAIT` and `WAITAOF` may wait for disks forever.
             Some(spec) if spec.waits_for_replicas() => {
-                self.respond_while_connected(Some(spec), args, decoder, socket, stop).await?
+                self.respond_while_connected(Some(spec), args, transport).await?
             }
             _ => {
-                let has_disconnected = Arc::clone(&self.has_disconnected);
-                watch_disconnect(self.respond(spec, args), &has_disconnected, decoder, socket)
-                    .await?
+                let has_disconnected = Arc::clone(&self.session.has_disconnected);
+                watch_disconnect(self.respond(spec, args), &has_disconnected, transport).await?
             }
         };
-        self.record_server_command((spec, logged), started.elapsed(), begin);
+        record_server_command(&self.session, &self.reply, spec, logged, started.elapsed(), begin);
         self.publish_state();
         // Confirmations of subscriptions are pushes, which are not suppressed.
         let is_push = |spec: &CommandSpec| spec.changes_subscriptions();
         if (!spec.is_some_and(is_push) || self.reply.bytes.get(begin) == Some(&b'-'))
-            && self.mutes_next_reply()
+            && self.reply_mode.mutes_next_reply()
         {
             self.reply.bytes.truncate(begin);
         }
         Ok(then)
     }
 
-    /// The request if it is a command of the server that the slow log notes.
-    pub(super) fn logged_args(spec: Option<&CommandSpec>, args: &[Bytes]) -> Option<CommandArgs> {
-        let is_logged = |spec: &&CommandSpec| {
-            !spec.runs_in_store() && !spec.waits_for_replicas() && !UNLOGGED.contains(&spec.name)
-        };
-        spec.filter(is_logged).map(|_| CommandArgs(args.to_vec()))
+    /// Updates what `CLIENT LIST` shows of the connection.
+    pub(super) fn publish_state(&mut self) {
+        let state = self.state();
+        self.listing.publish(state, &self.session.control);
     }
 
-    /// Counts a request if it is a command of the server. Its reply begins at `begin`.
-    pub(super) fn record_server_command(
-        &self,
-        (spec, logged): (Option<&'static CommandSpec>, Option<CommandArgs>),
-        took: Duration,
-        begin: usize,
-    ) {
-        if let Some(spec) = spec.filter(|spec| !spec.runs_in_store()) {
-            self.server.stats.record(&[short_index_of(spec)], took, &self.reply.bytes[begin..]);
-            self.record_slowness(logged.as_slice(), took);
+    /// What `CLIENT LIST` shows of this connection.
+    fn state(&self) -> ClientState {
+        let count = |kind| self.subscriptions.count_of(kind);
+        let kinds = [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard];
+        ClientState {
+            database: self.session.database,
+            version: if self.reply.version == ProtocolVersion::Resp2 { 2 } else { 3 },
+            subscriptions: kinds.map(count),
+            queued: self.transaction.open().map(Transaction::len),
+            watched: self.transaction.watched().len(),
+            is_monitor: self.listing.is_monitor,
+            is_protected: self.listing.is_protected,
+            is_tracking: self.tracking.is_on(),
+            is_broadcast: !self.tracking.prefixes().is_empty(),
+            redirect: self.tracking.redirect(),
         }
     }
-}
 
-/// True if an event loop may look up all keys of a request.
-fn is_short(args: &[Bytes]) -> bool {
-    args.len() <= LOOP_ARGS_MAX && bytes_of(args) <= SMALL_BYTES_MAX
-}
-
-/// Closes this side of the connection, and reads on until the client has had time to receive the last reply.
-async fn linger(socket: &Socket) -> io::Result<()> {
-    socket.shutdown().await?;
-    let drain = async {
-        let mut buffer = BytesMut::with_capacity(READ_BYTES);
-        let mut total = 0;
-        while total < LINGER_BYTES_MAX
-            && let Ok(count @ 1..) = socket.read(&mut buffer).await
-        {
-            total += count;
-            buffer.clear();
-        }
-    };
-    // The client had enough time.
-    let _ = timeout(LINGER_TIME, drain).await;
-    Ok(())
+    /// The memory of requests that are not executed yet, and of subscriptions, in bytes.
+    fn request_bytes(&self, decoder: &Decoder) -> usize {
+        let queued = self.transaction.open().map_or(0, |transaction| transaction.bytes);
+        decoder.received.len() + self.pipeline.bytes + queued + self.subscriptions.memory_bytes()
+    }
 }

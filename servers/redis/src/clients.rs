@@ -189,6 +189,28 @@ pub(super) struct ClientState {
     pub(super) redirect: Option<u64>,
 }
 
+/// A client's own side of `CLIENT LIST`: its flags, and the state that it has last published to other clients.
+#[derive(Debug, Default)]
+pub(super) struct Listing {
+    published: ClientState,
+    /// True if requests in the pipeline may have changed the state since it was published.
+    pub(super) is_stale: bool,
+    /// True after `MONITOR`.
+    pub(super) is_monitor: bool,
+    /// True after `CLIENT NO-EVICT on`.
+    pub(super) is_protected: bool,
+}
+
+impl Listing {
+    /// Shows `state` to other clients. Takes the lock only if the state has changed.
+    pub(super) fn publish(&mut self, state: ClientState, control: &ClientControl) {
+        if state != self.published {
+            self.published = state;
+            control.set_state(state);
+        }
+    }
+}
+
 /// A client's entry in `CLIENT LIST`.
 #[derive(Clone, Debug)]
 pub(super) struct ClientEntry {

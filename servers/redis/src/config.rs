@@ -10,10 +10,10 @@ use std::{
 };
 
 use bytes::Bytes;
-use store::{Command, Eviction, PubSubMessage, RespItem, Setting, glob};
+use store::{Command, Eviction, PubSubMessage, Reply, RespItem, Setting, glob};
 use store_service::StoreService;
 
-use super::{Server, client::Client};
+use super::{Server, connection::unknown_subcommand, pipeline::reply_error};
 
 /// The time limit of an entry that evicts keys.
 const EVICTION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -68,126 +68,121 @@ const NODE_SETTINGS: [NodeSetting; 3] = [
     NodeSetting { name: "slowlog-max-len", least: 0, value: |server| &server.slow_log.length_max },
 ];
 
-impl Client {
-    pub(super) async fn config(&mut self, args: &[Bytes]) -> io::Result<()> {
-        match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
-            (b"get", patterns @ [_, ..]) => self.config_get(patterns).await,
-            (b"set", pairs) if !pairs.is_empty() && pairs.len().is_multiple_of(2) => {
-                self.config_set(pairs).await
-            }
-            (b"resetstat", []) => {
-                self.server.stats.reset();
-                self.reply.ok();
-                Ok(())
-            }
-            // Settings are stored with the data.
-            (b"rewrite", []) => {
-                self.reply.ok();
-                Ok(())
-            }
-            _ => {
-                self.unknown_subcommand("CONFIG", &args[1]);
-                Ok(())
-            }
+pub(super) async fn execute(server: &Server, reply: &mut Reply, args: &[Bytes]) -> io::Result<()> {
+    match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
+        (b"get", patterns @ [_, ..]) => config_get(server, reply, patterns).await,
+        (b"set", pairs) if !pairs.is_empty() && pairs.len().is_multiple_of(2) => {
+            config_set(server, reply, pairs).await
+        }
+        (b"resetstat", []) => {
+            server.stats.reset();
+            reply.ok();
+            Ok(())
+        }
+        // Settings are stored with the data.
+        (b"rewrite", []) => {
+            reply.ok();
+            Ok(())
+        }
+        _ => {
+            unknown_subcommand(reply, "CONFIG", &args[1]);
+            Ok(())
         }
     }
+}
 
-    async fn config_get(&mut self, patterns: &[Bytes]) -> io::Result<()> {
-        let timeout = self.server.node_server.limits.request_timeout;
-        let view = match self.server.service.read_view(timeout).await {
-            Ok(view) => view,
-            Err(error) => return self.reply_error(&error, 1),
-        };
-        let info = store::store_info(&view).map_err(|fault| io::Error::other(fault.to_string()))?;
-        let store_settings = info.settings;
-        let mut settings: Vec<(&str, String)> =
-            FIXED.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
-        let clients = self.server.node_server.limits.connections_max.to_string();
-        settings.retain(|(name, _)| *name != "maxclients");
-        settings.push(("maxclients", clients));
-        settings.push(("maxmemory", store_settings.memory_bytes_max.to_string()));
-        settings.push(("maxmemory-policy", store_settings.eviction.name().to_owned()));
-        settings.push((
-            "notify-keyspace-events",
-            PubSubMessage::format_event_classes(store_settings.events),
-        ));
-        for NodeSetting { name, value, .. } in NODE_SETTINGS {
-            settings.push((name, value(&self.server).load(Ordering::Relaxed).to_string()));
-        }
-        let is_selected = |(name, _): &&(&str, String)| {
-            patterns
-                .iter()
-                .any(|pattern| glob::matches(&pattern.to_ascii_lowercase(), name.as_bytes()))
-        };
-        let selected: Vec<_> = settings.iter().filter(is_selected).collect();
-        self.reply.map(selected.len() as u64);
-        for (name, value) in selected {
-            // As in Redis, a name is returned as it was asked for.
-            let asked =
-                patterns.iter().find(|pattern| pattern.eq_ignore_ascii_case(name.as_bytes()));
-            self.reply.bulk(asked.map_or(name.as_bytes(), |asked| asked));
-            self.reply.bulk(value.as_bytes());
-        }
-        Ok(())
+async fn config_get(server: &Server, reply: &mut Reply, patterns: &[Bytes]) -> io::Result<()> {
+    let timeout = server.node_server.limits.request_timeout;
+    let view = match server.service.read_view(timeout).await {
+        Ok(view) => view,
+        Err(error) => return reply_error(reply, &error, 1),
+    };
+    let info = store::store_info(&view).map_err(|fault| io::Error::other(fault.to_string()))?;
+    let store_settings = info.settings;
+    let mut settings: Vec<(&str, String)> =
+        FIXED.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
+    let clients = server.node_server.limits.connections_max.to_string();
+    settings.retain(|(name, _)| *name != "maxclients");
+    settings.push(("maxclients", clients));
+    settings.push(("maxmemory", store_settings.memory_bytes_max.to_string()));
+    settings.push(("maxmemory-policy", store_settings.eviction.name().to_owned()));
+    settings.push((
+        "notify-keyspace-events",
+        PubSubMessage::format_event_classes(store_settings.events),
+    ));
+    for NodeSetting { name, value, .. } in NODE_SETTINGS {
+        settings.push((name, value(server).load(Ordering::Relaxed).to_string()));
     }
+    let is_selected = |(name, _): &&(&str, String)| {
+        patterns.iter().any(|pattern| glob::matches(&pattern.to_ascii_lowercase(), name.as_bytes()))
+    };
+    let selected: Vec<_> = settings.iter().filter(is_selected).collect();
+    reply.map(selected.len() as u64);
+    for (name, value) in selected {
+        // As in Redis, a name is returned as it was asked for.
+        let asked = patterns.iter().find(|pattern| pattern.eq_ignore_ascii_case(name.as_bytes()));
+        reply.bulk(asked.map_or(name.as_bytes(), |asked| asked));
+        reply.bulk(value.as_bytes());
+    }
+    Ok(())
+}
 
-    async fn config_set(&mut self, pairs: &[Bytes]) -> io::Result<()> {
-        let mut settings = Vec::new();
-        for (index, pair) in pairs.chunks(2).enumerate() {
-            if pairs.chunks(2).take(index).any(|other| other[0].eq_ignore_ascii_case(&pair[0])) {
-                let name = String::from_utf8_lossy(&pair[0]).to_lowercase();
-                let text = format!(
-                    "ERR CONFIG SET failed (possibly related to argument '{name}') - duplicate parameter"
-                );
-                self.reply.error(text.as_bytes());
+async fn config_set(server: &Server, reply: &mut Reply, pairs: &[Bytes]) -> io::Result<()> {
+    let mut settings = Vec::new();
+    for (index, pair) in pairs.chunks(2).enumerate() {
+        if pairs.chunks(2).take(index).any(|other| other[0].eq_ignore_ascii_case(&pair[0])) {
+            let name = String::from_utf8_lossy(&pair[0]).to_lowercase();
+            let text = format!(
+                "ERR CONFIG SET failed (possibly related to argument '{name}') - duplicate parameter"
+            );
+            reply.error(text.as_bytes());
+            return Ok(());
+        }
+        match setting(&pair[0], &pair[1]) {
+            Ok(setting) => settings.extend(setting),
+            Err(text) => {
+                reply.error(text.as_bytes());
                 return Ok(());
             }
-            match setting(&pair[0], &pair[1]) {
-                Ok(setting) => settings.extend(setting),
-                Err(text) => {
-                    self.reply.error(text.as_bytes());
-                    return Ok(());
-                }
-            }
         }
-        for setting in settings {
-            let setting = match setting {
-                // Members of an earlier version would not publish these events, and their tables would differ.
-                Change::Store(Setting::Events(classes))
-                    if classes & PubSubMessage::LATER_CLASSES != 0 =>
-                {
-                    let node_server = &self.server.node_server;
-                    if !node_server.knows_format()
-                        && let Err(error) = node_server.learn_format().await
-                    {
-                        return self.reply_error(&error, 1);
-                    }
-                    let is_known = node_server.written_format() >= store::FOLLOWS_REDIS_7_4;
-                    Setting::Events(if is_known {
-                        classes
-                    } else {
-                        classes & !PubSubMessage::LATER_CLASSES
-                    })
-                }
-                Change::Store(setting) => setting,
-                Change::Node(NodeSetting { value, .. }, number) => {
-                    value(&self.server).store(number, Ordering::Relaxed);
-                    self.server.slow_log.trim();
-                    continue;
-                }
-            };
-            let timeout = self.server.node_server.limits.request_timeout;
-            match self.server.service.execute(&Command::Configure(setting), timeout).await {
-                Ok(reply) if exceeds_memory(&reply) => {
-                    tokio::spawn(evict_excess(Arc::clone(&self.server.service)));
-                }
-                Ok(_) => {}
-                Err(error) => return self.reply_error(&error, 1),
-            }
-        }
-        self.reply.ok();
-        Ok(())
     }
+    for setting in settings {
+        let setting = match setting {
+            // Members of an earlier version would not publish these events, and their tables would differ.
+            Change::Store(Setting::Events(classes))
+                if classes & PubSubMessage::LATER_CLASSES != 0 =>
+            {
+                let node_server = &server.node_server;
+                if !node_server.knows_format()
+                    && let Err(error) = node_server.learn_format().await
+                {
+                    return reply_error(reply, &error, 1);
+                }
+                let is_known = node_server.written_format() >= store::FOLLOWS_REDIS_7_4;
+                Setting::Events(if is_known {
+                    classes
+                } else {
+                    classes & !PubSubMessage::LATER_CLASSES
+                })
+            }
+            Change::Store(setting) => setting,
+            Change::Node(NodeSetting { value, .. }, number) => {
+                value(server).store(number, Ordering::Relaxed);
+                server.slow_log.trim();
+                continue;
+            }
+        };
+        let timeout = server.node_server.limits.request_timeout;
+        match server.service.execute(&Command::Configure(setting), timeout).await {
+            Ok(reply) if exceeds_memory(&reply) => {
+                tokio::spawn(evict_excess(Arc::clone(&server.service)));
+            }
+            Ok(_) => {}
+            Err(error) => return reply_error(reply, &error, 1),
+        }
+    }
+    reply.ok();
+    Ok(())
 }
 
 /// True if more keys have to be evicted after the limit of the memory was lowered.

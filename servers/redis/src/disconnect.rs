@@ -8,7 +8,7 @@ use std::{
 
 use event_loop::Socket;
 
-use super::{decoder::Decoder, limits::SMALL_BYTES_MAX};
+use super::{decoder::Decoder, limits::SMALL_BYTES_MAX, transport::Transport};
 
 /// How much a blocked client may send ahead, in bytes. TCP holds back the rest.
 const READ_AHEAD_BYTES_MAX: usize = SMALL_BYTES_MAX;
@@ -21,8 +21,7 @@ const DISCONNECT_CHECK_DELAY: Duration = Duration::from_millis(100);
 pub(super) async fn watch_disconnect<T>(
     work: impl Future<Output = T>,
     has_disconnected: &AtomicBool,
-    decoder: &mut Decoder,
-    socket: &Socket,
+    transport: &mut Transport,
 ) -> T {
     let mut work = pin!(work);
     tokio::select! {
@@ -31,7 +30,7 @@ pub(super) async fn watch_disconnect<T>(
         // Most work is done before this.
         () = async {
             event_loop::sleep_until(std::time::Instant::now() + DISCONNECT_CHECK_DELAY).await;
-            read_ahead(decoder, socket).await;
+            read_ahead(&mut transport.decoder, &transport.socket).await;
         } => {}
     }
     has_disconnected.store(true, Ordering::Relaxed);

@@ -11,9 +11,13 @@ use std::{
 };
 
 use bytes::Bytes;
-use store::commands::CommandSpec;
+use store::{Reply, commands::CommandSpec};
 
-use super::{client::Client, connection::equals_ignoring_case, stats::CommandStats};
+use super::{
+    Server,
+    connection::{equals_ignoring_case, unknown_subcommand},
+    stats::CommandStats,
+};
 
 /// How many samples are kept of each event.
 const SAMPLES_MAX: usize = 160;
@@ -127,112 +131,109 @@ fn age(seconds: u64) -> String {
     }
 }
 
-impl Client {
-    pub(super) fn latency(&mut self, args: &[Bytes]) {
-        match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
-            (b"latest", []) => {
-                let events = self.server.latency.events().clone();
-                self.reply.list(events.len() as u64);
-                for (name, LatencyEvent { longest_ms, samples }) in events {
-                    let last = samples.back().expect("an event has a sample");
-                    self.reply.list(4);
-                    self.reply.bulk(name.as_bytes());
-                    [last.at_s, last.took_ms, longest_ms]
-                        .into_iter()
-                        .for_each(|number| self.reply.length(number));
-                }
+pub(super) fn execute(server: &Server, reply: &mut Reply, args: &[Bytes]) {
+    match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
+        (b"latest", []) => {
+            let events = server.latency.events().clone();
+            reply.list(events.len() as u64);
+            for (name, LatencyEvent { longest_ms, samples }) in events {
+                let last = samples.back().expect("an event has a sample");
+                reply.list(4);
+                reply.bulk(name.as_bytes());
+                [last.at_s, last.took_ms, longest_ms]
+                    .into_iter()
+                    .for_each(|number| reply.length(number));
             }
-            (b"history", [event]) => {
-                let samples = self.latency_event(event).unwrap_or_default().samples;
-                self.reply.list(samples.len() as u64);
-                for Sample { at_s, took_ms } in samples {
-                    self.reply.list(2);
-                    self.reply.length(at_s);
-                    self.reply.length(took_ms);
-                }
-            }
-            (b"reset", names) => {
-                let is_kept = |name: &str| {
-                    !names.is_empty() && !names.iter().any(|given| &given[..] == name.as_bytes())
-                };
-                let mut events = self.server.latency.events();
-                let before = events.len();
-                events.retain(|name, _| is_kept(name));
-                let removed = before - events.len();
-                drop(events);
-                self.reply.length(removed as u64);
-            }
-            (b"doctor", []) => self.diagnose_latency(),
-            (b"graph", [name]) => {
-                let text = String::from_utf8_lossy(name).into_owned();
-                match self.latency_event(name) {
-                    Some(event) => {
-                        self.reply.verbatim(&event.graph(&text, host_io::wall_ms() / 1000));
-                    }
-                    None => {
-                        let text = format!("ERR No samples available for event '{text}'");
-                        self.reply.error(text.as_bytes());
-                    }
-                }
-            }
-            (b"histogram", names) => self.write_histograms(names),
-            _ => self.unknown_subcommand("LATENCY", &args[1]),
         }
-    }
-
-    fn latency_event(&self, name: &[u8]) -> Option<LatencyEvent> {
-        self.server.latency.events().get(std::str::from_utf8(name).ok()?).cloned()
-    }
-
-    /// `LATENCY DOCTOR`
-    fn diagnose_latency(&mut self) {
-        let events = self.server.latency.events().clone();
-        let threshold_ms = self.server.latency.threshold_ms.load(Ordering::Relaxed);
-        let mut text = match (threshold_ms, events.is_empty()) {
-            (0, true) => "This node notes no slow commands. To change this, send CONFIG SET \
-                          latency-monitor-threshold with a number of milliseconds.\n"
-                .to_owned(),
-            (_, true) => format!("No command has taken {threshold_ms} ms or more.\n"),
-            _ => String::new(),
-        };
-        for (name, LatencyEvent { longest_ms, samples }) in events {
-            let sum: u64 = samples.iter().map(|sample| sample.took_ms).sum();
-            let count = samples.len();
-            let average = sum / samples.len().max(1) as u64;
-            let _ = writeln!(
-                text,
-                "{name}: slow in {count} different seconds, for {average} ms on average and {longest_ms} ms at most."
-            );
-        }
-        text += "SLOWLOG GET shows single commands. `archipel doctor` examines the cluster.\n";
-        self.reply.verbatim(&text);
-    }
-
-    /// Writes the histograms of these commands, or of all that were used.
-    fn write_histograms(&mut self, names: &[Bytes]) {
-        let is_wanted = |name: &str| {
-            names.is_empty() || names.iter().any(|wanted| equals_ignoring_case(wanted, name))
-        };
-        let histograms: Vec<_> = self
-            .server
-            .stats
-            .used_commands()
-            .filter(|(spec, _)| is_wanted(spec.name))
-            .map(|(spec, stats)| (spec.name, CommandStats::histogram(stats)))
-            .filter(|(_, histogram)| !histogram.is_empty())
-            .collect();
-        self.reply.map(histograms.len() as u64);
-        for (name, histogram) in histograms {
-            self.reply.bulk(name.as_bytes());
-            self.reply.map(2);
-            self.reply.bulk(b"calls");
-            self.reply.length(histogram.last().map_or(0, |(_, count)| *count));
-            self.reply.bulk(b"histogram_usec");
-            self.reply.map(histogram.len() as u64);
-            for (us, count) in histogram {
-                self.reply.length(us);
-                self.reply.length(count);
+        (b"history", [event]) => {
+            let samples = latency_event(server, event).unwrap_or_default().samples;
+            reply.list(samples.len() as u64);
+            for Sample { at_s, took_ms } in samples {
+                reply.list(2);
+                reply.length(at_s);
+                reply.length(took_ms);
             }
+        }
+        (b"reset", names) => {
+            let is_kept = |name: &str| {
+                !names.is_empty() && !names.iter().any(|given| &given[..] == name.as_bytes())
+            };
+            let mut events = server.latency.events();
+            let before = events.len();
+            events.retain(|name, _| is_kept(name));
+            let removed = before - events.len();
+            drop(events);
+            reply.length(removed as u64);
+        }
+        (b"doctor", []) => diagnose_latency(server, reply),
+        (b"graph", [name]) => {
+            let text = String::from_utf8_lossy(name).into_owned();
+            match latency_event(server, name) {
+                Some(event) => {
+                    reply.verbatim(&event.graph(&text, host_io::wall_ms() / 1000));
+                }
+                None => {
+                    let text = format!("ERR No samples available for event '{text}'");
+                    reply.error(text.as_bytes());
+                }
+            }
+        }
+        (b"histogram", names) => write_histograms(server, reply, names),
+        _ => unknown_subcommand(reply, "LATENCY", &args[1]),
+    }
+}
+
+fn latency_event(server: &Server, name: &[u8]) -> Option<LatencyEvent> {
+    server.latency.events().get(std::str::from_utf8(name).ok()?).cloned()
+}
+
+/// `LATENCY DOCTOR`
+fn diagnose_latency(server: &Server, reply: &mut Reply) {
+    let events = server.latency.events().clone();
+    let threshold_ms = server.latency.threshold_ms.load(Ordering::Relaxed);
+    let mut text = match (threshold_ms, events.is_empty()) {
+        (0, true) => "This node notes no slow commands. To change this, send CONFIG SET \
+                      latency-monitor-threshold with a number of milliseconds.\n"
+            .to_owned(),
+        (_, true) => format!("No command has taken {threshold_ms} ms or more.\n"),
+        _ => String::new(),
+    };
+    for (name, LatencyEvent { longest_ms, samples }) in events {
+        let sum: u64 = samples.iter().map(|sample| sample.took_ms).sum();
+        let count = samples.len();
+        let average = sum / samples.len().max(1) as u64;
+        let _ = writeln!(
+            text,
+            "{name}: slow in {count} different seconds, for {average} ms on average and {longest_ms} ms at most."
+        );
+    }
+    text += "SLOWLOG GET shows single commands. `archipel doctor` examines the cluster.\n";
+    reply.verbatim(&text);
+}
+
+/// Writes the histograms of these commands, or of all that were used.
+fn write_histograms(server: &Server, reply: &mut Reply, names: &[Bytes]) {
+    let is_wanted = |name: &str| {
+        names.is_empty() || names.iter().any(|wanted| equals_ignoring_case(wanted, name))
+    };
+    let histograms: Vec<_> = server
+        .stats
+        .used_commands()
+        .filter(|(spec, _)| is_wanted(spec.name))
+        .map(|(spec, stats)| (spec.name, CommandStats::histogram(stats)))
+        .filter(|(_, histogram)| !histogram.is_empty())
+        .collect();
+    reply.map(histograms.len() as u64);
+    for (name, histogram) in histograms {
+        reply.bulk(name.as_bytes());
+        reply.map(2);
+        reply.bulk(b"calls");
+        reply.length(histogram.last().map_or(0, |(_, count)| *count));
+        reply.bulk(b"histogram_usec");
+        reply.map(histogram.len() as u64);
+        for (us, count) in histogram {
+            reply.length(us);
+            reply.length(count);
         }
     }
 }

@@ -4,55 +4,52 @@
 use bytes::Bytes;
 use framework::level::{ReadConsistency, WriteConcern};
 use kernel::Index;
+use store::Reply;
 
-use super::client::Client;
+use super::session::Session;
 
-impl Client {
-    /// `LEVEL`, `LEVEL eventual`, `LEVEL all`, `LEVEL session 1234`
-    pub(super) fn level(&mut self, name: &str, args: &[Bytes]) {
-        if name != "level" {
-            self.level.read = if name == "readonly" {
-                ReadConsistency::Eventual
-            } else {
-                self.default_level().read
-            };
-            return self.reply.ok();
+/// `LEVEL`, `LEVEL eventual`, `LEVEL all`, `LEVEL session 1234`
+pub(super) fn execute(session: &mut Session, reply: &mut Reply, name: &str, args: &[Bytes]) {
+    if name != "level" {
+        session.level.read = if name == "readonly" {
+            ReadConsistency::Eventual
+        } else {
+            session.default_level().read
+        };
+        return reply.ok();
+    }
+    let Some((first, rest)) = args.split_first() else {
+        reply.list(2);
+        reply.bulk(session.level.read.to_string().as_bytes());
+        reply.bulk(session.level.write.to_string().as_bytes());
+        return;
+    };
+    let text = String::from_utf8_lossy(first).to_lowercase();
+    let seen = match rest {
+        [] => Some(session.last_seen),
+        [entry] => std::str::from_utf8(entry).ok().and_then(|entry| entry.parse().ok()).map(Index),
+        _ => None,
+    };
+    match (ReadConsistency::of(&text), WriteConcern::of(&text), seen) {
+        (Some(read), _, Some(seen)) if read == ReadConsistency::Session || rest.is_empty() => {
+            session.level.read = read;
+            session.last_seen = seen;
+            reply.ok();
         }
-        let Some((first, rest)) = args.split_first() else {
-            self.reply.list(2);
-            self.reply.bulk(self.level.read.to_string().as_bytes());
-            self.reply.bulk(self.level.write.to_string().as_bytes());
-            return;
-        };
-        let text = String::from_utf8_lossy(first).to_lowercase();
-        let seen = match rest {
-            [] => Some(self.last_seen),
-            [entry] => {
-                std::str::from_utf8(entry).ok().and_then(|entry| entry.parse().ok()).map(Index)
-            }
-            _ => None,
-        };
-        match (ReadConsistency::of(&text), WriteConcern::of(&text), seen) {
-            (Some(read), _, Some(seen)) if read == ReadConsistency::Session || rest.is_empty() => {
-                self.level.read = read;
-                self.last_seen = seen;
-                self.reply.ok();
-            }
-            (_, Some(WriteConcern::Leader), _) => {
-                self.reply.error(b"ERR Writes that may be lost are possible over HTTP only");
-            }
-            (_, Some(write), _) if rest.is_empty() => {
-                self.level.write = write;
-                self.reply.ok();
-            }
-            _ => {
-                let text = format!(
-                    "ERR The levels of reads are {}, those of writes are majority and all. session can be followed by \
-                     a number from REVISION",
-                    ReadConsistency::NAMES
-                );
-                self.reply.error(text.as_bytes());
-            }
+        (_, Some(WriteConcern::Leader), _) => {
+            reply.error(b"ERR Writes that may be lost are possible over HTTP only");
+        }
+        (_, Some(write), _) if rest.is_empty() => {
+            session.level.write = write;
+            reply.ok();
+        }
+        _ => {
+            let text = format!(
+                "ERR The levels of reads are {}, those of writes are majority and all. session can be followed by \
+                 a number from REVISION",
+                ReadConsistency::NAMES
+            );
+            reply.error(text.as_bytes());
         }
     }
 }

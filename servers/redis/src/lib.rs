@@ -22,6 +22,7 @@ mod client;
 mod client_command;
 mod clients;
 mod command_info;
+mod commands;
 mod config;
 mod connection;
 mod cut_off;
@@ -37,10 +38,13 @@ mod master;
 mod parts;
 mod permissions;
 mod pipeline;
+mod placement;
 mod pubsub;
 mod push;
+mod reply_mode;
 mod script_trace;
 mod sentinel;
+mod session;
 mod slow_log;
 mod stats;
 mod supervision;
@@ -48,6 +52,7 @@ mod sync;
 mod time_slice;
 mod tracking;
 mod transaction;
+mod transport;
 mod writes;
 
 use std::{
@@ -78,9 +83,11 @@ use cut_off::LeaderlessSince;
 use info::ExpiryCount;
 use latency::LatencyMonitor;
 use master::MasterNames;
+use session::Session;
 use slow_log::SlowLog;
 use stats::Stats;
 use supervision::Supervision;
+use transport::Transport;
 
 /// The error for a client above the connection limit.
 const TOO_MANY_CLIENTS: &[u8] = b"-ERR max number of clients reached\r\n";
@@ -204,12 +211,12 @@ impl Server {
         let (sender, mail) = mpsc::unbounded_channel();
         let control = Arc::new(ClientControl::new(sender));
         self.clients().insert(number, ClientEntry::new(Arc::clone(&control), address, local));
-        let client =
-            Client::new(Arc::clone(&self), number, &client_info, (Arc::clone(&control), mail));
+        let session = Session::new(Arc::clone(&self), number, &client_info, Arc::clone(&control));
+        let client = Client::new(session, &client_info, mail);
         let socket = Socket::new(stream);
-        let own_socket = socket.clone();
+        let transport = Transport::new(socket.clone(), stop);
         // After an error the client is disconnected as well.
-        let task = Box::pin(async move { drop(client.run(own_socket, stop).await) });
+        let task = Box::pin(async move { drop(client.run(transport).await) });
         let _ = EventLoop::run(|| self.event_loop(number, &control), &socket, task).await;
         self.supervision.remove_monitor(number);
         self.clients().remove(&number);

@@ -122,7 +122,8 @@ impl Pipeline {
     /// Adds a command of the store.
     pub(super) fn add_command(
         &mut self,
-        (database, is_muted): (u8, bool),
+        database: u8,
+        is_muted: bool,
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
     ) {

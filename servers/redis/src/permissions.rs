@@ -5,14 +5,22 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use framework::access::{Access, Users};
-use store_service::{ChannelFilter, Invalidation};
+use store::{
+    CARRIES_PERMISSIONS, CommandArgs, Permissions,
+    commands::{CommandSpec, lookup_command},
+};
+use store_service::Invalidation;
 use tokio::sync::watch;
 
 use super::{
     Server,
-    client::{Client, NextStep},
+    client::NextStep,
     clients::ClientEntry,
-    connection::DEFAULT_USER,
+    connection::{DEFAULT_USER, needs_root},
+    format::format_error,
+    pubsub::Subscriptions,
+    session::Session,
+    tracking::Tracking,
 };
 
 impl Server {
@@ -36,19 +44,19 @@ impl Server {
     }
 }
 
-impl Client {
+impl Session {
     /// True if the client may read all of these keys or channels.
     pub(super) fn may_read(&self, names: &[Bytes]) -> bool {
         let Some(users) = self.server.users() else {
             return true;
         };
-        self.user.as_ref().is_some_and(|user| users.is_allowed(user, Access::Read, names))
+        self.user().is_some_and(|user| users.is_allowed(user, Access::Read, names))
     }
 
     /// True if the client may learn how many keys there are.
     pub(super) fn may_count_keys(&self) -> bool {
         self.server.users().is_none_or(|users| {
-            self.user.as_ref().is_some_and(|user| system_access::store::may_count_keys(users, user))
+            self.user().is_some_and(|user| system_access::store::may_count_keys(users, user))
         })
     }
 
@@ -58,38 +66,29 @@ impl Client {
         let Some(users) = self.server.users() else {
             return true;
         };
-        self.user.as_ref().is_some_and(|user| users.is_root(user) || *user == other.user)
+        self.user().is_some_and(|user| users.is_root(user) || user == other.user)
     }
 
     /// Checks the client's permissions again. As in Redis, it is disconnected if its user was deleted or may no longer
     /// read its channels.
-    pub(super) fn recheck_permissions(&mut self) -> NextStep {
+    pub(super) fn recheck_permissions(
+        &mut self,
+        subscriptions: &Subscriptions,
+        tracking: &Tracking,
+    ) -> NextStep {
         if let Some(changes) = &mut self.user_changes {
             changes.mark_unchanged();
         }
         let Some(users) = self.server.users() else {
             return NextStep::Continue;
         };
-        let is_deleted = self.user.as_ref().is_some_and(|user| !users.has(user));
-        let names: Vec<Bytes> = self.filters.iter().map(ChannelFilter::name).cloned().collect();
-        let prefixes = self.tracking.as_ref().map_or(&[][..], |tracking| &tracking.prefixes);
+        let is_deleted = self.user().is_some_and(|user| !users.has(user));
+        let names: Vec<Bytes> = subscriptions.names().cloned().collect();
+        let prefixes = tracking.prefixes();
         let may_stay = !is_deleted
             && (names.is_empty() || self.may_read(&names))
             && (prefixes.is_empty() || self.may_read(prefixes));
         if may_stay { NextStep::Continue } else { NextStep::Close }
-    }
-
-    /// Checks the commands of a transaction again before `EXEC`. If one is no longer permitted, none is executed.
-    pub(super) fn check_transaction(&mut self) {
-        let Some(transaction) = self.transaction.as_ref().filter(|_| self.server.users().is_some())
-        else {
-            return;
-        };
-        let has_errors =
-            transaction.requests().any(|(spec, args)| self.permission_error(spec, args).is_some());
-        if let Some(transaction) = &mut self.transaction {
-            transaction.has_errors |= has_errors;
-        }
     }
 
     /// True if users or roles have changed since the last check.
@@ -104,5 +103,57 @@ impl Client {
             Invalidation::Keys(keys) if !self.may_read(&keys) => Invalidation::All,
             invalidation => invalidation,
         }
+    }
+
+    /// The error for a command that the client may not run; nothing if it may.
+    pub(super) fn permission_error(&self, spec: &CommandSpec, args: &[Bytes]) -> Option<Vec<u8>> {
+        let written = self.server.node_server.written_format();
+        if let Some(text) = format_error(&self.server, spec, args) {
+            return Some(text.into_bytes());
+        }
+        let users = self.server.node_server.system.users.as_ref()?;
+        if spec.has(CommandSpec::NO_AUTH) {
+            return None;
+        }
+        let Some(user) = self.user() else {
+            return Some(b"NOAUTH Authentication required.".to_vec());
+        };
+        let no_permission = |what: &str| {
+            Some(format!("NOPERM User {user} has no permissions to {what}").into_bytes())
+        };
+        if needs_root(spec, args) && !users.is_root(user) {
+            return no_permission(&format!("run the '{}' command", spec.name));
+        }
+        if !system_access::store::is_allowed(users, user, spec, args) {
+            return no_permission("access one of the keys used as arguments");
+        }
+        // Earlier versions do not check which keys a script uses.
+        if spec.has(CommandSpec::RUNS_SCRIPT)
+            && written < CARRIES_PERMISSIONS
+            && users.permitted_names(user).is_some()
+        {
+            let text = format!(
+                "NOPERM User {user} may run scripts when all nodes run the new version. Until then only users who may \
+                 read and write all keys can run them."
+            );
+            return Some(text.into_bytes());
+        }
+        None
+    }
+
+    /// The permissions for scripts among these commands; nothing if the user may do everything or there is no script.
+    /// While some nodes cannot check them, only users who may do everything can run scripts.
+    pub(super) fn script_permissions(&self, calls: &[CommandArgs]) -> Option<Permissions> {
+        if self.server.node_server.written_format() < CARRIES_PERMISSIONS {
+            return None;
+        }
+        let users = self.server.node_server.system.users.as_ref()?;
+        let runs_script = |command: &CommandArgs| {
+            lookup_command(&command.0[0]).is_some_and(|spec| spec.has(CommandSpec::RUNS_SCRIPT))
+        };
+        if !calls.iter().any(runs_script) {
+            return None;
+        }
+        system_access::store::script_permissions(users, self.user()?)
     }
 }

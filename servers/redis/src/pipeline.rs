@@ -1,12 +1,11 @@
 //! Executes a [`Pipeline`](super::parts::Pipeline) in one step. Reads share a read view, and with a write among them
 //! all share a log entry (`writes.rs`).
 
-use std::{collections::VecDeque, io, mem, sync::Arc, time::Duration};
+use std::{collections::VecDeque, io, mem, time::Duration};
 
 use bytes::Bytes;
 use host_io::RequestError;
 use kernel::{Budget, ClusterTime, FatalError, ReadView, Refusal, tables::TURN_WORK_MAX};
-use service::RetryBudget;
 use store::{
     Batch, CommandArgs, PIPELINE_REPLY_BYTES_MAX, ReadConditions, ReadResult, Reply, ReplyLimits,
     commands::{CommandSpec, lookup_command},
@@ -14,9 +13,12 @@ use store::{
 use tokio::time::{Instant, timeout_at};
 
 use super::{
+    Server,
     client::{Client, NextStep, REPLY_BUFFER_BYTES},
-    limits::NO_MEMORY_FOR_REPLY,
+    limits::{self, NO_MEMORY_FOR_REPLY},
     parts::{Commands, Content, Part},
+    placement::{self, Work},
+    slow_log::{logged_args, record_commands, record_server_command},
     time_slice::TimeSlice,
 };
 
@@ -59,7 +61,7 @@ impl Client {
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
     ) -> io::Result<()> {
-        self.pipeline.add_command((self.database, false), spec, args);
+        self.pipeline.add_command(self.session.database, false, spec, args);
         self.execute_pipeline().await
     }
 
@@ -114,7 +116,9 @@ impl Client {
         let begin = self.reply.bytes.len();
         let rest = match &view {
             Ok(view) => self.read_at(view, database, commands).await?,
-            Err(error) => self.reply_error(error, commands.calls.len()).map(|()| None)?,
+            Err(error) => {
+                reply_error(&mut self.reply, error, commands.calls.len()).map(|()| None)?
+            }
         };
         self.pipeline.view = Some(view);
         if is_muted {
@@ -131,16 +135,16 @@ impl Client {
 
     /// The view for these reads and those in the pipeline. Their keys are tracked first, so that no change is missed.
     async fn view_for(&mut self, first: &Commands) -> Result<ReadView, RequestError> {
-        self.track_reads(&first.calls);
+        self.tracking.track_reads(&first.calls);
         let later = mem::take(&mut self.pipeline.parts);
         for part in &later {
             if let Content::Commands(commands) = &part.content {
-                self.track_reads(&commands.calls);
+                self.tracking.track_reads(&commands.calls);
             }
         }
         self.pipeline.parts = later;
-        let freshness = self.level.read.freshness(self.last_seen);
-        self.server.service.view_as(freshness, self.retry_budget()).await
+        let freshness = self.session.level.read.freshness(self.session.last_seen);
+        self.session.server.service.view_as(freshness, self.session.retry_budget()).await
     }
 
     /// Writes the replies to a part for which the store has nothing to do.
@@ -151,18 +155,25 @@ impl Client {
             Content::Replies { bytes, .. } => self.reply.bytes.extend_from_slice(&bytes),
             Content::Transaction(transaction) => {
                 self.reply.list(0);
-                let executed = (&[][..], Duration::ZERO);
-                self.finish_transaction((transaction, part.database), executed, begin).await?;
+                self.finish_transaction(transaction, part.database, &[], Duration::ZERO, begin)
+                    .await?;
             }
             // No reply of an entry is sent before all are complete.
             Content::ServerCommand(..) if begin > 2 * PIPELINE_REPLY_BYTES_MAX => {
                 self.reply.error(NO_MEMORY_FOR_REPLY);
             }
             Content::ServerCommand(spec, args) => {
-                let logged = Self::logged_args(Some(spec), &args);
+                let logged = logged_args(Some(spec), &args);
                 let started = Instant::now();
-                self.run_server_command((spec, args), part.database).await?;
-                self.record_server_command((Some(spec), logged), started.elapsed(), begin);
+                self.run_server_command(spec, args, part.database).await?;
+                record_server_command(
+                    &self.session,
+                    &self.reply,
+                    Some(spec),
+                    logged,
+                    started.elapsed(),
+                    begin,
+                );
             }
         }
         if part.is_muted {
@@ -174,29 +185,23 @@ impl Client {
     /// Executes a command of the server that was kept back, in the state that the connection had then.
     pub(super) async fn run_server_command(
         &mut self,
-        (spec, args): (&'static CommandSpec, Vec<Bytes>),
+        spec: &'static CommandSpec,
+        args: Vec<Bytes>,
         database: u8,
     ) -> io::Result<()> {
-        event_loop::leave().await;
-        let later_state = (mem::replace(&mut self.database, database), self.transaction.take());
+        placement::prepare_for(Work::Command).await;
+        let later_database = mem::replace(&mut self.session.database, database);
+        let later_transaction = self.transaction.suspend();
         self.publish_state();
-        self.is_executing = true;
+        self.request.is_deferred = true;
         // Boxed, because other requests reach this function through that one.
-        self.is_closing |= Box::pin(self.respond(Some(spec), args)).await? == NextStep::Close;
-        self.is_executing = false;
-        (self.database, self.transaction) = later_state;
+        self.request.closes_connection |=
+            Box::pin(self.respond(Some(spec), args)).await? == NextStep::Close;
+        self.request.is_deferred = false;
+        self.session.database = later_database;
+        self.transaction.resume(later_transaction);
         self.publish_state();
         Ok(())
-    }
-
-    /// How long the store may retry the client's request.
-    pub(super) fn retry_budget(&self) -> RetryBudget {
-        let length = self.server.node_server.limits.request_timeout;
-        RetryBudget::of_client(
-            Instant::now().into_std(),
-            length,
-            Arc::clone(&self.has_disconnected),
-        )
     }
 
     /// Executes reads, and returns those that are left. If there is no memory for their replies, they wait for it and
@@ -210,19 +215,19 @@ impl Client {
         let is_long_running = self.pipeline.is_long_running;
         let begin = self.reply.bytes.len();
         let mut started = Instant::now();
-        let deadline = started + self.server.node_server.limits.request_timeout;
+        let deadline = started + self.session.server.node_server.limits.request_timeout;
         let mut is_on_loop = event_loop::is_current();
         let (result, elapsed) = loop {
             let result;
-            (calls, result) = self.run_reads((view, database), calls, is_long_running).await?;
+            (calls, result) = self.run_reads(view, database, calls, is_long_running).await?;
             if result.executed == 0 && mem::take(&mut is_on_loop) {
                 continue;
             }
             let elapsed = started.elapsed();
-            if self.reserve_reply_memory().is_ok() {
+            if self.usage.reserve_reply_memory(&self.reply).is_ok() {
                 break (result, elapsed);
             }
-            event_loop::leave().await;
+            placement::prepare_for(Work::Backpressure).await;
             let length = self.reply.bytes.len();
             self.reply.bytes.truncate(begin);
             self.reply.bytes.shrink_to(REPLY_BUFFER_BYTES);
@@ -233,51 +238,37 @@ impl Client {
             started = Instant::now();
         };
         let done = result.executed;
-        self.server.stats.record_lookups(result.lookups);
-        let executed = (&calls[..done], &indexes[..done]);
-        self.record_commands(executed, elapsed, &self.reply.bytes[begin..]);
+        self.session.server.stats.record_lookups(result.lookups);
+        record_commands(
+            &self.session,
+            &calls[..done],
+            &indexes[..done],
+            elapsed,
+            &self.reply.bytes[begin..],
+        );
         if result.has_miss_events {
-            event_loop::leave().await;
-            self.publish_misses((view.clone(), database), calls[..done].to_vec()).await?;
+            placement::prepare_for(Work::Observers).await;
+            publish_misses(&self.session.server, view.clone(), database, calls[..done].to_vec())
+                .await?;
         }
         calls.drain(..done);
         indexes.drain(..done);
         Ok((!calls.is_empty()).then_some(Commands { calls, indexes }))
     }
 
-    /// Publishes the event `keymiss` for reads. Without a leader it is lost, and the reads succeed nevertheless.
-    async fn publish_misses(
-        &self,
-        (view, database): (ReadView, u8),
-        reads: Vec<CommandArgs>,
-    ) -> io::Result<()> {
-        let commands =
-            tokio::task::spawn_blocking(move || store::miss_events(&view, database, &reads))
-                .await?;
-        let commands = commands.map_err(|fault| io::Error::other(fault.to_string()))?;
-        if !commands.is_empty() && self.server.service.has_leader() {
-            let publishing = self.server.service.write(
-                Batch { commands, ..Batch::default() },
-                None,
-                MISS_EVENT_TIMEOUT,
-            );
-            let _ = tokio::time::timeout(MISS_EVENT_TIMEOUT, publishing).await;
-        }
-        Ok(())
-    }
-
     /// Writes the replies to the first of these reads, and returns all of the reads.
     async fn run_reads(
         &mut self,
-        (view, database): (&ReadView, u8),
+        view: &ReadView,
+        database: u8,
         calls: Vec<CommandArgs>,
         is_long_running: bool,
     ) -> io::Result<(Vec<CommandArgs>, ReadResult)> {
-        let room = self.reply_room();
+        let room = limits::reply_room(&self.session.server);
         let mut reply = mem::take(&mut self.reply);
         // Long-running reads are executed one by one, so that the rest is skipped if the client disconnects.
         let count = if is_long_running { 1 } else { calls.len() };
-        let now = self.server.service.cluster_time(view);
+        let now = self.session.server.service.cluster_time(view);
         // Other clients share this thread, so reads that turn out to be long are repeated on another one.
         let work_max = if is_long_running { TRIAL_WORK_MAX } else { TURN_WORK_MAX };
         let budget = event_loop::budget().unwrap_or_else(|| Budget::new(work_max));
@@ -300,7 +291,7 @@ impl Client {
             return Ok((calls, short));
         }
         let was_on_loop = event_loop::is_current();
-        self.leave_loop().await;
+        self.placement.prepare_for_recurring(Work::LongRead).await;
         if was_on_loop {
             // Others may have used the budget of the turn, and a short read must not wait behind long ones.
             self.reply = reply;
@@ -311,21 +302,43 @@ impl Client {
             let result = read_now(&view, database, &calls[..count], now, (&mut reply, room));
             (reply, calls, result)
         };
-        let _permit = self.server.long_reads.acquire().await;
+        let _permit = self.session.server.long_reads.acquire().await;
         let (reply, calls, result) =
             tokio::task::spawn_blocking(run).await.expect("a read does not panic");
         self.reply = reply;
         let result = result.map_err(|fault| io::Error::other(fault.to_string()))?;
         Ok((calls, result))
     }
+}
 
-    /// Replies with an error. If the outcome is unknown, the connection is closed instead, which clients interpret
-    /// correctly.
-    pub(super) fn reply_error(&mut self, error: &RequestError, replies: usize) -> io::Result<()> {
-        let text = error_text(error)?;
-        (0..replies).for_each(|_| self.reply.error(text.as_bytes()));
-        Ok(())
+/// Publishes the event `keymiss` for reads. Without a leader it is lost, and the reads succeed nevertheless.
+async fn publish_misses(
+    server: &Server,
+    view: ReadView,
+    database: u8,
+    reads: Vec<CommandArgs>,
+) -> io::Result<()> {
+    let commands =
+        tokio::task::spawn_blocking(move || store::miss_events(&view, database, &reads)).await?;
+    let commands = commands.map_err(|fault| io::Error::other(fault.to_string()))?;
+    if !commands.is_empty() && server.service.has_leader() {
+        let publishing =
+            server.service.write(Batch { commands, ..Batch::default() }, None, MISS_EVENT_TIMEOUT);
+        let _ = tokio::time::timeout(MISS_EVENT_TIMEOUT, publishing).await;
     }
+    Ok(())
+}
+
+/// Replies with an error. If the outcome is unknown, the connection is closed instead, which clients interpret
+/// correctly.
+pub(super) fn reply_error(
+    reply: &mut Reply,
+    error: &RequestError,
+    replies: usize,
+) -> io::Result<()> {
+    let text = error_text(error)?;
+    (0..replies).for_each(|_| reply.error(text.as_bytes()));
+    Ok(())
 }
 
 /// The text of the error for a request that had no effect.

@@ -3,11 +3,12 @@
 use std::{future::pending, sync::atomic::Ordering};
 
 use framework::access::wait_for_change;
-use store_service::{Invalidation, InvalidationStream, PushedMessage, Subscription};
+use store_service::{Invalidation, PushedMessage, Subscription};
 
 use super::{
     client::{Client, NextStep, REPLY_BUFFER_BYTES},
     clients::Mail,
+    pubsub, tracking,
 };
 
 pub(super) enum Push {
@@ -26,13 +27,13 @@ impl Client {
     /// Waits for the next push. Cancel safe.
     pub(super) async fn next_push(&mut self) -> Push {
         let message = async {
-            match &mut self.subscription {
+            match self.subscriptions.listener() {
                 Some(listener) => listener.next().await,
                 None => pending().await,
             }
         };
         let invalidation = async {
-            match self.tracking.as_mut().and_then(|tracking| tracking.invalidations.as_mut()) {
+            match self.tracking.invalidations() {
                 // The stream ends only with the tracking.
                 Some(invalidations) => invalidations.next().await.unwrap_or(Invalidation::All),
                 None => pending().await,
@@ -42,29 +43,29 @@ impl Client {
             message = message => Push::Message(message),
             invalidation = invalidation => Push::Invalidate(invalidation),
             Some(mail) = self.mail.recv() => {
-                self.control.mail_count.fetch_sub(1, Ordering::Relaxed);
+                self.session.control.mail_count.fetch_sub(1, Ordering::Relaxed);
                 Push::Mail(mail)
             }
-            () = self.control.wake.notified() => Push::Woken,
-            () = wait_for_change(self.user_changes.as_mut()) => Push::PermissionsChanged,
+            () = self.session.control.wake.notified() => Push::Woken,
+            () = wait_for_change(self.session.user_changes.as_mut()) => Push::PermissionsChanged,
         }
     }
 
     /// Returns a push that is already in a queue.
     fn try_next_push(&mut self) -> Option<Push> {
-        if let Some(message) = self.subscription.as_mut().and_then(Subscription::try_next) {
+        if let Some(message) = self.subscriptions.listener().and_then(Subscription::try_next) {
             return Some(Push::Message(Some(message)));
         }
         if let Ok(mail) = self.mail.try_recv() {
-            self.control.mail_count.fetch_sub(1, Ordering::Relaxed);
+            self.session.control.mail_count.fetch_sub(1, Ordering::Relaxed);
             return Some(Push::Mail(mail));
         }
-        self.invalidations()?.try_next().map(Push::Invalidate)
+        self.tracking.invalidations()?.try_next().map(Push::Invalidate)
     }
 
     /// Writes the invalidations that have arrived during the client's requests, so that they precede the next reply.
     pub(super) fn write_queued_invalidations(&mut self) -> NextStep {
-        let Some(invalidations) = self.invalidations() else {
+        let Some(invalidations) = self.tracking.invalidations() else {
             return NextStep::Continue;
         };
         invalidations.set_idle(true);
@@ -73,33 +74,37 @@ impl Client {
             .map_or(NextStep::Continue, |first| self.write_pushes(Push::Invalidate(first)))
     }
 
-    /// The client's invalidations, unless they are redirected.
-    pub(super) fn invalidations(&mut self) -> Option<&mut InvalidationStream> {
-        self.tracking.as_mut()?.invalidations.as_mut()
-    }
-
     /// Writes a push, and all others that are queued by then, so that they are sent together.
     pub(super) fn write_pushes(&mut self, first: Push) -> NextStep {
         let mut next_push = Some(first);
         while let Some(push) = next_push {
             let have_changed =
-                matches!(push, Push::PermissionsChanged) || self.have_permissions_changed();
-            if have_changed && self.recheck_permissions() == NextStep::Close {
+                matches!(push, Push::PermissionsChanged) || self.session.have_permissions_changed();
+            if have_changed
+                && self.session.recheck_permissions(&self.subscriptions, &self.tracking)
+                    == NextStep::Close
+            {
                 return NextStep::Close;
             }
             match push {
-                Push::Woken if self.control.is_killed() => return NextStep::Close,
+                Push::Woken if self.session.control.is_killed() => return NextStep::Close,
                 Push::PermissionsChanged | Push::Woken => {}
                 Push::Mail(Mail::Monitored(line)) => self.reply.status(&line),
-                Push::Mail(Mail::RedirectionBroken) => self.break_redirection(),
-                Push::Mail(Mail::Invalidation(invalidation)) => {
-                    self.write_invalidation(&self.hide_forbidden_keys(invalidation));
+                Push::Mail(Mail::RedirectionBroken) => {
+                    self.tracking.break_redirection(&mut self.reply);
                 }
-                Push::Message(Some(message)) => self.write_message(&message),
+                Push::Mail(Mail::Invalidation(invalidation)) => {
+                    tracking::write_invalidation(
+                        &self.subscriptions,
+                        &mut self.reply,
+                        &self.session.hide_forbidden_keys(invalidation),
+                    );
+                }
+                Push::Message(Some(message)) => pubsub::write_message(&mut self.reply, &message),
                 // The client must reconnect, or it would not notice that messages are missing.
                 Push::Message(None) => {
                     let address =
-                        self.address.map(|address| address.to_string()).unwrap_or_default();
+                        self.session.address.map(|address| address.to_string()).unwrap_or_default();
                     tracing::warn!(
                         "The Redis subscriber at {address} is disconnected: it or this node has fallen too far behind \
                          the published messages."
@@ -107,11 +112,15 @@ impl Client {
                     return NextStep::Close;
                 }
                 Push::Invalidate(invalidation) => {
-                    self.write_own_invalidation(&self.hide_forbidden_keys(invalidation));
+                    self.tracking.write_own_invalidation(
+                        &self.subscriptions,
+                        &mut self.reply,
+                        &self.session.hide_forbidden_keys(invalidation),
+                    );
                 }
             }
             // A subscriber that does not read is disconnected, as in Redis.
-            if self.reserve_reply_memory().is_err() {
+            if self.usage.reserve_reply_memory(&self.reply).is_err() {
                 self.reply.bytes.clear();
                 return NextStep::Close;
             }

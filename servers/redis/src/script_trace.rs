@@ -1,7 +1,7 @@
 //! The commands that scripts execute: `MONITOR` shows them, and the keys that they read are tracked for client-side
 //! caching. The store returns them with the replies.
 
-use std::io;
+use std::{collections::BTreeSet, io};
 
 use bytes::Bytes;
 use store::{
@@ -9,48 +9,51 @@ use store::{
     commands::{CommandSpec, lookup_command},
 };
 
-use super::client::Client;
+use super::{Server, supervision, tracking::Tracking};
 
 fn has_flag(args: &[Bytes], flag: u16) -> bool {
     lookup_command(&args[0]).is_some_and(|spec| spec.has(flag))
 }
 
-impl Client {
-    /// True if the store has to return the commands of the scripts among these ones.
-    pub(super) fn needs_script_trace(&self, calls: &[CommandArgs], is_tracked: bool) -> bool {
-        (is_tracked || self.server.supervision.has_monitors())
-            && calls.iter().any(|CommandArgs(args)| has_flag(args, CommandSpec::RUNS_SCRIPT))
-            && self.server.node_server.written_format() >= NODES_REPORT
-    }
+/// True if the store has to return the commands of the scripts among these ones.
+pub(super) fn needs_script_trace(server: &Server, calls: &[CommandArgs], is_tracked: bool) -> bool {
+    (is_tracked || server.supervision.has_monitors())
+        && calls.iter().any(|CommandArgs(args)| has_flag(args, CommandSpec::RUNS_SCRIPT))
+        && server.node_server.written_format() >= NODES_REPORT
+}
 
-    /// Uses the commands of scripts at the beginning of a response. Returns the replies behind them.
-    pub(super) async fn use_script_trace(
-        &self,
-        response: Bytes,
-        is_tracked: bool,
-    ) -> io::Result<Bytes> {
-        let (trace, replies) = ScriptTrace::split(response)
-            .map_err(|error| io::Error::other(format!("a trace of scripts: {error}")))?;
-        for (database, CommandArgs(args)) in &trace.calls {
-            self.show_script_command(*database, args);
-        }
-        if let Some(tracker) = self.tracker()
-            && is_tracked
-        {
-            let keys_with = |flag| {
-                let calls =
-                    trace.calls.iter().filter(move |(_, CommandArgs(args))| has_flag(args, flag));
-                calls.flat_map(|(database, CommandArgs(args))| {
-                    let keys = lookup_command(&args[0]).map(|spec| spec.keys_in(args));
-                    keys.into_iter().flatten().map(|key| (*database, key.clone()))
-                })
-            };
-            let read = keys_with(CommandSpec::READONLY).collect();
-            // With `NOLOOP` the client needs no invalidations for its own writes.
-            let written = keys_with(CommandSpec::WRITE).filter(|_| self.writer() == 0).collect();
-            let tracked = tracker.track_past_reads(trace.revision, &read, &written).await;
-            tracked.map_err(|error| io::Error::other(error.to_string()))?;
-        }
-        Ok(replies)
+/// Uses the commands of scripts at the beginning of a response. Returns the replies behind them.
+pub(super) async fn use_script_trace(
+    server: &Server,
+    tracking: &Tracking,
+    response: Bytes,
+    is_tracked: bool,
+) -> io::Result<Bytes> {
+    let (trace, replies) = ScriptTrace::split(response)
+        .map_err(|error| io::Error::other(format!("a trace of scripts: {error}")))?;
+    for (database, CommandArgs(args)) in &trace.calls {
+        supervision::show_script_command(server, *database, args);
     }
+    if let Some(tracker) = tracking.tracker()
+        && is_tracked
+    {
+        let keys_with = |flag| {
+            let calls =
+                trace.calls.iter().filter(move |(_, CommandArgs(args))| has_flag(args, flag));
+            calls.flat_map(|(database, CommandArgs(args))| {
+                let keys = lookup_command(&args[0]).map(|spec| spec.keys_in(args));
+                keys.into_iter().flatten().map(|key| (*database, key.clone()))
+            })
+        };
+        let read = keys_with(CommandSpec::READONLY).collect();
+        // With `NOLOOP` the client needs no invalidations for its own writes.
+        let written = if tracking.writer() == 0 {
+            keys_with(CommandSpec::WRITE).collect()
+        } else {
+            BTreeSet::new()
+        };
+        let tracked = tracker.track_past_reads(trace.revision, &read, &written).await;
+        tracked.map_err(|error| io::Error::other(error.to_string()))?;
+    }
+    Ok(replies)
 }

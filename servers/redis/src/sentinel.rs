@@ -8,13 +8,16 @@ use std::net::{IpAddr, SocketAddr};
 use bytes::Bytes;
 use kernel::NodeId;
 use service::RETRY_PAUSE;
+use store::Reply;
 use tokio::time::{sleep, timeout};
 
 use super::{
-    client::Client,
+    Server,
+    connection::unknown_subcommand,
     cut_off::ELECTION_MAX,
     master::{HostAndPort, MASTER_NAME},
     pipeline::NO_MAJORITY,
+    session::Session,
 };
 
 /// The fields of a node, by their names in Redis.
@@ -32,130 +35,124 @@ fn run_id(node: NodeId) -> String {
     format!("{:040x}", node.0)
 }
 
-impl Client {
-    /// The address by which this client has reached the node.
-    fn local_address(&self) -> Option<SocketAddr> {
-        self.server.clients().get(&self.number)?.local.parse().ok()
-    }
+/// The address by which this client has reached the node.
+fn local_address(session: &Session) -> Option<SocketAddr> {
+    session.server.clients().get(&session.number)?.local.parse().ok()
+}
 
-    /// The nodes that serve Redis clients.
-    async fn sentinel_nodes(&self) -> Vec<SentinelNode> {
-        let local_ip: Option<IpAddr> = self.local_address().map(|local| local.ip());
-        let addresses = self.server.redis_addresses().await;
-        let nodes = addresses.iter().filter_map(|(id, address)| {
-            let address = HostAndPort::parse(address)?.seen_from(local_ip);
-            Some(SentinelNode { id: *id, address })
-        });
-        nodes.collect()
-    }
+/// The nodes that serve Redis clients.
+async fn sentinel_nodes(session: &Session) -> Vec<SentinelNode> {
+    let local_ip: Option<IpAddr> = local_address(session).map(|local| local.ip());
+    let addresses = session.server.redis_addresses().await;
+    let nodes = addresses.iter().filter_map(|(id, address)| {
+        let address = HostAndPort::parse(address)?.seen_from(local_ip);
+        Some(SentinelNode { id: *id, address })
+    });
+    nodes.collect()
+}
 
-    /// The other Sentinels. Redis leaves out the one that answers.
-    async fn other_sentinels(&self) -> Vec<SentinelNode> {
-        let mut nodes = self.sentinel_nodes().await;
-        nodes.retain(|node| node.id != self.server.node_server.node.me().node);
-        nodes
-    }
+/// The other Sentinels. Redis leaves out the one that answers.
+async fn other_sentinels(session: &Session) -> Vec<SentinelNode> {
+    let mut nodes = sentinel_nodes(session).await;
+    nodes.retain(|node| node.id != session.server.node_server.node.me().node);
+    nodes
+}
 
-    /// The leader, confirmed by a linearizable read. During an election, this waits for the next leader.
-    async fn confirmed_leader(&self) -> Option<NodeId> {
-        let node_server = &self.server.node_server;
-        let confirming = async {
-            while !self.server.is_cut_off() {
-                let is_confirmed = node_server.read().await.is_ok();
-                if is_confirmed && let Some(leader) = node_server.node.status().leader {
-                    return Some(leader);
-                }
-                sleep(RETRY_PAUSE).await;
+/// The leader, confirmed by a linearizable read. During an election, this waits for the next leader.
+async fn confirmed_leader(server: &Server) -> Option<NodeId> {
+    let node_server = &server.node_server;
+    let confirming = async {
+        while !server.is_cut_off() {
+            let is_confirmed = node_server.read().await.is_ok();
+            if is_confirmed && let Some(leader) = node_server.node.status().leader {
+                return Some(leader);
             }
-            None
-        };
-        timeout(ELECTION_MAX, confirming).await.ok()?
-    }
-
-    /// The master; `None` if this node cannot reach a majority.
-    async fn master(&self) -> Option<SentinelNode> {
-        let leader = self.confirmed_leader().await?;
-        if let Some(master) = self.sentinel_nodes().await.into_iter().find(|node| node.id == leader)
-        {
-            return Some(master);
+            sleep(RETRY_PAUSE).await;
         }
-        // If the leader serves no Redis clients, or a member runs an earlier version, this node is the master: it
-        // accepts every command.
-        let local =
-            self.local_address().unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 6379)));
-        let address = HostAndPort {
-            host: local.ip().to_canonical().to_string(),
-            port: local.port().to_string(),
-        };
-        Some(SentinelNode { id: self.server.node_server.node.me().node, address })
-    }
+        None
+    };
+    timeout(ELECTION_MAX, confirming).await.ok()?
+}
 
-    /// The fields of the master under this name; `None` if this node cannot reach a majority.
-    async fn describe_master(&self, name: &str) -> Option<Fields> {
-        let master = self.master().await?;
-        Some(master_fields(name, &master, self.other_sentinels().await.len()))
+/// The master; `None` if this node cannot reach a majority.
+async fn master(session: &Session) -> Option<SentinelNode> {
+    let leader = confirmed_leader(&session.server).await?;
+    if let Some(master) = sentinel_nodes(session).await.into_iter().find(|node| node.id == leader) {
+        return Some(master);
     }
+    // If the leader serves no Redis clients, or a member runs an earlier version, this node is the master: it
+    // accepts every command.
+    let local = local_address(session).unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 6379)));
+    let address =
+        HostAndPort { host: local.ip().to_canonical().to_string(), port: local.port().to_string() };
+    Some(SentinelNode { id: session.server.node_server.node.me().node, address })
+}
 
-    pub(super) async fn sentinel(&mut self, args: &[Bytes]) {
-        if let Some(name) = args.get(2) {
-            self.server.master_names.add(&String::from_utf8_lossy(name));
-        }
-        match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
-            (b"get-master-addr-by-name", [_]) => match self.master().await {
-                Some(master) => {
-                    self.reply.list(2);
-                    self.reply.bulk(master.address.host.as_bytes());
-                    self.reply.bulk(master.address.port.as_bytes());
-                }
-                None => self.reply.null_list(),
-            },
-            (b"masters", []) => match self.describe_master(MASTER_NAME).await {
-                Some(fields) => {
-                    self.reply.list(1);
-                    self.write_fields(&fields);
-                }
-                None => self.reply.list(0),
-            },
-            (b"master", [name]) => match self.describe_master(&String::from_utf8_lossy(name)).await {
-                Some(fields) => self.write_fields(&fields),
-                None => self.reply.error(NO_MAJORITY.as_bytes()),
-            },
-            (b"sentinels", [_]) => {
-                let others = self.other_sentinels().await;
-                self.reply.list(others.len() as u64);
-                others.iter().for_each(|node| self.write_fields(&sentinel_fields(node)));
+/// The fields of the master under this name; `None` if this node cannot reach a majority.
+async fn describe_master(session: &Session, name: &str) -> Option<Fields> {
+    let master = master(session).await?;
+    Some(master_fields(name, &master, other_sentinels(session).await.len()))
+}
+
+pub(super) async fn execute(session: &Session, reply: &mut Reply, args: &[Bytes]) {
+    if let Some(name) = args.get(2) {
+        session.server.master_names.add(&String::from_utf8_lossy(name));
+    }
+    match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
+        (b"get-master-addr-by-name", [_]) => match master(session).await {
+            Some(master) => {
+                reply.list(2);
+                reply.bulk(master.address.host.as_bytes());
+                reply.bulk(master.address.port.as_bytes());
             }
-            (b"replicas" | b"slaves", [_]) => self.reply.list(0),
-            (b"ckquorum", [_]) => {
-                if self.confirmed_leader().await.is_none() {
-                    return self.reply.error(b"NOQUORUM This node cannot reach a majority of the cluster.");
-                }
-                let text = format!(
-                    "OK {} usable Sentinels. Quorum and failover authorization can be reached",
-                    self.other_sentinels().await.len() + 1
-                );
-                self.reply.status(&text);
+            None => reply.null_list(),
+        },
+        (b"masters", []) => match describe_master(session, MASTER_NAME).await {
+            Some(fields) => {
+                reply.list(1);
+                write_fields(reply, &fields);
             }
-            (b"is-master-down-by-addr", [_, _, _, _]) => {
-                self.reply.list(3);
-                self.reply.integer(i64::from(self.server.is_cut_off()));
-                self.reply.bulk(b"*");
-                self.reply.integer(0);
-            }
-            (b"myid", []) => self.reply.bulk(run_id(self.server.node_server.node.me().node).as_bytes()),
-            (b"failover" | b"monitor" | b"remove" | b"reset" | b"set", _) => self.reply.error(
-                b"ERR The nodes elect their leader themselves. `archipel member` shows and changes the members.",
-            ),
-            _ => self.unknown_subcommand("SENTINEL", &args[1]),
+            None => reply.list(0),
+        },
+        (b"master", [name]) => match describe_master(session, &String::from_utf8_lossy(name)).await {
+            Some(fields) => write_fields(reply, &fields),
+            None => reply.error(NO_MAJORITY.as_bytes()),
+        },
+        (b"sentinels", [_]) => {
+            let others = other_sentinels(session).await;
+            reply.list(others.len() as u64);
+            others.iter().for_each(|node| write_fields(reply, &sentinel_fields(node)));
         }
+        (b"replicas" | b"slaves", [_]) => reply.list(0),
+        (b"ckquorum", [_]) => {
+            if confirmed_leader(&session.server).await.is_none() {
+                return reply.error(b"NOQUORUM This node cannot reach a majority of the cluster.");
+            }
+            let text = format!(
+                "OK {} usable Sentinels. Quorum and failover authorization can be reached",
+                other_sentinels(session).await.len() + 1
+            );
+            reply.status(&text);
+        }
+        (b"is-master-down-by-addr", [_, _, _, _]) => {
+            reply.list(3);
+            reply.integer(i64::from(session.server.is_cut_off()));
+            reply.bulk(b"*");
+            reply.integer(0);
+        }
+        (b"myid", []) => reply.bulk(run_id(session.server.node_server.node.me().node).as_bytes()),
+        (b"failover" | b"monitor" | b"remove" | b"reset" | b"set", _) => reply.error(
+            b"ERR The nodes elect their leader themselves. `archipel member` shows and changes the members.",
+        ),
+        _ => unknown_subcommand(reply, "SENTINEL", &args[1]),
     }
+}
 
-    fn write_fields(&mut self, fields: &Fields) {
-        self.reply.map(fields.len() as u64);
-        for (name, value) in fields {
-            self.reply.bulk(name.as_bytes());
-            self.reply.bulk(value.as_bytes());
-        }
+fn write_fields(reply: &mut Reply, fields: &Fields) {
+    reply.map(fields.len() as u64);
+    for (name, value) in fields {
+        reply.bulk(name.as_bytes());
+        reply.bulk(value.as_bytes());
     }
 }
 

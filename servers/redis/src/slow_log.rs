@@ -10,15 +10,24 @@ use std::{
 };
 
 use bytes::Bytes;
-use store::{CommandArgs, commands::lookup_command};
+use store::{
+    CommandArgs, Reply,
+    commands::{CommandSpec, lookup_command},
+};
 
-use super::{client::Client, info::parse_integer};
+use super::{
+    Server, connection::unknown_subcommand, info::parse_integer, session::Session,
+    stats::short_index_of,
+};
 
 /// How many arguments an entry has, and how many bytes of each.
 const LOGGED_MAX: (usize, usize) = (32, 128);
 
 /// The number of entries that `SLOWLOG GET` returns without an argument.
 const DEFAULT_COUNT: i64 = 10;
+
+/// Commands that the slow log leaves out: they contain passwords, or others that are noted themselves.
+const UNLOGGED: [&str; 3] = ["auth", "exec", "hello"];
 
 /// The slow commands of a node, the latest one first.
 #[derive(Debug)]
@@ -104,74 +113,100 @@ fn shorten(args: &[Bytes]) -> Vec<Bytes> {
     shortened
 }
 
-impl Client {
-    /// Counts commands that were executed together, and notes them if they were slow. Each is taken to have needed the
-    /// same time.
-    pub(super) fn record_commands(
-        &self,
-        (calls, indexes): (&[CommandArgs], &[u16]),
-        took: Duration,
-        replies: &[u8],
-    ) {
-        self.server.stats.record(indexes, took, replies);
-        let took = took / u32::try_from(calls.len().max(1)).unwrap_or(u32::MAX);
-        self.record_slowness(calls, took);
-    }
+/// Counts commands that were executed together, and notes them if they were slow. Each is taken to have needed the
+/// same time.
+pub(super) fn record_commands(
+    session: &Session,
+    calls: &[CommandArgs],
+    indexes: &[u16],
+    took: Duration,
+    replies: &[u8],
+) {
+    session.server.stats.record(indexes, took, replies);
+    let took = took / u32::try_from(calls.len().max(1)).unwrap_or(u32::MAX);
+    record_slowness(session, calls, took);
+}
 
-    /// Notes commands that took this long each, if that is slow.
-    pub(super) fn record_slowness(&self, calls: &[CommandArgs], took: Duration) {
-        if self.server.latency.is_slow(took) {
-            for spec in calls.iter().filter_map(|CommandArgs(args)| lookup_command(&args[0])) {
-                self.server.latency.add(spec, took);
-            }
-        }
-        if !self.server.slow_log.is_slow(took) {
-            return;
-        }
-        let entry = self.server.clients().get(&self.number).cloned();
-        let client = entry.map(|entry| (entry.address, entry.name)).unwrap_or_default();
-        for CommandArgs(args) in calls {
-            self.server.slow_log.add(args, took, client.clone());
+/// Notes commands that took this long each, if that is slow.
+fn record_slowness(session: &Session, calls: &[CommandArgs], took: Duration) {
+    if session.server.latency.is_slow(took) {
+        for spec in calls.iter().filter_map(|CommandArgs(args)| lookup_command(&args[0])) {
+            session.server.latency.add(spec, took);
         }
     }
+    if !session.server.slow_log.is_slow(took) {
+        return;
+    }
+    let entry = session.server.clients().get(&session.number).cloned();
+    let client = entry.map(|entry| (entry.address, entry.name)).unwrap_or_default();
+    for CommandArgs(args) in calls {
+        session.server.slow_log.add(args, took, client.clone());
+    }
+}
 
-    /// `SLOWLOG`
-    pub(super) fn slowlog(&mut self, args: &[Bytes]) {
-        match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
-            (b"len", []) => self.reply.length(self.server.slow_log.state().entries.len() as u64),
-            (b"reset", []) => {
-                self.server.slow_log.state().entries.clear();
-                self.reply.ok();
-            }
-            (b"get", count @ ([] | [_])) => {
-                match count.first().map_or(Some(DEFAULT_COUNT), |count| parse_integer(count)) {
-                    Some(-1) => self.write_slow_commands(usize::MAX),
-                    Some(count @ 0..) => {
-                        self.write_slow_commands(usize::try_from(count).unwrap_or(usize::MAX));
-                    }
-                    _ => {
-                        self.reply.error(b"ERR count should be greater than or equal to -1");
-                    }
+/// `SLOWLOG`
+pub(super) fn execute(server: &Server, reply: &mut Reply, args: &[Bytes]) {
+    match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
+        (b"len", []) => reply.length(server.slow_log.state().entries.len() as u64),
+        (b"reset", []) => {
+            server.slow_log.state().entries.clear();
+            reply.ok();
+        }
+        (b"get", count @ ([] | [_])) => {
+            match count.first().map_or(Some(DEFAULT_COUNT), |count| parse_integer(count)) {
+                Some(-1) => write_slow_commands(server, reply, usize::MAX),
+                Some(count @ 0..) => {
+                    write_slow_commands(
+                        server,
+                        reply,
+                        usize::try_from(count).unwrap_or(usize::MAX),
+                    );
+                }
+                _ => {
+                    reply.error(b"ERR count should be greater than or equal to -1");
                 }
             }
-            _ => self.unknown_subcommand("SLOWLOG", &args[1]),
         }
+        _ => unknown_subcommand(reply, "SLOWLOG", &args[1]),
     }
+}
 
-    fn write_slow_commands(&mut self, count: usize) {
-        let found: Vec<SlowCommand> =
-            self.server.slow_log.state().entries.iter().take(count).cloned().collect();
-        self.reply.list(found.len() as u64);
-        for SlowCommand { id, at_s, took_us, args, client: (address, name) } in found {
-            self.reply.list(6);
-            self.reply.integer(id);
-            self.reply.length(at_s);
-            self.reply.integer(took_us);
-            self.reply.list(args.len() as u64);
-            args.iter().for_each(|arg| self.reply.bulk(arg));
-            self.reply.bulk(address.as_bytes());
-            self.reply.bulk(name.as_bytes());
-        }
+fn write_slow_commands(server: &Server, reply: &mut Reply, count: usize) {
+    let found: Vec<SlowCommand> =
+        server.slow_log.state().entries.iter().take(count).cloned().collect();
+    reply.list(found.len() as u64);
+    for SlowCommand { id, at_s, took_us, args, client: (address, name) } in found {
+        reply.list(6);
+        reply.integer(id);
+        reply.length(at_s);
+        reply.integer(took_us);
+        reply.list(args.len() as u64);
+        args.iter().for_each(|arg| reply.bulk(arg));
+        reply.bulk(address.as_bytes());
+        reply.bulk(name.as_bytes());
+    }
+}
+
+/// The request if it is a command of the server that the slow log notes.
+pub(super) fn logged_args(spec: Option<&CommandSpec>, args: &[Bytes]) -> Option<CommandArgs> {
+    let is_logged = |spec: &&CommandSpec| {
+        !spec.runs_in_store() && !spec.waits_for_replicas() && !UNLOGGED.contains(&spec.name)
+    };
+    spec.filter(is_logged).map(|_| CommandArgs(args.to_vec()))
+}
+
+/// Counts a request if it is a command of the server. Its reply begins at `begin`.
+pub(super) fn record_server_command(
+    session: &Session,
+    reply: &Reply,
+    spec: Option<&'static CommandSpec>,
+    logged: Option<CommandArgs>,
+    took: Duration,
+    begin: usize,
+) {
+    if let Some(spec) = spec.filter(|spec| !spec.runs_in_store()) {
+        session.server.stats.record(&[short_index_of(spec)], took, &reply.bytes[begin..]);
+        record_slowness(session, logged.as_slice(), took);
     }
 }
 

@@ -11,7 +11,6 @@ use std::{
 };
 
 use bytes::Bytes;
-use event_loop::Socket;
 use framework::server::wait_for_stop;
 use store::commands::CommandSpec;
 use tokio::{
@@ -20,10 +19,12 @@ use tokio::{
 };
 
 use super::{
-    client::{Client, NextStep},
+    Server,
+    client::NextStep,
     clients::{ClientControl, Mail},
-    decoder::Decoder,
     disconnect::read_ahead,
+    session::Session,
+    transport::Transport,
 };
 
 /// Commands that `MONITOR` leaves out, because their arguments may be secret.
@@ -107,67 +108,54 @@ impl Supervision {
     }
 }
 
-impl Client {
-    /// True if a command changes the store or publishes something.
-    fn writes(&self, spec: &CommandSpec) -> bool {
-        let queued = self.transaction.as_ref().filter(|_| spec.name == "exec");
-        spec.has(CommandSpec::WRITE) || queued.is_some_and(|transaction| transaction.has_writes())
-    }
+/// True if the client has to wait with this command.
+pub(super) fn is_paused(server: &Server, writes: bool) -> bool {
+    server.supervision.paused_until(writes).is_some()
+}
 
-    /// True if the client has to wait with this command.
-    pub(super) fn is_paused(&self, spec: Option<&CommandSpec>) -> bool {
-        let writes = spec.is_some_and(|spec| self.writes(spec));
-        self.server.supervision.paused_until(writes).is_some()
-    }
-
-    /// Waits until the pause ends for this command, as long as the client is connected.
-    pub(super) async fn wait_while_paused(
-        &mut self,
-        spec: Option<&CommandSpec>,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
-    ) -> NextStep {
-        let writes = spec.is_some_and(|spec| self.writes(spec));
-        let mut changes = self.server.supervision.pause.subscribe();
-        while let Some(until) = self.server.supervision.paused_until(writes) {
-            tokio::select! {
-                _ = changes.changed() => {}
-                () = sleep_until(until) => {}
-                () = read_ahead(decoder, socket) => return NextStep::Close,
-                () = wait_for_stop(stop) => return NextStep::Close,
-                () = self.control.wake.notified() => {}
-            }
-            if self.control.is_killed() {
-                return NextStep::Close;
-            }
+/// Waits until the pause ends for this command, as long as the client is connected.
+pub(super) async fn wait_while_paused(
+    session: &Session,
+    writes: bool,
+    transport: &mut Transport,
+) -> NextStep {
+    let mut changes = session.server.supervision.pause.subscribe();
+    while let Some(until) = session.server.supervision.paused_until(writes) {
+        tokio::select! {
+            _ = changes.changed() => {}
+            () = sleep_until(until) => {}
+            () = read_ahead(&mut transport.decoder, &transport.socket) => return NextStep::Close,
+            () = wait_for_stop(&mut transport.stop) => return NextStep::Close,
+            () = session.control.wake.notified() => {}
         }
-        NextStep::Continue
-    }
-
-    /// Shows a command to the monitors.
-    pub(super) fn show_to_monitors(&self, spec: Option<&CommandSpec>, args: &[Bytes]) {
-        let is_shown = |spec: &&CommandSpec| {
-            !spec.has(CommandSpec::ADMIN) && !UNMONITORED.contains(&spec.name)
-        };
-        if spec.filter(is_shown).is_none() || !self.server.supervision.has_monitors() {
-            return;
+        if session.control.is_killed() {
+            return NextStep::Close;
         }
-        let address = self.server.clients().get(&self.number).map(|entry| entry.address.clone());
-        self.server.supervision.show((self.database, &address.unwrap_or_default()), args);
     }
+    NextStep::Continue
+}
 
-    /// Shows a command that a script has executed.
-    pub(super) fn show_script_command(&self, database: u8, args: &[Bytes]) {
-        if self.server.supervision.has_monitors() {
-            self.server.supervision.show((database, "lua"), args);
-        }
+/// Shows a command to the monitors.
+pub(super) fn show_to_monitors(session: &Session, spec: Option<&CommandSpec>, args: &[Bytes]) {
+    let is_shown =
+        |spec: &&CommandSpec| !spec.has(CommandSpec::ADMIN) && !UNMONITORED.contains(&spec.name);
+    if spec.filter(is_shown).is_none() || !session.server.supervision.has_monitors() {
+        return;
+    }
+    let address = session.server.clients().get(&session.number).map(|entry| entry.address.clone());
+    session.server.supervision.show(session.database, &address.unwrap_or_default(), args);
+}
+
+/// Shows a command that a script has executed.
+pub(super) fn show_script_command(server: &Server, database: u8, args: &[Bytes]) {
+    if server.supervision.has_monitors() {
+        server.supervision.show(database, "lua", args);
     }
 }
 
 impl Supervision {
     /// Sends the monitors a line: the database and the origin of a command, and its arguments.
-    fn show(&self, (database, origin): (u8, &str), args: &[Bytes]) {
+    fn show(&self, database: u8, origin: &str, args: &[Bytes]) {
         let ms = host_io::wall_ms();
         let mut line = format!("{}.{:06} [{database} {origin}]", ms / 1000, ms % 1000 * 1000);
         for arg in args {

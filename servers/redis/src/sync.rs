@@ -9,20 +9,16 @@
 use std::{io, time::Duration};
 
 use bytes::Bytes;
-use event_loop::Socket;
 use framework::server::wait_for_stop;
 use store::export::{ExportError, ExportOptions, export};
-use tokio::{
-    sync::{mpsc, watch},
-    task::spawn_blocking,
-    time::sleep,
-};
+use tokio::{sync::mpsc, task::spawn_blocking, time::sleep};
 
 use super::{
     client::{Client, NextStep},
     connection::equals_ignoring_case,
-    decoder::Decoder,
     info::parse_integer,
+    pipeline::reply_error,
+    transport::Transport,
 };
 
 /// How often a client that waits for the beginning of the file gets an empty line.
@@ -65,24 +61,22 @@ impl SyncOptions {
 
 impl Client {
     /// Sends one linearizable read view as an RDB file. A transfer that breaks off lacks the last mark.
-    pub(super) async fn send_rdb(
-        &mut self,
-        decoder: &mut Decoder,
-        socket: &Socket,
-        stop: &mut watch::Receiver<bool>,
-    ) -> io::Result<NextStep> {
+    pub(super) async fn send_rdb(&mut self, transport: &mut Transport) -> io::Result<NextStep> {
         let view = match self
+            .session
             .server
             .service
-            .read_view(self.server.node_server.limits.request_timeout)
+            .read_view(self.session.server.node_server.limits.request_timeout)
             .await
         {
             Ok(view) => view,
-            Err(error) => return self.reply_error(&error, 1).map(|()| NextStep::Continue),
+            Err(error) => {
+                return reply_error(&mut self.reply, &error, 1).map(|()| NextStep::Continue);
+            }
         };
         let (sender, mut chunks) = mpsc::channel(1);
         let options = self.sync.export;
-        let counted = self.server.node_server.backups_in_progress.begin();
+        let counted = self.session.server.node_server.backups_in_progress.begin();
         let exporting = spawn_blocking(move || {
             let result = export(&view, options, &mut |chunk| {
                 if chunk.is_empty() && !sender.is_closed() {
@@ -103,10 +97,10 @@ impl Client {
                     self.reply.bytes.extend(chunk);
                 }
                 () = sleep(KEEPALIVE_INTERVAL), if header.is_some() => self.reply.bytes.push(b'\n'),
-                () = wait_for_stop(stop) => return Ok(NextStep::Close),
+                () = wait_for_stop(&mut transport.stop) => return Ok(NextStep::Close),
             }
-            self.send(decoder, socket).await?;
-            if self.control.is_killed() || !self.may_read(&[Bytes::new()]) {
+            self.send(transport).await?;
+            if self.session.control.is_killed() || !self.session.may_read(&[Bytes::new()]) {
                 return Ok(NextStep::Close);
             }
         }

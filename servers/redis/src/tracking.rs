@@ -4,15 +4,18 @@ use std::{io, sync::Arc};
 
 use bytes::Bytes;
 use store::{
-    CommandArgs, NODES_REPORT, ProtocolVersion,
+    CommandArgs, NODES_REPORT, ProtocolVersion, Reply,
     commands::{CommandSpec, lookup_command},
 };
 use store_service::{Invalidation, InvalidationStream, KeyTracker};
 
 use super::{
-    client::Client,
+    Server,
     clients::{ClientControl, Mail},
     connection::equals_ignoring_case,
+    pipeline::reply_error,
+    pubsub::Subscriptions,
+    session::Session,
 };
 
 /// The channel on which clients of RESP2 receive invalidations.
@@ -20,20 +23,20 @@ const INVALIDATION_CHANNEL: &[u8] = b"__redis__:invalidate";
 
 /// A client's tracking mode and its invalidations.
 #[derive(Debug)]
-pub(super) struct Tracking {
+struct ActiveTracking {
     tracker: KeyTracker,
     /// Nothing if they are redirected.
-    pub(super) invalidations: Option<InvalidationStream>,
+    invalidations: Option<InvalidationStream>,
     /// The client that receives the invalidations instead.
-    pub(super) redirect: Option<u64>,
+    redirect: Option<u64>,
     /// The prefixes of the tracked keys in broadcasting mode.
-    pub(super) prefixes: Vec<Bytes>,
+    prefixes: Vec<Bytes>,
     /// Which keys are tracked.
     mode: TrackingMode,
     /// The number of the client's batches, if it needs no invalidations for its own writes; 0 otherwise.
     writer: u64,
     /// True after `CLIENT CACHING`: the next read is an exception from the mode.
-    pub(super) is_next_read_flipped: bool,
+    is_next_read_flipped: bool,
     /// True if the client that received the invalidations is gone.
     is_broken: bool,
 }
@@ -102,7 +105,7 @@ impl TrackingOptions {
     }
 
     /// Checks the options against each other and against the mode that is in force.
-    fn check(&self, current: Option<&Tracking>) -> Result<(), Vec<u8>> {
+    fn check(&self, current: Option<&ActiveTracking>) -> Result<(), Vec<u8>> {
         const SWITCH: &str = "before disabling tracking for this client, and then re-enabling it with a different \
                               mode.";
         let current = current.map(|tracking| tracking.mode);
@@ -155,47 +158,83 @@ fn refuse<T>(text: &str) -> Result<T, Vec<u8>> {
     Err(format!("ERR {text}").into_bytes())
 }
 
-impl Client {
+/// The state of client-side caching for one client.
+#[derive(Debug, Default)]
+pub(super) struct Tracking {
+    /// `None` while tracking is off.
+    active: Option<ActiveTracking>,
+}
+
+impl Tracking {
+    pub(super) const fn is_on(&self) -> bool {
+        self.active.is_some()
+    }
+
+    /// The prefixes of the tracked keys. Empty unless the client uses broadcasting mode.
+    pub(super) fn prefixes(&self) -> &[Bytes] {
+        self.active.as_ref().map_or(&[], |tracking| &tracking.prefixes)
+    }
+
+    /// The client that receives the invalidations instead of this client.
+    pub(super) fn redirect(&self) -> Option<u64> {
+        self.active.as_ref()?.redirect
+    }
+
+    /// True if `CLIENT CACHING` applies to the next read.
+    pub(super) fn is_next_read_flipped(&self) -> bool {
+        self.active.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped)
+    }
+
     /// `CLIENT TRACKING on|off ...`
-    pub(super) async fn track(&mut self, args: &[Bytes]) -> io::Result<()> {
+    pub(super) async fn track(
+        &mut self,
+        session: &Session,
+        reply: &mut Reply,
+        args: &[Bytes],
+    ) -> io::Result<()> {
         let is_on = match &args[0] {
             arg if equals_ignoring_case(arg, "on") => true,
             arg if equals_ignoring_case(arg, "off") => false,
             _ => {
-                self.reply.error(b"ERR syntax error");
+                reply.error(b"ERR syntax error");
                 return Ok(());
             }
         };
         let options = TrackingOptions::parse(&args[1..]);
         let options = options.and_then(|options| match is_on {
-            true => options.check(self.tracking.as_ref()).map(|()| options),
+            true => options.check(self.active.as_ref()).map(|()| options),
             false => Ok(options),
         });
         match options {
-            Err(text) => self.reply.error(&text),
+            Err(text) => reply.error(&text),
             Ok(_) if !is_on => {
-                self.end_tracking();
-                self.reply.ok();
+                self.end();
+                reply.ok();
             }
-            Ok(options) => return self.begin_tracking(options).await,
+            Ok(options) => return self.begin(session, reply, options).await,
         }
         Ok(())
     }
 
-    async fn begin_tracking(&mut self, mut options: TrackingOptions) -> io::Result<()> {
+    async fn begin(
+        &mut self,
+        session: &Session,
+        reply: &mut Reply,
+        mut options: TrackingOptions,
+    ) -> io::Result<()> {
         let receiver = match options.redirect.filter(|id| *id > 0) {
             None => None,
-            Some(id) => match self.receiver_of_invalidations(id) {
+            Some(id) => match receiver_of_invalidations(&session.server, id) {
                 Some(control) => Some((id, control)),
                 None => {
-                    self.reply.error(b"ERR The client ID you want redirect to does not exist");
+                    reply.error(b"ERR The client ID you want redirect to does not exist");
                     return Ok(());
                 }
             },
         };
-        let current = self.tracking.as_ref().map_or(&[][..], |tracking| &tracking.prefixes);
+        let current = self.prefixes();
         if let Err(text) = options.check_prefixes(current) {
-            self.reply.error(&text);
+            reply.error(&text);
             return Ok(());
         }
         let mode = options.mode();
@@ -205,37 +244,37 @@ impl Client {
             prefixes.push(Bytes::new());
         }
         options.prefixes.clone_from(&prefixes);
-        if !self.may_read(&prefixes) {
-            self.reply.error(b"NOPERM this user has no permissions to read keys with this prefix");
+        if !session.may_read(&prefixes) {
+            reply.error(b"NOPERM this user has no permissions to read keys with this prefix");
             return Ok(());
         }
         // Earlier versions do not note who has written a key.
-        let knows_writers = self.server.node_server.written_format() >= NODES_REPORT;
+        let knows_writers = session.server.node_server.written_format() >= NODES_REPORT;
         let writer =
             if options.is_no_loop && knows_writers { host_io::random_u64().max(1) } else { 0 };
-        if let Some(tracking) = &mut self.tracking
+        if let Some(tracking) = &mut self.active
             && receiver.as_ref().map(|(id, _)| *id) == tracking.redirect
             && mode != TrackingMode::Broadcast
             && (tracking.writer > 0) == (writer > 0)
         {
             // The keys that were read so far stay tracked.
             tracking.mode = mode;
-            self.reply.ok();
+            reply.ok();
             return Ok(());
         }
         let broadcast_prefixes = (mode == TrackingMode::Broadcast).then(|| prefixes.clone());
-        let timeout = self.server.node_server.limits.request_timeout;
-        let tracked = self.server.service.track(broadcast_prefixes, writer, timeout).await;
+        let timeout = session.server.node_server.limits.request_timeout;
+        let tracked = session.server.service.track(broadcast_prefixes, writer, timeout).await;
         let (tracker, invalidations) = match tracked {
             Ok(tracked) => tracked,
-            Err(error) => return self.reply_error(&error, 1),
+            Err(error) => return reply_error(reply, &error, 1),
         };
         let redirect = receiver.as_ref().map(|(id, _)| *id);
         let forgets_keys = self.tracker().is_some_and(KeyTracker::has_cached_keys)
             && mode != TrackingMode::Broadcast;
         let receiver = receiver.map(|(_, receiver)| receiver);
-        let invalidations = self.redirect(invalidations, receiver, forgets_keys);
-        self.tracking = Some(Tracking {
+        let invalidations = route_invalidations(session, invalidations, receiver, forgets_keys);
+        self.active = Some(ActiveTracking {
             tracker,
             invalidations,
             redirect,
@@ -245,48 +284,23 @@ impl Client {
             is_next_read_flipped: false,
             is_broken: false,
         });
-        self.reply.ok();
+        reply.ok();
         Ok(())
     }
 
-    /// Passes invalidations on to their receiver, and returns them if that is this client. If the keys that were read
-    /// so far are no longer tracked, the receiver is told to invalidate everything.
-    fn redirect(
-        &self,
-        invalidations: InvalidationStream,
-        receiver: Option<Arc<ClientControl>>,
-        forgets_keys: bool,
-    ) -> Option<InvalidationStream> {
-        if forgets_keys {
-            let receiver = receiver.as_ref().unwrap_or(&self.control);
-            receiver.send(Mail::Invalidation(Invalidation::All));
-        }
-        let Some(receiver) = receiver else {
-            return Some(invalidations);
-        };
-        tokio::spawn(redirect_invalidations(invalidations, receiver, Arc::clone(&self.control)));
-        None
-    }
-
-    /// The client that is to receive invalidations, which then is served by its own task.
-    fn receiver_of_invalidations(&self, id: u64) -> Option<Arc<ClientControl>> {
-        let control = self.server.clients().get(&id).map(|entry| Arc::clone(&entry.control))?;
-        Some(control)
-    }
-
-    pub(super) fn end_tracking(&mut self) {
-        self.tracking = None;
+    pub(super) fn end(&mut self) {
+        self.active = None;
     }
 
     /// The number for batches of this client, by which its own invalidations are recognized.
     pub(super) fn writer(&self) -> u64 {
-        self.tracking.as_ref().map_or(0, |tracking| tracking.writer)
+        self.active.as_ref().map_or(0, |tracking| tracking.writer)
     }
 
     /// `CLIENT TRACKINGINFO`
-    pub(super) fn tracking_info(&mut self) {
+    pub(super) fn write_info(&self, reply: &mut Reply) {
         let mut flags = Vec::new();
-        match &self.tracking {
+        match &self.active {
             None => flags.push("off"),
             Some(tracking) => {
                 flags.push("on");
@@ -297,35 +311,37 @@ impl Client {
                     TrackingMode::OptOut => (Some("optout"), Some("caching-no")),
                 };
                 flags.extend(mode);
-                flags.extend(caching.filter(|_| tracking.is_next_read_flipped));
+                if tracking.is_next_read_flipped {
+                    flags.extend(caching);
+                }
                 flags.extend((tracking.writer > 0).then_some("noloop"));
                 flags.extend(tracking.is_broken.then_some("broken_redirect"));
             }
         }
-        let redirect = self.tracking.as_ref().map(|tracking| tracking.redirect.unwrap_or_default());
-        self.reply.map(3);
-        self.reply.bulk(b"flags");
-        self.reply.set(flags.len() as u64);
-        flags.iter().for_each(|flag| self.reply.bulk(flag.as_bytes()));
-        self.reply.bulk(b"redirect");
+        let redirect = self.active.as_ref().map(|tracking| tracking.redirect.unwrap_or_default());
+        reply.map(3);
+        reply.bulk(b"flags");
+        reply.set(flags.len() as u64);
+        flags.iter().for_each(|flag| reply.bulk(flag.as_bytes()));
+        reply.bulk(b"redirect");
         match redirect {
-            Some(redirect) => self.reply.length(redirect),
-            None => self.reply.integer(-1),
+            Some(redirect) => reply.length(redirect),
+            None => reply.integer(-1),
         }
-        let prefixes = self.tracking.iter().flat_map(|tracking| tracking.prefixes.clone());
+        let prefixes = self.active.iter().flat_map(|tracking| tracking.prefixes.clone());
         let prefixes: Vec<Bytes> = prefixes.collect();
-        self.reply.bulk(b"prefixes");
-        self.reply.list(prefixes.len() as u64);
-        prefixes.iter().for_each(|prefix| self.reply.bulk(prefix));
+        reply.bulk(b"prefixes");
+        reply.list(prefixes.len() as u64);
+        prefixes.iter().for_each(|prefix| reply.bulk(prefix));
     }
 
     /// `CLIENT CACHING yes|no`: whether the keys of the next read are tracked.
-    pub(super) fn caching(&mut self, answer: &[u8]) {
+    pub(super) fn caching(&mut self, reply: &mut Reply, answer: &[u8]) {
         const NOT_CHOOSING: &[u8] =
             b"ERR CLIENT CACHING can be called only when the client is in tracking mode with \
                                       OPTIN or OPTOUT mode enabled";
-        let Some(tracking) = &mut self.tracking else {
-            return self.reply.error(NOT_CHOOSING);
+        let Some(tracking) = &mut self.active else {
+            return reply.error(NOT_CHOOSING);
         };
         let (wanted, text): (_, &[u8]) = match () {
             () if equals_ignoring_case(answer, "yes") => (
@@ -336,19 +352,19 @@ impl Client {
                 TrackingMode::OptOut,
                 b"ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.",
             ),
-            () => return self.reply.error(b"ERR syntax error"),
+            () => return reply.error(b"ERR syntax error"),
         };
         if tracking.mode != wanted {
-            return self.reply.error(text);
+            return reply.error(text);
         }
         tracking.is_next_read_flipped = true;
-        self.reply.ok();
+        reply.ok();
     }
 
     /// Tracks the keys of these commands before they are executed, so that no change is missed. True if the keys that
     /// their scripts read have to be tracked as well.
     pub(super) fn track_reads(&mut self, calls: &[CommandArgs]) -> bool {
-        let Some(tracking) = &mut self.tracking else {
+        let Some(tracking) = &mut self.active else {
             return false;
         };
         let is_flipped = std::mem::take(&mut tracking.is_next_read_flipped);
@@ -374,54 +390,93 @@ impl Client {
     }
 
     pub(super) fn tracker(&self) -> Option<&KeyTracker> {
-        self.tracking.as_ref().map(|tracking| &tracking.tracker)
+        self.active.as_ref().map(|tracking| &tracking.tracker)
     }
 
     /// Writes an invalidation of keys that the client has read, each by itself, or of keys with certain prefixes.
-    pub(super) fn write_own_invalidation(&mut self, invalidation: &Invalidation) {
+    pub(super) fn write_own_invalidation(
+        &self,
+        subscriptions: &Subscriptions,
+        reply: &mut Reply,
+        invalidation: &Invalidation,
+    ) {
         let is_broadcast =
-            self.tracking.as_ref().is_some_and(|tracking| tracking.mode == TrackingMode::Broadcast);
+            self.active.as_ref().is_some_and(|tracking| tracking.mode == TrackingMode::Broadcast);
         match invalidation {
             Invalidation::Keys(keys) if !is_broadcast => {
                 let keys = keys.iter().map(|key| Invalidation::Keys(vec![key.clone()]));
-                keys.for_each(|key| self.write_invalidation(&key));
+                keys.for_each(|key| write_invalidation(subscriptions, reply, &key));
             }
-            invalidation => self.write_invalidation(invalidation),
-        }
-    }
-
-    /// Writes an invalidation: a push, or in RESP2 a message for a client that is subscribed to any channel.
-    pub(super) fn write_invalidation(&mut self, invalidation: &Invalidation) {
-        if self.reply.version == ProtocolVersion::Resp3 {
-            self.reply.push(2);
-            self.reply.bulk(b"invalidate");
-        } else if self.subscription.is_some() {
-            self.reply.push(3);
-            self.reply.bulk(b"message");
-            self.reply.bulk(INVALIDATION_CHANNEL);
-        } else {
-            return;
-        }
-        match invalidation {
-            Invalidation::All => self.reply.null(),
-            Invalidation::Keys(keys) => {
-                self.reply.list(keys.len() as u64);
-                keys.iter().for_each(|key| self.reply.bulk(key));
-            }
+            invalidation => write_invalidation(subscriptions, reply, invalidation),
         }
     }
 
     /// Notes that the client that received the invalidations is gone, and says so in RESP3.
-    pub(super) fn break_redirection(&mut self) {
-        let Some(tracking) = &mut self.tracking else {
+    pub(super) fn break_redirection(&mut self, reply: &mut Reply) {
+        let Some(tracking) = &mut self.active else {
             return;
         };
         tracking.is_broken = true;
         let receiver = tracking.redirect.unwrap_or_default();
-        if self.reply.version == ProtocolVersion::Resp3 {
-            self.reply.push(2);
-            self.reply.bulk(b"tracking-redir-broken");
-            self.reply.length(receiver);
+        if reply.version == ProtocolVersion::Resp3 {
+            reply.push(2);
+            reply.bulk(b"tracking-redir-broken");
+            reply.length(receiver);
+        }
+    }
+
+    /// The client's invalidations, unless they are redirected.
+    pub(super) fn invalidations(&mut self) -> Option<&mut InvalidationStream> {
+        self.active.as_mut()?.invalidations.as_mut()
+    }
+}
+
+/// Passes invalidations on to their receiver, and returns them if that is this client. If the keys that were read
+/// so far are no longer tracked, the receiver is told to invalidate everything.
+fn route_invalidations(
+    session: &Session,
+    invalidations: InvalidationStream,
+    receiver: Option<Arc<ClientControl>>,
+    forgets_keys: bool,
+) -> Option<InvalidationStream> {
+    if forgets_keys {
+        let receiver = receiver.as_ref().unwrap_or(&session.control);
+        receiver.send(Mail::Invalidation(Invalidation::All));
+    }
+    let Some(receiver) = receiver else {
+        return Some(invalidations);
+    };
+    tokio::spawn(redirect_invalidations(invalidations, receiver, Arc::clone(&session.control)));
+    None
+}
+
+/// The client that is to receive invalidations, which then is served by its own task.
+fn receiver_of_invalidations(server: &Server, id: u64) -> Option<Arc<ClientControl>> {
+    let control = server.clients().get(&id).map(|entry| Arc::clone(&entry.control))?;
+    Some(control)
+}
+
+/// Writes an invalidation: a push, or in RESP2 a message for a client that is subscribed to any channel.
+pub(super) fn write_invalidation(
+    subscriptions: &Subscriptions,
+    reply: &mut Reply,
+    invalidation: &Invalidation,
+) {
+    if reply.version == ProtocolVersion::Resp3 {
+        reply.push(2);
+        reply.bulk(b"invalidate");
+    } else if subscriptions.is_active() {
+        reply.push(3);
+        reply.bulk(b"message");
+        reply.bulk(INVALIDATION_CHANNEL);
+    } else {
+        return;
+    }
+    match invalidation {
+        Invalidation::All => reply.null(),
+        Invalidation::Keys(keys) => {
+            reply.list(keys.len() as u64);
+            keys.iter().for_each(|key| reply.bulk(key));
         }
     }
 }

@@ -1,22 +1,21 @@
 //! Transactions: `MULTI`, `EXEC`, `DISCARD` and `WATCH`. All commands are executed in one step, or none if a watched
 //! key has changed.
 
-use std::{collections::BTreeSet, io, time::Duration};
+use std::{collections::BTreeSet, io};
 
 use bytes::Bytes;
-use store::{
-    CommandArgs, RespItem, WatchedKey,
-    commands::{CommandSpec, lookup_command},
-};
+use store::{Reply, WatchedKey, commands::CommandSpec};
 
 use super::{
-    client::{Client, NextStep},
+    admission::can_run_later,
+    client::NextStep,
     command_info::subcommand_error,
     connection::parse_database,
     info::is_about_node,
     limits::bytes_of_args,
     parts::{Commands, bytes_of},
-    stats::short_index_of,
+    pipeline::reply_error,
+    session::Session,
 };
 
 /// The commands between `MULTI` and `EXEC`.
@@ -25,15 +24,15 @@ pub(super) struct Transaction {
     /// Those of the store.
     pub(super) commands: Commands,
     /// Those of the server, each with the number of the store's commands before it.
-    server_commands: Vec<(usize, &'static CommandSpec, Vec<Bytes>)>,
+    pub(super) server_commands: Vec<(usize, &'static CommandSpec, Vec<Bytes>)>,
     /// The keys that were watched at `EXEC`.
     pub(super) watched: Vec<WatchedKey>,
     /// The database that it selects last.
-    selected: Option<u8>,
+    pub(super) selected: Option<u8>,
     /// True if the requests behind `EXEC` depend on whether it is executed.
     pub(super) affects_later_requests: bool,
     /// True if a command was refused. `EXEC` then executes none of them.
-    pub(super) has_errors: bool,
+    has_errors: bool,
     /// The memory of the commands, and their size in a log entry, in bytes.
     pub(super) bytes: usize,
     pub(super) entry_bytes: usize,
@@ -65,9 +64,60 @@ impl Transaction {
     }
 }
 
-impl Client {
+/// A client's open transaction, and the keys that it watches for the next `EXEC`.
+#[derive(Debug, Default)]
+pub(super) struct TransactionState {
+    open: Option<Box<Transaction>>,
+    watched: Vec<WatchedKey>,
+}
+
+impl TransactionState {
+    /// True between `MULTI` and `EXEC`.
+    pub(super) const fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    pub(super) fn open(&self) -> Option<&Transaction> {
+        self.open.as_deref()
+    }
+
+    pub(super) fn watched(&self) -> &[WatchedKey] {
+        &self.watched
+    }
+
+    pub(super) fn unwatch(&mut self) {
+        self.watched.clear();
+    }
+
+    /// Drops the open transaction and the watched keys.
+    pub(super) fn reset(&mut self) {
+        *self = Self::default();
+    }
+
+    /// Makes `EXEC` fail if a transaction is open.
+    pub(super) fn mark_failed(&mut self) {
+        if let Some(transaction) = &mut self.open {
+            transaction.has_errors = true;
+        }
+    }
+
+    /// Sets the open transaction aside until [`Self::resume`], so that a command sent before `MULTI` is not queued.
+    pub(super) const fn suspend(&mut self) -> Option<Box<Transaction>> {
+        self.open.take()
+    }
+
+    pub(super) fn resume(&mut self, suspended: Option<Box<Transaction>>) {
+        self.open = suspended;
+    }
+
     /// Adds a command to the transaction.
-    pub(super) fn queue(&mut self, spec: Option<&'static CommandSpec>, args: Vec<Bytes>) {
+    pub(super) fn queue(
+        &mut self,
+        session: &Session,
+        reply: &mut Reply,
+        spec: Option<&'static CommandSpec>,
+        args: Vec<Bytes>,
+    ) {
         let error = match spec {
             None => Some(store::unknown_command_error(&args)),
             Some(spec) if !spec.accepts_arg_count(args.len()) => Some(wrong_arity(spec)),
@@ -75,19 +125,20 @@ impl Client {
                 Some(b"ERR Command not allowed inside a transaction".to_vec())
             }
             Some(spec) => {
-                subcommand_error(spec, &args).or_else(|| self.permission_error(spec, &args))
+                subcommand_error(spec, &args).or_else(|| session.permission_error(spec, &args))
             }
         };
         let is_of_server =
             spec.is_some_and(|spec| !spec.runs_in_store() || is_about_node(spec, &args));
         let affects_later = is_of_server
             && error.is_none()
-            && spec
-                .is_some_and(|spec| !spec.waits_for_replicas() && !self.can_run_later(spec, &args));
-        let transaction = self.transaction.as_mut().expect("it has begun");
+            && spec.is_some_and(|spec| {
+                !spec.waits_for_replicas() && !can_run_later(&session.server, spec, &args)
+            });
+        let transaction = self.open.as_mut().expect("it has begun");
         let (Some(spec), None) = (spec, &error) else {
             transaction.has_errors = true;
-            return self.reply.error(&error.unwrap_or_default());
+            return reply.error(&error.unwrap_or_default());
         };
         transaction.bytes += bytes_of_args(&args);
         transaction.entry_bytes += bytes_of(&args);
@@ -100,98 +151,65 @@ impl Client {
         } else {
             transaction.commands.push(spec, args);
         }
-        self.reply.status("QUEUED");
+        reply.status("QUEUED");
     }
 
-    pub(super) fn multi(&mut self) {
-        if self.transaction.is_some() {
-            self.reply.error(b"ERR MULTI calls can not be nested");
+    pub(super) fn multi(&mut self, reply: &mut Reply) {
+        if self.is_open() {
+            reply.error(b"ERR MULTI calls can not be nested");
         } else {
-            self.transaction = Some(Box::default());
-            self.reply.ok();
+            self.open = Some(Box::default());
+            reply.ok();
         }
     }
 
-    pub(super) fn discard(&mut self) {
-        match self.transaction.take() {
+    pub(super) fn discard(&mut self, reply: &mut Reply) {
+        match self.open.take() {
             Some(_) => {
                 self.watched.clear();
-                self.reply.ok();
+                reply.ok();
             }
-            None => self.reply.error(b"ERR DISCARD without MULTI"),
+            None => reply.error(b"ERR DISCARD without MULTI"),
         }
     }
 
     /// Ends the transaction, and returns it if it is to be executed.
-    pub(super) fn exec(&mut self) -> Option<Box<Transaction>> {
-        self.check_transaction();
-        let Some(mut transaction) = self.transaction.take() else {
-            self.reply.error(b"ERR EXEC without MULTI");
+    pub(super) fn exec(
+        &mut self,
+        session: &Session,
+        reply: &mut Reply,
+    ) -> Option<Box<Transaction>> {
+        self.recheck_permissions(session);
+        let Some(mut transaction) = self.open.take() else {
+            reply.error(b"ERR EXEC without MULTI");
             return None;
         };
         transaction.watched = std::mem::take(&mut self.watched);
         if transaction.has_errors {
-            self.reply.error(b"EXECABORT Transaction discarded because of previous errors.");
+            reply.error(b"EXECABORT Transaction discarded because of previous errors.");
             return None;
         }
         Some(transaction)
     }
 
-    /// Completes a transaction that began in a database. The store's reply to its `calls` begins at `begin`.
-    pub(super) async fn finish_transaction(
+    pub(super) async fn watch(
         &mut self,
-        (transaction, database): (Box<Transaction>, u8),
-        (calls, took): (&[CommandArgs], Duration),
-        begin: usize,
-    ) -> io::Result<()> {
-        let mut replies = &self.reply.bytes[begin..];
-        let exec = lookup_command(b"exec").expect("the table has this command");
-        self.server.stats.record(&[short_index_of(exec)], took, replies);
-        if !matches!(RespItem::next(&mut replies), RespItem::List(_)) {
-            return Ok(());
-        }
-        self.record_commands((calls, &transaction.commands.indexes), took, replies);
-        self.database = transaction.selected.unwrap_or(self.database);
-        self.has_unpublished_state |= transaction.selected.is_some();
-        if transaction.server_commands.is_empty() {
-            return Ok(());
-        }
-        let database = transaction.selected.unwrap_or(database);
-        Box::pin(self.merge_replies(*transaction, database, begin)).await
-    }
-
-    /// Executes the commands of a transaction that are about the connection or the node, and puts their replies between
-    /// those of the store, which begin at `begin`.
-    async fn merge_replies(
-        &mut self,
-        transaction: Transaction,
-        database: u8,
-        begin: usize,
-    ) -> io::Result<()> {
-        let of_store = self.reply.bytes.split_off(begin);
-        let mut rest = &of_store[..];
-        let mut copied = 0;
-        RespItem::next(&mut rest);
-        self.reply.list(transaction.len() as u64);
-        for (position, spec, args) in transaction.server_commands {
-            let before = rest;
-            (std::mem::replace(&mut copied, position)..position)
-                .for_each(|_| RespItem::skip(&mut rest));
-            self.reply.bytes.extend_from_slice(&before[..before.len() - rest.len()]);
-            self.run_server_command((spec, args), database).await?;
-        }
-        self.reply.bytes.extend_from_slice(rest);
-        Ok(())
-    }
-
-    pub(super) async fn watch(&mut self, keys: &[Bytes]) -> io::Result<NextStep> {
-        if self.transaction.is_some() {
-            self.reply.error(b"ERR WATCH inside MULTI is not allowed");
+        session: &Session,
+        reply: &mut Reply,
+        keys: &[Bytes],
+    ) -> io::Result<NextStep> {
+        if self.is_open() {
+            reply.error(b"ERR WATCH inside MULTI is not allowed");
             return Ok(NextStep::Continue);
         }
-        match self.server.service.read_view(self.server.node_server.limits.request_timeout).await {
+        match session
+            .server
+            .service
+            .read_view(session.server.node_server.limits.request_timeout)
+            .await
+        {
             Ok(view) => {
-                let keys_now = store::watch_keys(&view, self.database, keys);
+                let keys_now = store::watch_keys(&view, session.database, keys);
                 let keys_now = keys_now.map_err(|fault| io::Error::other(fault.to_string()))?;
                 // The first revision that was watched counts.
                 let mut new: BTreeSet<(u8, &Bytes)> =
@@ -205,11 +223,33 @@ impl Client {
                     .cloned()
                     .collect();
                 self.watched.extend(added);
-                self.reply.ok();
+                reply.ok();
             }
-            Err(error) => self.reply_error(&error, 1)?,
+            Err(error) => reply_error(reply, &error, 1)?,
         }
         Ok(NextStep::Continue)
+    }
+
+    /// Checks the commands of a transaction again before `EXEC`. If one is no longer permitted, none is executed.
+    fn recheck_permissions(&mut self, session: &Session) {
+        if !session.server.has_users() {
+            return;
+        }
+        let Some(transaction) = &self.open else {
+            return;
+        };
+        let has_errors = transaction
+            .requests()
+            .any(|(spec, args)| session.permission_error(spec, args).is_some());
+        if has_errors {
+            self.mark_failed();
+        }
+    }
+
+    /// True if a command changes the store or publishes something.
+    pub(super) fn is_write(&self, spec: &CommandSpec) -> bool {
+        spec.has(CommandSpec::WRITE)
+            || spec.name == "exec" && self.open().is_some_and(Transaction::has_writes)
     }
 }
 

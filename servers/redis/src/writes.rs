@@ -4,16 +4,21 @@
 use std::{collections::VecDeque, io, mem, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use store::{Batch, CommandArgs};
+use store::{Batch, CommandArgs, RespItem, commands::lookup_command};
 use store_service::is_too_much;
 use tokio::time::Instant;
 
 use super::{
-    all_disks::replace_confirmations,
-    client::{Client, REPLY_BUFFER_BYTES},
+    all_disks::{check_all_disks, replace_confirmations, wait_for_all_disks},
+    client::Client,
     parts::{Content, Part},
     pipeline::error_text,
+    placement::{self, Work},
+    script_trace,
+    slow_log::record_commands,
+    stats::short_index_of,
     time_slice::TimeSlice,
+    transaction::Transaction,
 };
 
 /// The replies to each batch of an entry, or the error for all its requests.
@@ -25,9 +30,9 @@ impl Client {
         Batch {
             version: self.reply.version,
             database,
-            permissions: self.script_permissions(&commands),
+            permissions: self.session.script_permissions(&commands),
             commands,
-            writer: self.writer(),
+            writer: self.tracking.writer(),
             ..Batch::default()
         }
     }
@@ -41,21 +46,22 @@ impl Client {
         for part in &mut *parts {
             let Some(mut batch) = self.take_batch(part) else { continue };
             // With `CLIENT CACHING` there is only one batch.
-            let is_tracked = *are_tracked.insert(self.track_reads(&batch.commands));
-            batch.traces_scripts = self.needs_script_trace(&batch.commands, is_tracked);
+            let is_tracked = *are_tracked.insert(self.tracking.track_reads(&batch.commands));
+            batch.traces_scripts =
+                script_trace::needs_script_trace(&self.session.server, &batch.commands, is_tracked);
             batches.push(batch);
         }
         let batches = Arc::new(batches);
-        let outcome = match self.check_all_disks(&batches).await {
+        let outcome = match check_all_disks(&self.session, &batches).await {
             Some(text) => Err(text),
             None => {
-                let budget = self.retry_budget();
-                match self.server.service.write_all(Arc::clone(&batches), budget).await {
+                let budget = self.session.retry_budget();
+                match self.session.server.service.write_all(Arc::clone(&batches), budget).await {
                     Ok(responses) => {
                         Ok(self.acknowledge(&batches, responses, are_tracked == Some(true)).await?)
                     }
                     Err(error) if is_too_much(&error) && can_split(&batches) => {
-                        event_loop::leave().await;
+                        placement::prepare_for(Work::LargePipeline).await;
                         restore(parts, Arc::unwrap_or_clone(batches));
                         self.pipeline.split(mem::take(parts));
                         return Ok(());
@@ -64,7 +70,7 @@ impl Client {
                 }
             }
         };
-        self.write_replies_of(parts, (&batches, &outcome), started.elapsed()).await
+        self.write_replies_of(parts, &batches, &outcome, started.elapsed()).await
     }
 
     /// Moves the commands of a part into a batch; `None` if it has none for the store.
@@ -89,14 +95,19 @@ impl Client {
         mut responses: Vec<Bytes>,
         are_tracked: bool,
     ) -> io::Result<Vec<Bytes>> {
-        if responses.iter().map(Bytes::len).sum::<usize>() > REPLY_BUFFER_BYTES {
-            event_loop::leave().await;
-        }
-        let missing_disks = self.wait_for_all_disks().await;
+        placement::prepare_for(Work::Replies { bytes: responses.iter().map(Bytes::len).sum() })
+            .await;
+        let missing_disks = wait_for_all_disks(&self.session).await;
         for (batch, response) in batches.iter().zip(&mut responses) {
             if batch.traces_scripts {
-                event_loop::leave().await;
-                *response = self.use_script_trace(mem::take(response), are_tracked).await?;
+                placement::prepare_for(Work::Observers).await;
+                *response = script_trace::use_script_trace(
+                    &self.session.server,
+                    &self.tracking,
+                    mem::take(response),
+                    are_tracked,
+                )
+                .await?;
             }
             if let Some(text) = &missing_disks {
                 *response = replace_confirmations(batch, response, text);
@@ -109,7 +120,8 @@ impl Client {
     async fn write_replies_of(
         &mut self,
         parts: &mut VecDeque<Part>,
-        (batches, outcome): (&[Batch], &Outcome),
+        batches: &[Batch],
+        outcome: &Outcome,
         took: Duration,
     ) -> io::Result<()> {
         let count = |batch: &Batch| u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
@@ -136,12 +148,23 @@ impl Client {
             let took = took_each * count(batch);
             match part.content {
                 Content::Commands(commands) => {
-                    let executed = (&batch.commands[..], &commands.indexes[..]);
-                    self.record_commands(executed, took, &self.reply.bytes[begin..]);
+                    record_commands(
+                        &self.session,
+                        &batch.commands,
+                        &commands.indexes,
+                        took,
+                        &self.reply.bytes[begin..],
+                    );
                 }
                 Content::Transaction(transaction) => {
-                    let executed = (&batch.commands[..], took);
-                    self.finish_transaction((transaction, part.database), executed, begin).await?;
+                    self.finish_transaction(
+                        transaction,
+                        part.database,
+                        &batch.commands,
+                        took,
+                        begin,
+                    )
+                    .await?;
                 }
                 Content::Replies { .. } | Content::ServerCommand(..) => {}
             }
@@ -149,7 +172,55 @@ impl Client {
                 self.reply.bytes.truncate(begin);
             }
         }
-        self.count_write_replies();
+        self.usage.count_write_replies(&self.session.server, &self.reply);
+        Ok(())
+    }
+
+    /// Completes a transaction that began in a database. The store's reply to its `calls` begins at `begin`.
+    pub(super) async fn finish_transaction(
+        &mut self,
+        transaction: Box<Transaction>,
+        database: u8,
+        calls: &[CommandArgs],
+        took: Duration,
+        begin: usize,
+    ) -> io::Result<()> {
+        let mut replies = &self.reply.bytes[begin..];
+        let exec = lookup_command(b"exec").expect("the table has this command");
+        self.session.server.stats.record(&[short_index_of(exec)], took, replies);
+        if !matches!(RespItem::next(&mut replies), RespItem::List(_)) {
+            return Ok(());
+        }
+        record_commands(&self.session, calls, &transaction.commands.indexes, took, replies);
+        self.session.database = transaction.selected.unwrap_or(self.session.database);
+        self.listing.is_stale |= transaction.selected.is_some();
+        if transaction.server_commands.is_empty() {
+            return Ok(());
+        }
+        let database = transaction.selected.unwrap_or(database);
+        Box::pin(self.merge_replies(*transaction, database, begin)).await
+    }
+
+    /// Executes the commands of a transaction that are about the connection or the node, and puts their replies between
+    /// those of the store, which begin at `begin`.
+    async fn merge_replies(
+        &mut self,
+        transaction: Transaction,
+        database: u8,
+        begin: usize,
+    ) -> io::Result<()> {
+        let of_store = self.reply.bytes.split_off(begin);
+        let mut rest = &of_store[..];
+        let mut copied = 0;
+        RespItem::next(&mut rest);
+        self.reply.list(transaction.len() as u64);
+        for (position, spec, args) in transaction.server_commands {
+            let before = rest;
+            (mem::replace(&mut copied, position)..position).for_each(|_| RespItem::skip(&mut rest));
+            self.reply.bytes.extend_from_slice(&before[..before.len() - rest.len()]);
+            self.run_server_command(spec, args, database).await?;
+        }
+        self.reply.bytes.extend_from_slice(rest);
         Ok(())
     }
 }

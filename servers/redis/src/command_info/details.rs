@@ -366,7 +366,10 @@ pub(crate) fn subcommand_error(spec: &CommandSpec, args: &[Bytes]) -> Option<Vec
         let names = COMMAND_TABLE.iter().map(|spec| spec.name);
         names.filter(|name| subcommands_of(name).next().is_some()).collect()
     });
-    let arg = args.get(1).filter(|_| CONTAINERS.contains(&spec.name))?;
+    let arg = args.get(1)?;
+    if !CONTAINERS.contains(&spec.name) {
+        return None;
+    }
     let Some(details) = subcommand_in(spec, args) else {
         let arg = String::from_utf8_lossy(&arg[..arg.len().min(128)]);
         let command = spec.name.to_uppercase();

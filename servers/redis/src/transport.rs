@@ -1,0 +1,52 @@
+//! [`Transport`]: the socket of a client, and the bytes that have arrived on it.
+
+use std::{io, time::Duration};
+
+use bytes::BytesMut;
+use event_loop::Socket;
+use tokio::{sync::watch, time::timeout};
+
+use super::{backlog::Stall, decoder::Decoder};
+
+/// How many bytes are read at a time.
+pub(super) const READ_BYTES: usize = 16 << 10;
+
+/// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
+/// not receive the last reply.
+const LINGER_TIME: Duration = Duration::from_secs(1);
+const LINGER_BYTES_MAX: usize = 64 << 20;
+
+/// The network side of a connection. It is separate from `Client`, so that the task can read ahead and notice a
+/// disconnect while a command is running.
+pub(super) struct Transport {
+    pub(super) socket: Socket,
+    pub(super) decoder: Decoder,
+    /// Becomes true when the node shuts down.
+    pub(super) stop: watch::Receiver<bool>,
+    /// The error for all further requests, if too many have waited.
+    pub(super) backlog_error: Option<(String, Stall)>,
+}
+
+impl Transport {
+    pub(super) fn new(socket: Socket, stop: watch::Receiver<bool>) -> Self {
+        Self { socket, decoder: Decoder::default(), stop, backlog_error: None }
+    }
+}
+
+/// Closes this side of the connection, and reads on until the client has had time to receive the last reply.
+pub(super) async fn linger(socket: &Socket) -> io::Result<()> {
+    socket.shutdown().await?;
+    let drain = async {
+        let mut buffer = BytesMut::with_capacity(READ_BYTES);
+        let mut total = 0;
+        while total < LINGER_BYTES_MAX
+            && let Ok(count @ 1..) = socket.read(&mut buffer).await
+        {
+            total += count;
+            buffer.clear();
+        }
+    };
+    // The client had enough time.
+    let _ = timeout(LINGER_TIME, drain).await;
+    Ok(())
+}
