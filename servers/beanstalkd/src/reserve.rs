@@ -134,7 +134,10 @@ impl Client {
             };
             if let Some(delivery) = delivery {
                 let reply = self.reserved_reply(delivery);
-                return Some(reply).filter(|_| !matches!(wake_reason, WakeReason::Disconnected));
+                if matches!(wake_reason, WakeReason::Disconnected) {
+                    return None;
+                }
+                return Some(reply);
             }
             match wake_reason {
                 WakeReason::HalfClosed if waited < HALF_CLOSE_WINDOW => {

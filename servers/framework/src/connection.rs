@@ -143,20 +143,23 @@ async fn converse(
         let handle = move |request| respond(request, server, other_protocol, client);
         check_origin(server, request, Either::Left, handle)
     };
-    let limits = (&server.limits, &server.traffic);
+
     let ends_at_half_close = |path: &str| {
         server.api.delivery_paths.contains(&path)
             || other_protocol.is_some_and(|protocol| protocol.serves_path(path))
     };
-    serve_http1((stream, client), ends_at_half_close, limits, respond, stop).await;
+    serve_http1(stream, client, ends_at_half_close, &server.limits, &server.traffic, respond, stop)
+        .await;
 }
 
 /// Serves HTTP/1.1 within the limits for rate, size and time. `respond` must check the origin of each request.
 /// `ends_at_half_close` is true for the paths whose requests are dropped when the client closes its sending side.
 pub(crate) async fn serve_http1<F>(
-    (stream, client): (Stream, &ClientInfo),
+    stream: Stream,
+    client: &ClientInfo,
     ends_at_half_close: impl Fn(&str) -> bool,
-    (limits, traffic): (&Limits, &Traffic),
+    limits: &Limits,
+    traffic: &Traffic,
     respond: impl Fn(Request<Incoming>) -> F,
     stop: watch::Receiver<bool>,
 ) where

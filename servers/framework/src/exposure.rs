@@ -36,7 +36,7 @@ impl Exposure {
 
     /// The address at which anybody can administer the cluster.
     pub(crate) fn open_address(&self) -> Option<String> {
-        self.clients.clone().filter(|_| self.is_open.load(Ordering::Relaxed))
+        if self.is_open.load(Ordering::Relaxed) { self.clients.clone() } else { None }
     }
 }
 

@@ -110,7 +110,7 @@ fn split_numbers<const COUNT: usize>(text: &str, separator: char) -> Option<[i64
     let is_number = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     let parts: Vec<i64> = text
         .split(separator)
-        .map(|part| part.parse().ok().filter(|_| is_number(part)))
+        .map(|part| if is_number(part) { part.parse().ok() } else { None })
         .collect::<Option<_>>()?;
     parts.try_into().ok()
 }

@@ -86,7 +86,8 @@ mod tests {
     use super::{Instant, RateLimiter, RateLimiters};
 
     fn accepted(limiter: &RateLimiter, now: Instant) -> usize {
-        (0..1000).filter(|_| limiter.take_at(now).is_ok()).count()
+        let attempts = (0..1000).map(|_| limiter.take_at(now));
+        attempts.filter(Result::is_ok).count()
     }
 
     #[test]

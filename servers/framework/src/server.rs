@@ -74,8 +74,8 @@ pub async fn serve(
     };
     let history = tokio::spawn(keep_history(Arc::clone(&server)));
     let limits = tokio::spawn(storage_limits::watch(Arc::clone(&server)));
-    let slots = (&*server.connection_slots, server.limits.connections_max);
-    accept_until_stopped(listener, slots, stop, accept).await;
+    let slots = &server.connection_slots;
+    accept_until_stopped(listener, slots, server.limits.connections_max, stop, accept).await;
     history.abort();
     limits.abort();
 }
@@ -106,8 +106,8 @@ pub async fn serve_separate_port<Connection: Future<Output = ()> + Send + 'stati
             drop(slot);
         });
     };
-    let slots = (&*server.connection_slots, server.limits.connections_max);
-    accept_until_stopped(listener, slots, stop, accept).await;
+    let slots = &server.connection_slots;
+    accept_until_stopped(listener, slots, server.limits.connections_max, stop, accept).await;
 }
 
 /// Like [`serve_separate_port`], for an HTTP server without a node.
@@ -130,7 +130,7 @@ pub(crate) async fn serve_without_node<Connection: Future<Output = ()> + Send + 
             drop(slot);
         });
     };
-    accept_until_stopped(listener, (&slots, connections_max), stop, accept).await;
+    accept_until_stopped(listener, &slots, connections_max, stop, accept).await;
 }
 
 /// The HTTP response for a client beyond the limit of connections.
@@ -177,7 +177,8 @@ fn refuse_with_reason(stream: TcpStream, response: &[u8], refusal_slots: &Arc<Se
 /// Accepts clients until `stop` becomes true or its sender is dropped. Then waits for open connections to end.
 async fn accept_until_stopped(
     listener: TcpListener,
-    (connection_slots, connections_max): (&Semaphore, u32),
+    connection_slots: &Semaphore,
+    connections_max: u32,
     mut stop: watch::Receiver<bool>,
     accept: impl Fn(TcpStream, &watch::Receiver<bool>),
 ) {

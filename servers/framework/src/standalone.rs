@@ -83,8 +83,8 @@ impl StandaloneServer {
             let response = self.origins.check_and_handle(head, own, handle).await;
             Ok::<_, Infallible>(response.map(Either::Left))
         };
-        let limits = (&self.limits, &self.traffic);
-        serve_http1((Stream::Left(stream), client), |_| false, limits, respond, stop).await;
+        let stream = Stream::Left(stream);
+        serve_http1(stream, client, |_| false, &self.limits, &self.traffic, respond, stop).await;
     }
 
     async fn handle(

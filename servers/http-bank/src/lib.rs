@@ -68,7 +68,7 @@ async fn respond(
 
 async fn pay(server: &NodeServer, request: &ApiRequest) -> Result<response::ApiResponse, ApiError> {
     let NewPayment { card, amount: Integer(amount) } = request.parse()?;
-    let card = u128::from_str_radix(&card, 16).ok().filter(|_| card.len() == 32);
+    let card = if card.len() == 32 { u128::from_str_radix(&card, 16).ok() } else { None };
     let card = card.ok_or_else(|| fields::bad_field("card", "a token from POST /tokens"))?;
     let command =
         Command::Pay { idempotency_key: payment_number(request)?, card: CardToken(card), amount };

@@ -85,7 +85,7 @@ pub(crate) async fn messages(
             let lines = page.messages.iter();
             let messages = lines
                 .map(|(number, line)| {
-                    message_json(server.cluster, &room, (page.epoch, *number), line, &user)
+                    message_json(server.cluster, &room, page.epoch, *number, line, &user)
                 })
                 .collect();
             Ok(response::ApiResponse::ok(&Messages {

@@ -15,7 +15,8 @@ pub(crate) fn room_summary((room, topic, users): &(Bytes, Bytes, u32)) -> RoomSu
 pub(crate) fn message_json(
     cluster: ClusterId,
     room: &Bytes,
-    (epoch, number): (u64, u64),
+    epoch: u64,
+    number: u64,
     message: &ChatMessage,
     user: &[u8],
 ) -> RoomMessage {
@@ -32,8 +33,8 @@ pub(crate) fn message_json(
         timestamp: message.time_ms,
         kind: (message.kind != MessageKind::Message).then(|| kind_name(message.kind).into()),
         subject: (!message.subject.is_empty()).then(|| text(&message.subject)),
-        reply_to: target.filter(|_| !is_edit),
-        edits: target.filter(|_| is_edit),
+        reply_to: if is_edit { None } else { target },
+        edits: if is_edit { target } else { None },
         edited: Some(message.edited_ms).filter(|ms| *ms > 0 && !message.is_deleted()),
         deleted: message.is_deleted().then_some(true),
         fields: (!message.fields.is_empty()).then(|| fields.collect()),

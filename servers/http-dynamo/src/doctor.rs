@@ -239,7 +239,7 @@ mod tests {
         let mut reports = [&[2][..], &[1], &[4], &[3], &[]]
             .into_iter()
             .zip(1..)
-            .map(|(members, id)| node(id, members))
+            .map(|(suspected, id)| node(id, suspected))
             .collect::<Vec<_>>();
         for (at, member, contact) in
             [(0, 1, "relayed"), (1, 0, "relayed"), (2, 3, "relayed"), (3, 2, "incoming")]

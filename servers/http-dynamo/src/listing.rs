@@ -82,8 +82,12 @@ async fn read_page(store: &LeaderlessStore, scan: Scan, needed: u8) -> Result<Pa
                 "{answered} of the {needed} needed replicas of partition {partition} responded. Ask for this page \
                  again, or read from fewer nodes with a smaller r. Nodes of a release without listings do not respond."
             );
-            Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message)
-                .with(|body| (body.answered, body.needed) = (Some(answered), Some(needed))))
+            Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message).with(
+                |body| {
+                    body.answered = Some(answered);
+                    body.needed = Some(needed);
+                },
+            ))
         }
         other => panic!("a listing ends with a page or with too few nodes, not with {other:?}"),
     }

@@ -30,7 +30,7 @@ pub(super) async fn get(
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
     let key = key_of(request, kind)?;
-    check_access(server, request, (&key, Access::Read)).await?;
+    check_access(server, request, &key, Access::Read).await?;
     let store = &*server.system;
     let quorum = Quorums::of(&request.query, &store.node.status())?.read;
     let outcome = execute(store, Request::Read { key: key.clone(), quorum }, quorum).await?;
@@ -82,7 +82,7 @@ pub(super) async fn delete(
     // The response does not show what remains, so its context must not cover that: the next write would replace it.
     let seen = if is_deleted { outcome.object.as_ref().map(Object::context) } else { seen };
     let may_read = may_read(server, request, &key).await;
-    let context = seen.filter(|_| may_read).map(|seen| context::encode(&key, &seen));
+    let context = if may_read { seen.map(|seen| context::encode(&key, &seen)) } else { None };
     let reply = DeletionReply {
         key: api::text(&key.name),
         deleted: is_deleted,
@@ -94,7 +94,7 @@ pub(super) async fn delete(
 
 /// True if the response to a change may show the key. Its context counts as a part of it, because it has sums.
 async fn may_read(server: &DynamoServer, request: &ApiRequest, key: &Key) -> bool {
-    check_access(server, request, (key, Access::Read)).await.is_ok()
+    check_access(server, request, key, Access::Read).await.is_ok()
 }
 
 async fn make(
@@ -105,7 +105,7 @@ async fn make(
     change: Change,
 ) -> Result<(Key, Option<Context>, Outcome), ApiError> {
     let key = key_of(request, kind)?;
-    check_access(server, request, (&key, Access::Write)).await?;
+    check_access(server, request, &key, Access::Write).await?;
     let store = &*server.system;
     let seen = context::of_request(request, context.as_deref(), &key)?;
     let quorum = Quorums::of(&request.query, &store.node.status())?.write;

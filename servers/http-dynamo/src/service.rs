@@ -76,7 +76,8 @@ impl SystemService for LeaderlessStore {
 pub(super) async fn check_access(
     server: &DynamoServer,
     request: &ApiRequest,
-    (key, access): (&Key, Access),
+    key: &Key,
+    access: Access,
 ) -> Result<(), ApiError> {
     let Some(users) = &server.system.users else {
         return Ok(());

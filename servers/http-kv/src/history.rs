@@ -38,7 +38,7 @@ pub(super) async fn history(
             .iter()
             .map(|event| Ok(change_json(event, lease_seconds(&view, event.item.lease)?)))
             .collect();
-        let last = page.events.last().filter(|_| page.has_more);
+        let last = if page.has_more { page.events.last() } else { None };
         Ok::<_, FatalError>(ApiResponse::ok(&KeyHistory {
             key: text(&key),
             key_base64: base64_if_binary(&key),

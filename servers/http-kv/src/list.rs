@@ -39,7 +39,7 @@ pub(super) async fn list(
     let query = Query::List { prefix: query.prefix.unwrap_or_default().into(), after, limit };
     let query = query.by(caller(server, request).await?);
     let page = read_page(read_view(server, request).await?, query).await?;
-    let last = page.items.last().filter(|_| page.more).map(|item| &*item.key);
+    let last = if page.more { page.items.last().map(|item| &*item.key) } else { None };
     let after = last.map(text);
     let after_base64 = last.and_then(base64_if_binary);
     let items = page.items.iter();

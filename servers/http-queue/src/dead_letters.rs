@@ -29,7 +29,8 @@ pub(super) async fn list(
         Response::Page { tasks, more } => (tasks, more),
         response => return Err(unexpected_response(&response)),
     };
-    let next_after = tasks.last().filter(|_| more).map(|details| match details.task.state {
+    let last = if more { tasks.last() } else { None };
+    let next_after = last.map(|details| match details.task.state {
         // Positions can be too large for exact JSON numbers, so they are texts.
         State::Buried { position } => position.to_string(),
         _ => unreachable!("a dead letter is buried"),

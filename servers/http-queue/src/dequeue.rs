@@ -36,9 +36,7 @@ pub(super) async fn dequeue(
                 service(server).take_now(&filter, lease_options, count.unwrap_or(1)).await;
             deliveries.map_err(|error| write_error(&error))?
         }
-        wait => {
-            wait_for((server, request), filter, lease_options, (count.unwrap_or(1), wait)).await?
-        }
+        wait => wait_for(server, request, filter, lease_options, count.unwrap_or(1), wait).await?,
     };
     consumer_request.count_deliveries(&deliveries);
     if deliveries.is_empty() {
@@ -53,10 +51,12 @@ pub(super) async fn dequeue(
 
 /// Waits in the queue for the first task, and takes others that are ready by then.
 async fn wait_for(
-    (server, request): (&QueueServer, &ApiRequest),
+    server: &QueueServer,
+    request: &ApiRequest,
     filter: Arc<TakeFilter>,
     lease_options: LeaseOptions,
-    (count, wait): (u32, Duration),
+    count: u32,
+    wait: Duration,
 ) -> Result<Vec<TimedDelivery>, ApiError> {
     let service = service(server);
     let mut waiter = service.wait(&filter, lease_options);

@@ -70,9 +70,11 @@ pub(super) fn invalid_lease() -> ApiError {
 
 /// The text of a lease for the worker.
 pub(super) fn lease_text(server: &QueueServer, task: TaskId, token: u64) -> String {
-    match key(server).filter(|_| server.gives_proofs()) {
-        Some(key) => format!("{token}.{}", prove(&key, KIND, &signed_text(task, token))),
-        None => token.to_string(),
+    match key(server) {
+        Some(key) if server.gives_proofs() => {
+            format!("{token}.{}", prove(&key, KIND, &signed_text(task, token)))
+        }
+        _ => token.to_string(),
     }
 }
 

@@ -47,7 +47,8 @@ async fn read_task(server: &QueueServer, request: &ApiRequest) -> Result<Put, Ap
     let object = request.object()?;
     let has_type = object.get("type").is_some_and(|kind| !kind.is_null() && kind != "");
     // The field must be present, but may have any value: 0, "", false and null are payloads too.
-    let Some(payload) = request.raw_field("payload").filter(|_| has_type) else {
+    let payload = if has_type { request.raw_field("payload") } else { None };
+    let Some(payload) = payload else {
         return Err(ApiError::bad_request(
             "bad_task",
             "The fields \"type\", a text, and \"payload\", any JSON, are required.",

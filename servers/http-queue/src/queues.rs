@@ -39,7 +39,7 @@ pub(super) async fn list(
             let more = more && end.is_none();
             names.truncate(end.unwrap_or(names.len()));
             let texts: Vec<String> = names.iter().map(|name| text(name)).collect();
-            let after = texts.last().filter(|_| more).cloned();
+            let after = if more { texts.last().cloned() } else { None };
             let mut body = QueuePage { queues: texts, after, counts: None };
             // Any other value means no: programs send `False` and `0`.
             if wanted.counts == Some(Value::Bool(true)) {

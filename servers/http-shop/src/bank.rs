@@ -134,7 +134,7 @@ pub(super) async fn send(
         return None;
     }
     // Status 202 means that the bank will report the result later.
-    parse_result(&payment.state).filter(|_| reply.status == 200)
+    if reply.status == 200 { parse_result(&payment.state) } else { None }
 }
 
 /// Sends a request to each of the bank's nodes until one responds.

@@ -124,8 +124,8 @@ impl OutboxDispatcher {
             shop::bank(&view).is_ok_and(|bank| bank.is_none_or(|bank| bank.uses_dispatcher));
         // The order is read again, because it may be paid by now: if the shop and the bank share a log, one entry
         // orders and pays.
-        let order = shop::order(&view, number).ok().flatten().filter(|_| !is_posted);
-        if let Some(message) = order.and_then(|order| order.outbox_message(number)) {
+        let order = shop::order(&view, number).ok().flatten();
+        if !is_posted && let Some(message) = order.and_then(|order| order.outbox_message(number)) {
             self.deliver(&view, &message).await;
         }
     }

@@ -33,15 +33,9 @@ pub(super) async fn change(
 ) -> Result<ApiResponse, ApiError> {
     let key = request.key()?;
     let commands = commands(request, action)?;
-    let result = execute(
-        server,
-        request,
-        caller,
-        (database(request)?, key),
-        commands,
-        WriteConcern::Majority,
-    )
-    .await?;
+    let result =
+        execute(server, request, caller, database(request)?, key, commands, WriteConcern::Majority)
+            .await?;
     let WriteResult { revision, .. } = result.expect("a write that waits has a result");
     Ok(ApiResponse::ok(&Changed { revision }))
 }

@@ -95,7 +95,7 @@ pub(super) async fn get(
     let start = after.clone();
     let found = read_blocking(move || {
         let (_, revision) = store::key_status(&view, database, &name)?;
-        Ok((read_part(&view, (database, &name), &start, limit, now)?, revision))
+        Ok((read_part(&view, database, &name, &start, limit, now)?, revision))
     })
     .await?;
     let (Some((listed, reply)), revision) = found else {
@@ -113,7 +113,8 @@ pub(super) async fn get(
 /// The key and the reply to the command that reads a part of its value; `None` if there is no such key.
 fn read_part(
     view: &ReadView,
-    (database, key): (u8, &Bytes),
+    database: u8,
+    key: &Bytes,
     after: &Cursor,
     limit: usize,
     now: ClusterTime,

@@ -44,7 +44,7 @@ pub(super) async fn put(
         args.extend([b"ex", seconds.as_bytes()]);
     }
     let ack = write_concern(server, request, caller.as_ref())?;
-    match execute(server, request, caller, key_in_path(request), vec![command_args(&args)], ack)
+    match execute(server, request, caller, 0, key_in_path(request), vec![command_args(&args)], ack)
         .await?
     {
         Some(WriteResult { revision, .. }) => {
@@ -65,7 +65,7 @@ pub(super) async fn delete(
     let body = Removed { success: true, key: key.into() };
     let commands = vec![command_args(&[b"del", key.as_bytes()])];
     let ack = write_concern(server, request, caller.as_ref())?;
-    match execute(server, request, caller, key_in_path(request), commands, ack).await? {
+    match execute(server, request, caller, 0, key_in_path(request), commands, ack).await? {
         Some(WriteResult { count: 0, .. }) => Err(missing_key(key)),
         Some(WriteResult { revision, .. }) => Ok(with_seen(ApiResponse::ok(&body), revision)),
         None => Ok(accepted_response(key, None)),
@@ -73,8 +73,8 @@ pub(super) async fn delete(
 }
 
 /// The database and the key of a request that names its key in the path.
-fn key_in_path(request: &ApiRequest) -> (u8, Bytes) {
-    (0, Bytes::copy_from_slice(request.path_parameter.as_bytes()))
+fn key_in_path(request: &ApiRequest) -> Bytes {
+    Bytes::copy_from_slice(request.path_parameter.as_bytes())
 }
 
 /// The response to a write that was sent to the leader and whose outcome is unknown.
@@ -114,7 +114,8 @@ pub(super) async fn execute(
     server: &StoreServer,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
-    (database, key): (u8, Bytes),
+    database: u8,
+    key: Bytes,
     mut commands: Vec<CommandArgs>,
     ack: WriteConcern,
 ) -> Result<Option<WriteResult>, ApiError> {
@@ -165,7 +166,10 @@ pub(super) async fn execute(
             let message = format!("The write succeeded, but only {on} of {of} disks have it yet.");
             let error = ApiError::new(StatusCode::GATEWAY_TIMEOUT, "not_on_all", message)
                 .with_revision(entry);
-            return Err(error.with(|body| (body.on_disks, body.disks) = (Some(on), Some(of))));
+            return Err(error.with(|body| {
+                body.on_disks = Some(on);
+                body.disks = Some(of);
+            }));
         }
     }
     Ok(Some(result))

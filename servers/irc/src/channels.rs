@@ -231,7 +231,7 @@ impl Client {
         let names: Vec<String> = people
             .iter()
             .map(|(user, _)| {
-                let prefix = prefix((operators.has(user), voices.has(user)), has_all);
+                let prefix = prefix(operators.has(user), voices.has(user), has_all);
                 let name = if has_hosts { source(user).split_off(1) } else { text(user) };
                 format!("{prefix}{name}")
             })
@@ -350,7 +350,7 @@ impl Client {
 }
 
 /// The signs before a nickname: of an operator or a user with voice. Only some clients understand both at once.
-pub(crate) const fn prefix((is_operator, has_voice): (bool, bool), has_all: bool) -> &'static str {
+pub(crate) const fn prefix(is_operator: bool, has_voice: bool, has_all: bool) -> &'static str {
     match (is_operator, has_voice) {
         (true, true) if has_all => "@+",
         (true, _) => "@",

@@ -203,9 +203,10 @@ impl Client {
     }
 
     fn record_last_read(&self, unread_positions: BTreeMap<Bytes, u64>) {
-        for (room, number) in
-            unread_positions.into_iter().filter(|_| self.chat.subscription.has_password())
-        {
+        if !self.chat.subscription.has_password() {
+            return;
+        }
+        for (room, number) in unread_positions {
             self.chat.service.record_last_read(&room, &self.chat.user, number);
         }
     }

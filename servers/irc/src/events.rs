@@ -52,7 +52,8 @@ impl Client {
                             if is_own { Box::pin(self.partner_name(room)).await } else { None };
                         self.send_new_message(
                             room,
-                            (*epoch, *number),
+                            *epoch,
+                            *number,
                             message,
                             encoded,
                             partner.as_deref(),
@@ -91,14 +92,15 @@ impl Client {
     fn send_new_message(
         &mut self,
         room: &Bytes,
-        position: (u64, u64),
+        epoch: u64,
+        number: u64,
         message: &ChatMessage,
         encoded: &EncodedMessage,
         partner: Option<&str>,
     ) {
-        if self.mark_sent(room, position.1, message) {
+        if self.mark_sent(room, number, message) {
             let lines_of_variant = &encoded.other_protocol[self.capabilities.variant()];
-            let format = || self.format_message(room, position, message, None, partner);
+            let format = || self.format_message(room, epoch, number, message, None, partner);
             // The users of a direct conversation see different names for it.
             let is_direct = direct_room_users(room).is_some();
             let lines = if is_direct { &format() } else { lines_of_variant.get_or_init(format) };
@@ -159,7 +161,8 @@ impl Client {
                 if self.mark_sent(room, *number, message) {
                     let lines = self.format_message(
                         room,
-                        (page.epoch, *number),
+                        page.epoch,
+                        *number,
                         message,
                         batch.as_deref(),
                         Some(&target),
@@ -209,8 +212,9 @@ impl Client {
                 let is_new_own = new_user.eq_ignore_ascii_case(&self.chat.user);
                 let mut is_known = false;
                 // Other connections of the client's user keep their nickname.
-                for channel in self.channels.values_mut().filter(|_| !is_own || is_new_own) {
-                    if channel.people.rename(user, new_user) {
+                let is_renamed = !is_own || is_new_own;
+                for channel in self.channels.values_mut() {
+                    if is_renamed && channel.people.rename(user, new_user) {
                         is_known = true;
                         for nicks in [&mut channel.operators, &mut channel.voices] {
                             if nicks.set(user, false) {
@@ -264,7 +268,10 @@ impl Client {
     ) -> Result<(), ApiError> {
         let target = self.target(room);
         let is_own = user.eq_ignore_ascii_case(&self.chat.user);
-        let Some(channel) = self.channels.get_mut(room).filter(|_| !is_own) else {
+        if is_own {
+            return Ok(());
+        }
+        let Some(channel) = self.channels.get_mut(room) else {
             return Ok(());
         };
         let Some(status) = status else {

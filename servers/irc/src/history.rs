@@ -15,7 +15,11 @@ use crate::{
 type Messages = Vec<(u64, ChatMessage)>;
 
 /// The code and the text of an error.
-type HistoryError = (&'static str, &'static str);
+#[derive(Clone, Copy)]
+struct HistoryError {
+    code: &'static str,
+    reason: &'static str,
+}
 
 impl Client {
     pub(crate) async fn chat_history(&mut self, message: &Message) -> Result<(), ApiError> {
@@ -31,7 +35,7 @@ impl Client {
                 self.reply_failure(
                     &subcommand,
                     target,
-                    ("INVALID_TARGET", "There is no such channel"),
+                    HistoryError { code: "INVALID_TARGET", reason: "There is no such channel" },
                 );
                 return Ok(());
             }
@@ -47,21 +51,22 @@ impl Client {
                 self.reply_failure(
                     &subcommand,
                     target,
-                    ("INVALID_TARGET", "That channel cannot be read"),
+                    HistoryError { code: "INVALID_TARGET", reason: "That channel cannot be read" },
                 );
             }
             return Ok(());
         }
         let from = params.get(2).map_or("", String::as_str);
         let to = params.get(3).map_or("", String::as_str);
-        match self.find_messages(&room, (&subcommand, from, to), limit).await? {
+        match self.find_messages(&room, &subcommand, from, to, limit).await? {
             Ok((epoch, lines)) => self.send_messages(&room, epoch, &lines).await,
             Err(wrong) => self.reply_failure(&subcommand, target, wrong),
         }
         Ok(())
     }
 
-    fn reply_failure(&mut self, subcommand: &str, target: &str, (code, reason): HistoryError) {
+    fn reply_failure(&mut self, subcommand: &str, target: &str, error: HistoryError) {
+        let HistoryError { code, reason } = error;
         let line = format!(
             "FAIL CHATHISTORY {code} {} {} :{reason}",
             middle_parameter(subcommand),
@@ -73,10 +78,15 @@ impl Client {
     async fn find_messages(
         &self,
         room: &Bytes,
-        (subcommand, from, to): (&str, &str, &str),
+        subcommand: &str,
+        from: &str,
+        to: &str,
         limit: usize,
     ) -> Result<Result<(u64, Messages), HistoryError>, ApiError> {
-        let invalid_reference = ("INVALID_PARAMS", "Use msgid= or timestamp=, then a limit");
+        let invalid_reference = HistoryError {
+            code: "INVALID_PARAMS",
+            reason: "Use msgid= or timestamp=, then a limit",
+        };
         if subcommand == "LATEST" && from == "*" {
             return Ok(Ok(self
                 .collect_messages(room, HistoryRange::Before(u64::MAX), 0..u64::MAX, limit)
@@ -119,7 +129,9 @@ impl Client {
                     .await?
                 }
             }
-            _ => return Ok(Err(("INVALID_PARAMS", "Unknown command"))),
+            _ => {
+                return Ok(Err(HistoryError { code: "INVALID_PARAMS", reason: "Unknown command" }));
+            }
         }))
     }
 
@@ -214,7 +226,7 @@ impl Client {
         let batch = self.begin_batch("chathistory", &target);
         for (number, message) in messages {
             let messages =
-                self.format_message(room, (epoch, *number), message, Some(&batch), Some(&target));
+                self.format_message(room, epoch, *number, message, Some(&batch), Some(&target));
             self.connection.put_encoded(&messages);
         }
         self.end_batch(&batch);
@@ -237,7 +249,11 @@ impl Client {
         let time =
             |index| message.param(index)?.strip_prefix("timestamp=").and_then(server_time::parse);
         let (Some(start), Some(end)) = (time(1), time(2)) else {
-            self.reply_failure("TARGETS", "*", ("INVALID_PARAMS", "Use two times with timestamp="));
+            self.reply_failure(
+                "TARGETS",
+                "*",
+                HistoryError { code: "INVALID_PARAMS", reason: "Use two times with timestamp=" },
+            );
             return Ok(());
         };
         let limit = message.param(3).and_then(|limit| limit.parse().ok()).unwrap_or(HISTORY_MAX);

@@ -86,7 +86,7 @@ impl Client {
                 ('k', None) if !is_set => Some(Mode::Key(Bytes::new())),
                 ('k', Some(_)) if !is_set => Some(Mode::Key(Bytes::new())),
                 ('l', None) if !is_set => Some(Mode::UserLimit(0)),
-                (_, Some(param)) => self.parse_mode(room, (letter, is_set), param).await?,
+                (_, Some(param)) => self.parse_mode(room, letter, is_set, param).await?,
                 (letter, None) if "beI".contains(letter) => {
                     self.reply_masks(room, letter).await?;
                     None
@@ -109,7 +109,8 @@ impl Client {
     async fn parse_mode(
         &mut self,
         room: &Bytes,
-        (letter, is_set): (char, bool),
+        letter: char,
+        is_set: bool,
         param: &str,
     ) -> Result<Option<Mode>, ApiError> {
         let target = self.target(room);
@@ -125,7 +126,7 @@ impl Client {
                 _ => invalid("A limit is a number of users, at least 1"),
             },
             'o' | 'v' => {
-                return self.parse_privilege(room, (letter, is_set), param).await;
+                return self.parse_privilege(room, letter, is_set, param).await;
             }
             _ => {
                 let list = LISTS.iter().find(|list| list.0 == letter).expect("a list has masks");
@@ -142,7 +143,8 @@ impl Client {
     async fn parse_privilege(
         &mut self,
         room: &Bytes,
-        (letter, is_set): (char, bool),
+        letter: char,
+        is_set: bool,
         nick: &str,
     ) -> Result<Option<Mode>, ApiError> {
         let (people, _) = self.visible_members(room).await?;
@@ -203,7 +205,10 @@ impl Client {
     async fn find_by_user_name(&self, room: &Bytes, user_name: Bytes) -> Result<Bytes, ApiError> {
         let view = self.chat.service.local_view().await?;
         let (people, _) = self.visible_members(room).await?;
-        for (member, _) in people.iter().filter(|_| !people.has(&user_name)) {
+        if people.has(&user_name) {
+            return Ok(user_name);
+        }
+        for (member, _) in people.iter() {
             let profile = channel::profile(&view, member).map_err(storage_error)?;
             if profile.is_some_and(|profile| profile.user_name.eq_ignore_ascii_case(&user_name)) {
                 return Ok(member.clone());
@@ -289,7 +294,7 @@ impl Client {
                 }
                 Mode::Key(key) => ('k', !key.is_empty(), Some(text(key))),
                 Mode::UserLimit(limit) => {
-                    ('l', *limit > 0, Some(limit.to_string()).filter(|_| *limit > 0))
+                    ('l', *limit > 0, (*limit > 0).then(|| limit.to_string()))
                 }
                 Mode::Operator(name, is_set) => {
                     channel.operators.set(name, *is_set);

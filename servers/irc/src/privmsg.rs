@@ -7,7 +7,7 @@ use chat::{
 };
 use framework::error::ApiError;
 use system_access::chat::errors::storage_error;
-use system_access::chat::{epoch_id, message_id, pack_fields, unpack_fields};
+use system_access::chat::{Draft, epoch_id, message_id, pack_fields, unpack_fields};
 use tokio::time::sleep;
 
 use crate::{
@@ -89,9 +89,9 @@ impl Client {
             Some(replied_id) => self.message_number(&room, replied_id).await,
             None => 0,
         };
-        let content = (kind, Bytes::copy_from_slice(body.as_bytes()));
-        let tags = pack_fields(message.client_tags(&["+reply", "+draft/reply", "+typing"]));
-        let (_, number, _) = self.chat.post(&room, content, (reply_to, tags), None).await?;
+        let fields = pack_fields(message.client_tags(&["+reply", "+draft/reply", "+typing"]));
+        let draft = Draft { kind, text: Bytes::copy_from_slice(body.as_bytes()), reply_to, fields };
+        let number = self.chat.post(&room, draft, None).await?.number;
         // Clients without `echo-message` already display their own message.
         if !self.capabilities.has("echo-message") {
             self.own_messages.insert((room, number));
@@ -191,15 +191,17 @@ impl Client {
     pub(crate) fn format_message(
         &self,
         room: &Bytes,
-        (epoch, number): (u64, u64),
+        epoch: u64,
+        number: u64,
         message: &ChatMessage,
         batch: Option<&str>,
         own_target: Option<&str>,
     ) -> String {
         let is_own = message.user.eq_ignore_ascii_case(&self.chat.user);
-        let target = own_target
-            .filter(|_| is_own)
-            .map_or_else(|| self.target_for_message(room, is_own), str::to_owned);
+        let target = match own_target {
+            Some(target) if is_own => target.to_owned(),
+            _ => self.target_for_message(room, is_own),
+        };
         let source_prefix = source(&message.user);
         let (head, tail) = match message.kind {
             // A message that was deleted before the client has read it is not sent, nor is an edit of it.
@@ -235,7 +237,9 @@ impl Client {
         };
         for (index, part) in parts.iter().enumerate() {
             let mut tags = Vec::new();
-            if let Some(batch) = batch.filter(|_| self.capabilities.has("batch")) {
+            if let Some(batch) = batch
+                && self.capabilities.has("batch")
+            {
                 tags.push(format!("batch={batch}"));
             }
             if self.capabilities.has("server-time") {

@@ -119,7 +119,7 @@ impl Client {
             let profile = channel::profile(&view, &user).map_err(storage_error)?;
             let profile = profile.unwrap_or_default();
             let (user_name, real_name) = names_of(&profile, &user);
-            let prefix = prefix((operators.has(&user), voices.has(&user)), has_all);
+            let prefix = prefix(operators.has(&user), voices.has(&user), has_all);
             let user = text(&user);
             let flags = format!("{}{prefix}", away_flag(status));
             let host = shown_host(&user);
@@ -165,8 +165,9 @@ impl Client {
                     .iter()
                     .filter(|(_, channel)| channel.people.has(&user))
                     .map(|(room, channel)| {
-                        let signs = (channel.operators.has(&user), channel.voices.has(&user));
-                        format!("{}{}", prefix(signs, true), self.target(room))
+                        let signs =
+                            prefix(channel.operators.has(&user), channel.voices.has(&user), true);
+                        format!("{signs}{}", self.target(room))
                     })
                     .collect();
                 let user = text(&user);

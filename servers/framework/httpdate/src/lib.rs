@@ -29,14 +29,21 @@ impl From<SystemTime> for HttpDate {
 
 impl fmt::Display for HttpDate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (mut year, mut month, mut days) = (1970, 0, self.0 / 86_400);
+        let mut year = 1970;
+        let mut month = 0;
+        let mut days = self.0 / 86_400;
         let weekday = WEEKDAYS[(days % 7) as usize];
         // Counting months is fast enough: hyper formats a date once a second.
         while let Some(rest) = days.checked_sub(days_in_month(year, month)) {
-            (year, month, days) = (year + u64::from(month == 11), (month + 1) % 12, rest);
+            year += u64::from(month == 11);
+            month = (month + 1) % 12;
+            days = rest;
         }
-        let (day, month) = (days + 1, MONTHS[month]);
-        let (hour, minute, second) = (self.0 / 3600 % 24, self.0 / 60 % 60, self.0 % 60);
+        let day = days + 1;
+        let month = MONTHS[month];
+        let hour = self.0 / 3600 % 24;
+        let minute = self.0 / 60 % 60;
+        let second = self.0 % 60;
         write!(
             formatter,
             "{weekday}, {day:02} {month} {year} {hour:02}:{minute:02}:{second:02} GMT"

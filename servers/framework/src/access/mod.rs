@@ -72,7 +72,7 @@ pub async fn authenticate(
         }
         PresentedCredential::Password { user, password } => {
             let is_right =
-                check_password(server, &request.client, user_store, (&user, password)).await?;
+                check_password(server, &request.client, user_store, &user, password).await?;
             is_right.then(|| authenticated(user))
         }
     };
@@ -87,7 +87,8 @@ async fn check_password(
     server: &CommonServer,
     client: &ClientInfo,
     user_store: Box<dyn UserStore>,
-    (user, password): (&str, String),
+    user: &str,
+    password: String,
 ) -> Result<bool, ApiError> {
     let hash = user_store.password_hash(user)?.unwrap_or_default();
     drop(user_store);
@@ -116,7 +117,7 @@ pub async fn token_by_password(
         return Ok(None);
     }
     let record = user_store.record(&user)?;
-    if !check_password(server, client, user_store, (&user, password)).await? {
+    if !check_password(server, client, user_store, &user, password).await? {
         return Err(wrong_credentials());
     }
     let caller = AuthenticatedUser { auth_revision: status.revision, user };

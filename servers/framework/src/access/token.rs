@@ -86,7 +86,7 @@ impl Token {
         };
         if !is_proof(proof, &status.key, TOKEN, payload.as_bytes()) {
             let old_token =
-                read_v01((payload, proof), (record_proof, number), &user, status, self.received_s);
+                read_v01(payload, proof, record_proof, number, &user, status, self.received_s);
             return Ok(old_token.map_or(TokenOwner::Nobody, TokenOwner::Known));
         }
         if self.received_s >= number.saturating_add(lifetime.as_secs())
@@ -146,8 +146,10 @@ pub(super) fn make_v01(caller: &AuthenticatedUser, status: &AuthStatus) -> (Stri
 }
 
 fn read_v01(
-    (payload, proof): (&str, &str),
-    (ends, auth_revision): (&str, u64),
+    payload: &str,
+    proof: &str,
+    ends: &str,
+    auth_revision: u64,
     user: &str,
     status: &AuthStatus,
     now: u64,
@@ -177,7 +179,8 @@ mod tests {
     const USER_NAME: &str = "ann.a ü%";
 
     fn auth_status(revision: u64) -> AuthStatus {
-        let (key, key_of_version_0_1) = (Bytes::from("a key"), Bytes::from("an earlier key"));
+        let key = Bytes::from("a key");
+        let key_of_version_0_1 = Bytes::from("an earlier key");
         AuthStatus { is_enabled: true, revision, key, key_of_version_0_1 }
     }
 

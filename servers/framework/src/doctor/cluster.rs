@@ -345,7 +345,8 @@ mod tests {
         let members: Vec<Value> = (0..3)
             .map(|index| {
                 let own = (index + 1).to_string();
-                member(&own, active.filter(|_| own != id).map(|active| active[index]))
+                let is_active = if own == id { None } else { active.map(|active| active[index]) };
+                member(&own, is_active)
             })
             .collect();
         let status = json!({

@@ -26,8 +26,10 @@ const ALLOW_PRIVATE: HeaderName = HeaderName::from_static("access-control-allow-
 /// The response to a preflight request from an allowed `origin`; `None` for other requests.
 pub(super) fn preflight(head: &Parts, origin: &HeaderValue) -> Option<ApiResponse> {
     let requested = |name| head.headers.get(name).cloned();
-    let method =
-        requested(ACCESS_CONTROL_REQUEST_METHOD).filter(|_| head.method == Method::OPTIONS)?;
+    if head.method != Method::OPTIONS {
+        return None;
+    }
+    let method = requested(ACCESS_CONTROL_REQUEST_METHOD)?;
     let response = ApiResponse::empty(StatusCode::NO_CONTENT)
         .header(ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone())
         .header(ACCESS_CONTROL_ALLOW_CREDENTIALS, TRUE)

@@ -30,7 +30,10 @@ static NAMESPACE: LazyLock<Option<String>> =
 /// HTTP/2 only with TLS.
 pub(super) fn requested_host(head: &Parts) -> Option<&str> {
     let is_checked = head.version < Version::HTTP_2 && may_be_browser(&head.headers);
-    let host = head.headers.get(HOST).filter(|_| is_checked)?;
+    if !is_checked {
+        return None;
+    }
+    let host = head.headers.get(HOST)?;
     // A header that is not text becomes an invalid name, which is refused.
     let host = host.to_str().map_or("?.?", without_port);
     Some(host).filter(|host| !host.is_empty())

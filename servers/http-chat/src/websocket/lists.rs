@@ -51,7 +51,7 @@ impl Client {
         let cluster = self.chat.server.cluster;
         let user = &self.chat.user;
         let to_json = |(number, message): &(u64, ChatMessage)| {
-            message_json(cluster, room, (epoch, *number), message, user)
+            message_json(cluster, room, epoch, *number, message, user)
         };
         messages.iter().map(to_json).collect()
     }

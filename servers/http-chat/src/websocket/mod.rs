@@ -279,7 +279,8 @@ impl Client {
                             let data = message_json(
                                 cluster,
                                 room,
-                                (*epoch, *number),
+                                *epoch,
+                                *number,
                                 message,
                                 &self.chat.user,
                             );
@@ -376,7 +377,7 @@ impl Client {
             page.messages.iter().filter(|(_, message)| self.matches_filter(room, message));
         let messages = selected
             .map(|(number, message)| {
-                message_json(cluster, room, (page.epoch, *number), message, user)
+                message_json(cluster, room, page.epoch, *number, message, user)
             })
             .collect();
         let room = room_name_for(room, user);

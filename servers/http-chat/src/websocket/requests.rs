@@ -24,7 +24,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::{Client, Disconnected, MESSAGE_TYPES, user_json};
 use system_access::chat::{
-    ChatClient, NickRequest, ResumeFrom, epoch_id, message_id, room_name_for, text,
+    ChatClient, Draft, NickRequest, Receipt, ResumeFrom, epoch_id, message_id, room_name_for, text,
 };
 
 /// The room that is meant if a message names none.
@@ -79,11 +79,8 @@ fn text_pairs(object: Option<Map<String, Value>>) -> Vec<(Bytes, Bytes)> {
 
 /// The fingerprint of a message, by which a repeated serial is compared. It uses the room's name as the client wrote
 /// it, because the internal name of a direct conversation changes with the users' nicknames.
-fn fingerprint(
-    room: &str,
-    (kind, content): &(MessageKind, Bytes),
-    (reply_to, fields): &(u64, Vec<(Bytes, Bytes)>),
-) -> u64 {
+fn fingerprint(room: &str, draft: &Draft) -> u64 {
+    let Draft { kind, text: content, reply_to, fields } = draft;
     let kind = match kind {
         MessageKind::Notice => "notice",
         MessageKind::Action => "action",
@@ -325,12 +322,16 @@ impl Client {
             Some("action") => MessageKind::Action,
             Some(_) => return Err(field_error("kind", "message, notice or action")),
         };
-        let content = (kind, message_text(&content));
-        let details = (reply_to.unwrap_or_default(), text_pairs(fields));
+        let draft = Draft {
+            kind,
+            text: message_text(&content),
+            reply_to: reply_to.unwrap_or_default(),
+            fields: text_pairs(fields),
+        };
         let session = self.idempotency_key(message, serial, |user| {
-            fingerprint(&room_name_for(room, user), &content, &details)
+            fingerprint(&room_name_for(room, user), &draft)
         })?;
-        let posted = self.chat.post(room, content, details, session).await?;
+        let posted = self.chat.post(room, draft, session).await?;
         self.typing.remove(room);
         self.acknowledge(message, serial, room, posted)
     }
@@ -347,7 +348,7 @@ impl Client {
             let room = room_name_for(&room, user);
             fingerprint_of(&["edit".to_owned(), room, number.to_string()], &text)
         })?;
-        let edited = self.chat.edit(&room, (number, text), session).await?;
+        let edited = self.chat.edit(&room, number, text, session).await?;
         self.acknowledge(message, serial, &room, edited)
     }
 
@@ -394,8 +395,9 @@ impl Client {
         message: &Value,
         serial: Option<u64>,
         room: &Bytes,
-        (epoch, sequence, time_ms): (u64, u64, u64),
+        receipt: Receipt,
     ) -> RequestResult {
+        let Receipt { epoch, number: sequence, time_ms } = receipt;
         if serial.is_none() && field(message, "ref").is_none() {
             return Ok(None);
         }

@@ -57,7 +57,8 @@ pub struct Consumers(Mutex<BTreeMap<Consumer, Activity>>);
 impl Consumers {
     /// Lists a consumer as waiting until the result is dropped.
     pub fn begin_request(&self, consumer: Consumer) -> ConsumerRequest<'_> {
-        let (mut all, now) = (self.lock(), Instant::now());
+        let mut all = self.lock();
+        let now = Instant::now();
         if !all.contains_key(&consumer) {
             all.retain(|_, activity| activity.is_listed(now));
             if all.len() >= CONSUMERS_MAX {

@@ -23,7 +23,8 @@ impl Tree {
     pub(super) fn push<S: Sink>(
         &mut self,
         flags: u32,
-        (key, value): (&[u8], &[u8]),
+        key: &[u8],
+        value: &[u8],
         pages: &mut Pages<S>,
     ) -> Result<(), WriteError<S::Error>> {
         self.levels[0].push_pair(flags, key, value);

@@ -76,7 +76,7 @@ impl<S: Sink> Writer<S> {
         }
         open.last_key.clear();
         open.last_key.extend_from_slice(key);
-        open.tree.push(0, (key, value), &mut self.pages)
+        open.tree.push(0, key, value, &mut self.pages)
     }
 
     /// Writes all unfinished pages. The file is incomplete without this.
@@ -98,7 +98,7 @@ impl<S: Sink> Writer<S> {
             return Ok(());
         };
         let header = bucket_header(tree.finish(&mut self.pages)?);
-        self.root.push(BUCKET_FLAG, (&name, &header), &mut self.pages)
+        self.root.push(BUCKET_FLAG, &name, &header, &mut self.pages)
     }
 }
 

@@ -24,6 +24,30 @@ const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
 /// How many messages one search reads. Then the client gets what was found, and can continue.
 const SEARCHED_MAX: usize = 2 * PAGE_MAX as usize;
 
+/// A message that a client wants to post.
+#[derive(Debug)]
+pub struct Draft {
+    /// Whether this is a plain message, a notice or an action.
+    pub kind: MessageKind,
+    /// The content.
+    pub text: Bytes,
+    /// The number of the message that this message replies to, or 0.
+    pub reply_to: u64,
+    /// Names and values that the client attaches.
+    pub fields: Vec<(Bytes, Bytes)>,
+}
+
+/// Where and when a message was stored.
+#[derive(Clone, Copy, Debug)]
+pub struct Receipt {
+    /// The epoch of the room.
+    pub epoch: u64,
+    /// The number of the message within the room.
+    pub number: u64,
+    /// The time of the message, in milliseconds since 1970.
+    pub time_ms: u64,
+}
+
 impl ChatClient {
     /// Counts a message against the rate limit. Returns how long the client must wait before it may post the message,
     /// if it has posted too many.
@@ -39,20 +63,19 @@ impl ChatClient {
         wait
     }
 
-    /// Posts a message. It is posted once, however often the request is repeated. Returns the room's epoch, and the
-    /// message's number and time.
+    /// Posts a message. It is posted once, however often the request is repeated.
     ///
     /// # Errors
     /// If it was not posted, or if the outcome is unknown.
     pub async fn post(
         &mut self,
         room: &Bytes,
-        (kind, text): (MessageKind, Bytes),
-        (reply_to, fields): (u64, Vec<(Bytes, Bytes)>),
+        draft: Draft,
         session: Option<Session>,
-    ) -> Result<(u64, u64, u64), ApiError> {
+    ) -> Result<Receipt, ApiError> {
         self.check_not_removed(room)?;
         self.ensure_nick_claimed().await?;
+        let Draft { kind, text, reply_to, fields } = draft;
         let post = PostMessage {
             room: room.clone(),
             user: self.user.clone(),
@@ -62,7 +85,7 @@ impl ChatClient {
             fields,
         };
         match self.execute_once(&Command::PostMessage(post), session).await? {
-            Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
+            Response::Posted { epoch, number, time_ms } => Ok(Receipt { epoch, number, time_ms }),
             response => Err(unexpected_response(&response)),
         }
     }
@@ -75,15 +98,16 @@ impl ChatClient {
     pub async fn edit(
         &mut self,
         room: &Bytes,
-        (number, text): (u64, Bytes),
+        number: u64,
+        text: Bytes,
         session: Option<Session>,
-    ) -> Result<(u64, u64, u64), ApiError> {
+    ) -> Result<Receipt, ApiError> {
         self.require_edits()?;
         self.check_not_removed(room)?;
         self.ensure_nick_claimed().await?;
         let edit = EditMessage { room: room.clone(), user: self.user.clone(), number, text };
         match self.execute_once(&Command::EditMessage(edit), session).await? {
-            Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
+            Response::Posted { epoch, number, time_ms } => Ok(Receipt { epoch, number, time_ms }),
             response => Err(unexpected_response(&response)),
         }
     }

@@ -30,7 +30,7 @@ use service::RetryBudget;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
-pub use messages::earlier_version;
+pub use messages::{Draft, Receipt, earlier_version};
 
 use crate::chat::ChatServer;
 use crate::chat::{
@@ -144,7 +144,7 @@ impl ChatClient {
             password_hash,
             allow_multiple,
             reserve_ms,
-            address: self.client_info.address.filter(|_| self.has_edits()),
+            address: if self.has_edits() { self.client_info.address } else { None },
         };
         let has_modes = self.server.written_format() >= MODES_SINCE;
         let inaccessible =
@@ -214,7 +214,10 @@ impl ChatClient {
                 )?;
             return Ok(if is_correct { stored_hash } else { Bytes::new() });
         }
-        let Some(token) = token.filter(|_| !stored_hash.is_empty()) else {
+        if stored_hash.is_empty() {
+            return Ok(Bytes::new());
+        }
+        let Some(token) = token else {
             return Ok(Bytes::new());
         };
         let auth_status = self.server.auth_status().await?;
