@@ -167,7 +167,7 @@ impl Server {
                     format!("A beanstalkd client was refused: {name} does not have the role root.")
                 }
                 None => {
-                    "A beanstalkd client was refused: it has no certificate of a user.".to_owned()
+                    "A beanstalkd client was refused: it presented no user certificate.".to_owned()
                 }
             });
         }

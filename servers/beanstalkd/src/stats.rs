@@ -22,7 +22,9 @@ pub(super) fn job_stats(details: &TaskDetails, now: ClusterTime) -> String {
         State::Delayed { until } => ("delayed", until),
         State::Reserved { deadline, .. } => ("reserved", deadline),
         State::Buried { .. } => ("buried", now),
-        State::Completed { .. } | State::Expired { .. } => unreachable!("what is over is no job"),
+        State::Completed { .. } | State::Expired { .. } => {
+            unreachable!("a completed or expired task is never shown as a job")
+        }
     };
     Dictionary::default()
         .line("id", details.id)

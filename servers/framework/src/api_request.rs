@@ -42,7 +42,7 @@ impl ApiRequest {
                 ApiError::bad_request("bad_query", message)
             }),
             _ => {
-                let message = "Name the key as \"key\" or as \"keyBase64\".";
+                let message = "Specify the key with the parameter \"key\" or \"keyBase64\".";
                 Err(ApiError::bad_request("bad_query", message))
             }
         }
@@ -147,7 +147,7 @@ fn session(client: &str, serial: &str) -> Result<Session, ApiError> {
     if client.is_empty() || client.len() > CLIENT_BYTES_MAX {
         return Err(ApiError::bad_request(
             "bad_header",
-            format!("X-Client-Id must have from 1 to {CLIENT_BYTES_MAX} bytes."),
+            format!("X-Client-Id must be 1 to {CLIENT_BYTES_MAX} bytes long."),
         ));
     }
     let serial = serial.parse().map_err(|_| {
@@ -237,7 +237,7 @@ impl Query {
         let unknown = self.pairs.iter().find(|(name, _)| !known_names.contains(&name.as_str()));
         unknown.map_or(Ok(()), |(name, _)| {
             let message = match known_names.as_slice() {
-                [] => format!("Unknown parameter {name:?}. This path has no parameters."),
+                [] => format!("Unknown parameter {name:?}. This path takes no parameters."),
                 _ => format!(
                     "Unknown parameter {name:?}. Valid parameters: {}.",
                     known_names.join(", ")

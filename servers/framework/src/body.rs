@@ -111,7 +111,7 @@ async fn refuse_large(mut body: Incoming, deadline: Instant) -> ApiError {
 
 fn too_large() -> ApiError {
     let message = format!(
-        "The body has more than {BODY_BYTES_MAX} bytes. A value, a payload or a result may have {} bytes.",
+        "The body is longer than {BODY_BYTES_MAX} bytes. A value, a payload or a result may be at most {} bytes long.",
         VALUE_BYTES_MAX
     );
     ApiError::too_large("body_too_large", message).with_limit(BODY_BYTES_MAX).closing_connection()

@@ -250,8 +250,7 @@ pub(crate) async fn serve_http1<F>(
 }
 
 fn head_too_slow() -> ApiError {
-    let message =
-        "The head of the request did not arrive in time. Send it again over a faster connection.";
+    let message = "The request headers did not arrive in time. Send the request again over a faster connection.";
     ApiError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", message)
 }
 
@@ -274,7 +273,7 @@ fn head_bytes<B>(request: &Request<B>) -> usize {
 /// The error for a request whose path and headers are too long.
 pub fn head_too_large() -> ApiError {
     let message = format!(
-        "The path and the headers of a request may have {} KiB together. Send a shorter path, or fewer cookies.",
+        "The path and the headers of this request together exceed {} KiB. Send a shorter path, or fewer cookies.",
         HEAD_BYTES_MAX >> 10
     );
     ApiError::new(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "head_too_large", message)

@@ -42,13 +42,13 @@ impl Exclusion {
     pub const fn advice(self) -> &'static str {
         match self {
             Self::Removed => {
-                "Stop it. To use its machine again, move its data folder away and start it with --join: it then joins \
-                 as a new member."
+                "Stop the node. To use its machine again, move its data folder away and start it with --join: it then \
+                 joins as a new member."
             }
             Self::OldCopy => {
-                "Stop it, move the folder away, and start it with --join and its old name: it returns as a new member, \
-                 and gets the data from the others. `archipel docs dynamo` says what to do if this is its current \
-                 folder, and how to restore a whole cluster."
+                "Stop the node, move the folder away, and start it with --join and its old name: it returns as a new \
+                 member, and gets the data from the others. `archipel docs dynamo` says what to do if this is its \
+                 current folder, and how to restore a whole cluster."
             }
         }
     }

@@ -74,7 +74,7 @@ pub(crate) fn open_administration(nodes: &str, system: &str) -> Finding {
         "kv" => "Turn authentication on with `etcdctl auth enable`",
         "chat" | "shop" | "market" => "Start the nodes with --require-root",
         "bank" => "Start the nodes with certificates and --require-client-certs",
-        _ => "Give the nodes a file of users with --users",
+        _ => "Give the nodes a users file with --users",
     };
     Finding::problem(
         "open-administration",
@@ -95,7 +95,8 @@ pub(crate) fn open_peer_port(nodes: &str) -> Finding {
     Finding::problem(
         "open-peer-port",
         format!("The port for other nodes has no TLS: whoever reaches {nodes} can act as a member."),
-        "Keep that port in a network of the nodes alone, as the Compose files do, or give the nodes certificates.",
+        "Keep that port in a network that only the nodes can reach, as the Compose files do, or give the nodes \
+         certificates.",
     )
     .with(Severity::Hint)
 }

@@ -7,8 +7,9 @@ use service::RequestFailure;
 
 use crate::{Exclusion, error::ApiError};
 
-const UNKNOWN: &str = "The outcome of the write is unknown: it may have been executed, or may still be. Read to find \
-                       out, or repeat it with the same X-Client-Id and X-Serial, so that it takes effect only once.";
+const UNKNOWN: &str = "The outcome of the write is unknown: it may have been executed, or may still be. Read the data \
+                       to find out, or retry the write with the same X-Client-Id and X-Serial, so that it takes effect \
+                       only once.";
 
 /// The error for a write, or for any other request that goes through the log.
 pub fn write_error(error: RequestError) -> ApiError {
@@ -28,8 +29,8 @@ pub fn read_error(error: RequestError) -> ApiError {
         RequestError::Forgotten => ApiError::new(
             StatusCode::CONFLICT,
             "forgotten",
-            "This X-Serial is far behind the latest one of its client, so its outcome is no longer stored. Read to \
-             find out, and use higher numbers for new requests.",
+            "This X-Serial is far behind the latest one of its client, so its outcome is no longer stored. Read the \
+             data to find out, and use higher numbers for new requests.",
         ),
         RequestError::KeyReused => key_reused_error(),
         RequestError::Stopped => stopping(),
@@ -79,7 +80,7 @@ pub fn storage_error(error: &FatalError) -> ApiError {
     }
     tracing::error!("A read failed: {error}.");
     let message =
-        format!("This node is damaged: {error}. Use another node, and see the log of this one.");
+        format!("This node is damaged: {error}. Use another node, and check this node's log.");
     ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "fault", message)
 }
 
@@ -94,7 +95,7 @@ pub fn excluded(exclusion: Exclusion) -> ApiError {
 }
 
 fn stopping() -> ApiError {
-    ApiError::unavailable("stopping", "The node is stopping. Use another one.")
+    ApiError::unavailable("stopping", "The node is stopping. Use another node.")
 }
 
 fn refusal_error(refusal: &Refusal) -> ApiError {
@@ -112,7 +113,7 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
         Refusal::TooManySessions => ApiError::unavailable(
             "busy",
             explain(
-                "They expire within an hour. Use one X-Client-Id for many requests, or send none.",
+                "Idempotency keys expire within an hour. Use one X-Client-Id for many requests, or send none.",
             ),
         )
         .with(|body| body.key_refused = Some(true)),
@@ -128,16 +129,16 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
         Refusal::TooLarge { limit } => {
             ApiError::too_large("body_too_large", explain("Send less.")).with_limit(*limit as usize)
         }
-        Refusal::ChangeInProgress => conflict("change_under_way", "Try again when it is finished."),
+        Refusal::ChangeInProgress => conflict("change_under_way", "Try again when that change is complete."),
         Refusal::NotCaughtUp { behind } => {
             conflict("not_caught_up", "See GET /status of the leader.")
                 .with(|body| body.behind = Some(*behind))
         }
         Refusal::TooFewVoters => conflict(
             "too_few_voters",
-            "Start them, or choose others. See GET /status of the leader.",
+            "Start those nodes, or choose other nodes. See GET /status of the leader.",
         ),
-        Refusal::TooMuchWork => conflict("too_much_work", "Divide it into smaller steps."),
+        Refusal::TooMuchWork => conflict("too_much_work", "Split the request into smaller requests."),
         Refusal::InvalidChange(_) => {
             ApiError::bad_request("bad_change", explain("See GET /members."))
         }

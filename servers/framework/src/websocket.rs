@@ -144,7 +144,7 @@ pub async fn close(socket: &mut WebSocket, frame: Option<CloseFrame>) {
 pub fn frame_for(error: &Error) -> Option<CloseFrame> {
     let (code, reason) = match error {
         Error::Capacity(CapacityError::MessageTooLong { max_size, .. }) => {
-            (CloseCode::Size, format!("a message has at most {} KiB", max_size >> 10))
+            (CloseCode::Size, format!("the message is larger than {} KiB", max_size >> 10))
         }
         Error::Utf8(_) => (CloseCode::Invalid, "a text frame is not valid UTF-8".to_owned()),
         Error::Protocol(ProtocolError::ResetWithoutClosingHandshake) => return None,

@@ -81,8 +81,8 @@ fn card_body<T: Input>(request: &ApiRequest) -> Result<T, ApiError> {
 }
 
 fn bad_card() -> ApiError {
-    let message = "This is not a card number: a digit is wrong, missing or too many. Send it as a text, like \
-                   \"4242 4242 4242 4242\".";
+    let message = "This is not a card number: it has a wrong, missing or extra digit. Send the number as a string, \
+                   like \"4242 4242 4242 4242\".";
     ApiError::bad_request("bad_card", message)
 }
 

@@ -79,7 +79,7 @@ async fn pay(server: &NodeServer, request: &ApiRequest) -> Result<response::ApiR
 fn payment_number(request: &ApiRequest) -> Result<Bytes, ApiError> {
     if !(1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&request.path_parameter.len()) {
         let message =
-            format!("A payment's number must have from 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes.");
+            format!("A payment's number must be 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes long.");
         return Err(ApiError::bad_request("bad_path", message));
     }
     Ok(Bytes::copy_from_slice(request.path_parameter.as_bytes()))

@@ -56,7 +56,7 @@ pub const ROUTES: &[Route] = &[
         RouteMethod::Put,
         "/payments/{number}",
         &Action::Pay,
-        "Pay. The number makes retries safe",
+        "Make a payment; its number makes retries safe",
     )
     .body::<NewPayment>()
     .returns::<PaymentState>()

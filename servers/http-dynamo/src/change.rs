@@ -105,7 +105,10 @@ fn invalid(kind: Kind) -> ApiError {
              or map) and one change, or {\"delete\": true}"
         }
     };
-    ApiError::bad_request("bad_change", format!("A {kind} is changed by {example}."))
+    ApiError::bad_request(
+        "bad_change",
+        format!("This is not a valid change of a {kind}. Send {example}."),
+    )
 }
 
 #[cfg(test)]

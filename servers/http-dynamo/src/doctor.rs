@@ -64,7 +64,10 @@ fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     let (severity, consequence) = if left < 2 {
         (Severity::Unavailable, "Only requests with r=1 or w=1 succeed.")
     } else {
-        (Severity::Problem, "The others stand in for what is down, and return what it misses.")
+        (
+            Severity::Problem,
+            "The other nodes act as fallback nodes, and hand off the missed writes later.",
+        )
     };
     let finding = Finding::problem(
         "unreachable",
@@ -101,14 +104,14 @@ fn starting_node(report: &StoreStatus, reference: &NodeReport) -> Finding {
             format!(
                 "{name} is not a member of the cluster: it was removed, or has not joined yet."
             ),
-            "If it was removed, stop it. If it should join, its log says what it waits for.",
+            "If the node was removed, stop it. If it should join, its log says what it waits for.",
         );
     }
     Finding::problem(
         "starting",
         format!("{} has started, but does not serve requests yet.", report.node.name),
-        "It reads its tables, and then waits for a message from another member. If this lasts, start another member, \
-         or check the network between their ports for other nodes.",
+        "The node reads its tables, and then waits for a message from another member. If this persists, start another \
+         member, or check the network between their peer ports.",
     )
 }
 
@@ -137,8 +140,8 @@ fn cut_link((from, to): &Link, cut: &BTreeSet<Link>) -> Option<Finding> {
     Some(Finding::problem(
         "cut-off",
         problem,
-        "Check the network between their ports for other nodes. Meanwhile each of the two uses other nodes in place of \
-         the other one, so only strict requests that need it fail.",
+        "Check the network between their peer ports. Meanwhile both nodes use fallback nodes, so only strict requests \
+         that need this link fail.",
     ))
 }
 
@@ -172,8 +175,8 @@ fn partition(one: &Names, other: &Names) -> Finding {
             list(one),
             list(other)
         ),
-        "Check the network between their ports for other nodes. Meanwhile each side with at least two nodes accepts \
-         writes, which reads on the other side may miss. They are merged once the sides are connected again.",
+        "Check the network between their peer ports. Meanwhile each side with at least two nodes accepts writes, which \
+         reads on the other side may miss. The writes are merged once the sides are connected again.",
     )
 }
 
@@ -221,7 +224,8 @@ mod tests {
             NodeReport::default(),
         ];
         let expected = [
-            "4 of 5 nodes respond, without n5. The others stand in for what is down, and return what it misses.",
+            "4 of 5 nodes respond, without n5. The other nodes act as fallback nodes, and hand off the missed writes \
+             later.",
             "The network is partitioned between n1 on one side and n2, n3, n4 on the other.",
         ];
         assert_eq!(problems(&reports), expected);

@@ -38,7 +38,7 @@ pub(super) async fn list(
     let query = request.query.read::<ListingQuery>()?;
     let prefix = query.prefix.as_deref().unwrap_or_default();
     if prefix.len() > KEY_BYTES_MAX {
-        return Err(ApiError::too_large("key_too_large", "A prefix may have 4 KiB.")
+        return Err(ApiError::too_large("key_too_large", "The prefix is longer than 4 KiB.")
             .with_limit(KEY_BYTES_MAX));
     }
     check_prefix_access(server, request, prefix).await?;
@@ -80,7 +80,7 @@ async fn read_page(store: &LeaderlessStore, scan: Scan, needed: u8) -> Result<Pa
             let answered = nodes.len();
             let message = format!(
                 "{answered} of the {needed} needed replicas of partition {partition} responded. Ask for this page \
-                 again, or read from fewer nodes with a smaller r. Nodes of a release without listings do not respond."
+                 again, or read from fewer nodes with a smaller r. Nodes whose release cannot list keys do not respond."
             );
             Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message).with(
                 |body| {
@@ -97,7 +97,8 @@ fn decode_cursor(text: &str) -> Result<Cursor, ApiError> {
     let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok();
     let cursor = bytes.filter(|bytes| bytes.len() <= CURSOR_BYTES_MAX);
     cursor.map(|bytes| Cursor(bytes.into())).ok_or_else(|| {
-        let message = "The parameter \"cursor\" is invalid. Pass the cursor of the last page, or none to begin.";
+        let message = "The parameter \"cursor\" is invalid. Pass the cursor of the previous page, or omit it for the \
+                       first page.";
         ApiError::bad_request("bad_query", message)
     })
 }

@@ -86,8 +86,8 @@ pub(super) async fn remove(
     let is_lost = request.query.read::<LeaveQuery>()?.lost.unwrap_or_default();
     if member.is_suspected && !is_lost {
         let message = format!(
-            "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
-             return, remove it with the parameter lost=true.",
+            "{} does not respond, so it cannot hand off the data that no other node stores. Start it again. If it will \
+             never return, remove it with the parameter lost=true.",
             member.name
         );
         return Err(ApiError::new(StatusCode::CONFLICT, "does_not_respond", message));

@@ -42,7 +42,7 @@ impl ObjectMetrics {
     }
 
     fn write(&self, page: &mut MetricsPage) {
-        let help = "Values of the registers that reads and changes at this node have returned.";
+        let help = "Number of values (siblings) in the registers that reads and changes at this node have returned.";
         self.siblings.write(page, "dynamo_siblings", help);
         let help = "Sizes of the objects that reads and changes at this node have returned, with their versions.";
         self.bytes.write(page, "dynamo_object_bytes", help);
@@ -57,7 +57,7 @@ pub(super) async fn write(store: &LeaderlessStore, page: &mut MetricsPage) {
     page.gauge("dynamo_members", "Members of the cluster.", count(status.members.len()));
     page.gauge(
         "dynamo_members_suspected",
-        "Members that this node expects not to respond.",
+        "Members that this node suspects to be down.",
         count(suspected),
     );
     page.gauge(
@@ -88,12 +88,12 @@ pub(super) async fn write(store: &LeaderlessStore, page: &mut MetricsPage) {
 fn write_repairs(page: &mut MetricsPage, repairs: &RepairCounts) {
     page.counter(
         "dynamo_read_repairs_total",
-        "Replicas that had an old version during a read, and were sent the new one.",
+        "Replicas that had an old version during a read, and were sent the new version (read repair).",
         repairs.read_repairs,
     );
     page.counter(
         "dynamo_handoff_objects_total",
-        "Objects that this node stored for others, and has handed to the replicas that it can reach.",
+        "Objects that this node stored as a fallback node, and has handed off to the replicas that it can reach.",
         repairs.handed_off_objects,
     );
     page.counter(
@@ -103,12 +103,12 @@ fn write_repairs(page: &mut MetricsPage, repairs: &RepairCounts) {
     );
     page.counter(
         "dynamo_anti_entropy_rounds_total",
-        "Comparisons of this node's Merkle tree with that of another one.",
+        "Comparisons of this node's Merkle tree with another node's tree.",
         repairs.comparisons,
     );
     page.counter(
         "dynamo_anti_entropy_differences_total",
-        "Partitions that differed in these comparisons.",
+        "Partitions that differed when Merkle trees were compared.",
         repairs.differing_partitions,
     );
     page.counter(

@@ -38,7 +38,7 @@ impl Quorums {
             None | Some("false") => false,
             Some("true") => true,
             Some(_) => {
-                return Err(invalid("The parameter \"strict\" is true or false.".to_owned()));
+                return Err(invalid("The parameter \"strict\" must be true or false.".to_owned()));
             }
         };
         let quorum = |nodes| Quorum { nodes, is_strict };

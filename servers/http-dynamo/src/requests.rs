@@ -58,7 +58,7 @@ pub(super) async fn change(
     // The context does not count: however long it is, the client must be able to replace what it has read.
     let context = body.as_ref().ok().and_then(|body| body.get("context")?.as_str());
     if request.body.len() > VALUE_BYTES_MAX + context.map_or(0, str::len) {
-        let message = "A change may have 256 KiB. Divide the value among several keys.";
+        let message = "The change is larger than 256 KiB. Divide the value among several keys.";
         return Err(ApiError::too_large("value_too_large", message).with_limit(VALUE_BYTES_MAX));
     }
     let (change, context) = change::parse(kind, body?)?;
@@ -119,10 +119,8 @@ fn key_of(request: &ApiRequest, kind: Kind) -> Result<Key, ApiError> {
     match name.len() {
         0 => Err(ApiError::bad_request("bad_key", "The key is empty. Add it to the path.")),
         1..=KEY_BYTES_MAX => Ok(Key { kind, name: Bytes::copy_from_slice(name) }),
-        _ => {
-            Err(ApiError::too_large("key_too_large", "A key may have 4 KiB.")
-                .with_limit(KEY_BYTES_MAX))
-        }
+        _ => Err(ApiError::too_large("key_too_large", "The key is longer than 4 KiB.")
+            .with_limit(KEY_BYTES_MAX)),
     }
 }
 
@@ -158,7 +156,7 @@ async fn execute(
         Response::Listed(_) => panic!("only a listing ends with a page"),
         Response::TooLarge(bytes_max) => {
             let message = format!(
-                "Not done: the key would have more than {} KiB. If it has siblings, read them, and write the value \
+                "Not done: the key would hold more than {} KiB. If it has siblings, read them, and write the value \
                  that replaces them with the context. Otherwise remove something, or use several keys.",
                 bytes_max / 1024
             );

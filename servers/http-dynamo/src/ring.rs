@@ -28,7 +28,7 @@ pub(super) fn ring(server: &DynamoServer, request: &ApiRequest) -> Result<ApiRes
     if let Some(name) = query.key {
         let kind = query.kind.as_deref().map_or(Some(Kind::Register), kind_of);
         let kind = kind.ok_or_else(|| {
-            let message = "The parameter \"kind\" is register, counter, set or map.";
+            let message = "The parameter \"kind\" must be register, counter, set or map.";
             ApiError::bad_request("bad_query", message)
         })?;
         body.partition = Some(Key { kind, name: name.into() }.partition().0.into());

@@ -31,7 +31,7 @@ pub(super) async fn delete_all(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let PrefixQuery { prefix } = request.query.read().map_err(|_| {
-        let message = "Name the keys with ?prefix=; an empty prefix deletes all pairs.";
+        let message = "Select the keys with ?prefix=; an empty prefix deletes all pairs.";
         ApiError::bad_request("bad_query", message)
     })?;
     let keys = match &*prefix {

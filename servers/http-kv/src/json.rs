@@ -28,7 +28,7 @@ pub(super) fn invalid_field(field: &Field) -> ApiError {
 fn no_string(name: &str, code: &'static str) -> ApiError {
     let example = r#"{"key": "...", "value": "..."}"#;
     let message = format!(
-        "The field {name:?} is missing or no string; send {example}, with numbers and objects as strings."
+        "The field {name:?} is missing or is not a string; send {example}, with numbers and objects as strings."
     );
     ApiError::bad_request(code, message)
 }

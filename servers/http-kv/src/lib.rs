@@ -172,7 +172,7 @@ fn failure_error(failure: Failure) -> ApiError {
         Failure::Corrupt => ApiError::unavailable(
             "corrupt",
             format!(
-                "{message} Repair it; then disarm the alarm, for example with `etcdctl alarm disarm`."
+                "{message} Repair the damage; then disarm the alarm, for example with `etcdctl alarm disarm`."
             ),
         ),
         Failure::Auth(AuthFailure::UserEmpty) => access::unauthenticated(),

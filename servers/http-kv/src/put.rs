@@ -25,7 +25,7 @@ pub(super) async fn put(
         (true, Some(_)) => {
             return Err(framework::fields::bad_field(
                 "keepLease",
-                "false together with \"ttlSeconds\"",
+                "false if \"ttlSeconds\" is set",
             ));
         }
         (_, ttl_seconds) => {

@@ -117,7 +117,7 @@ fn parse_keys(query: &WatchQuery) -> Result<KeyRange, ApiError> {
         (Some(key), None) => Ok(KeyRange::One(bytes(key))),
         (None, prefix) => Ok(KeyRange::with_prefix(bytes(prefix.unwrap_or_default()))),
         (Some(_), Some(_)) => {
-            Err(ApiError::bad_request("bad_query", "Name either a key or a prefix, not both."))
+            Err(ApiError::bad_request("bad_query", "Specify either a key or a prefix, not both."))
         }
     }
 }

@@ -19,7 +19,7 @@ pub(super) async fn list(
     let query: ConsumersQuery = request.query.read()?;
     let wanted = query.queue.as_deref();
     if wanted.is_some_and(|name| !(1..=NAME_BYTES_MAX).contains(&name.chars().count())) {
-        let message = format!("The name of a queue has 1 to {NAME_BYTES_MAX} characters.");
+        let message = format!("The name of a queue must be 1 to {NAME_BYTES_MAX} characters long.");
         return Err(ApiError::bad_request("bad_query", message));
     }
     let mut consumers = local_consumers(server);

@@ -202,7 +202,7 @@ fn failure_error(failure: Failure) -> ApiError {
             "Not done: the queue has reached its maximum length. Try again when workers have caught up.",
         )
         .retry_after(1),
-        Failure::Reserved => conflict("reserved", "Send its lease, or wait until the lease has expired."),
+        Failure::Reserved => conflict("reserved", "Send the task's lease, or wait until the lease has expired."),
         Failure::WrongState => conflict("wrong_state", "GET /task/{id} shows its state."),
     }
 }

@@ -51,7 +51,7 @@ async fn read_task(server: &QueueServer, request: &ApiRequest) -> Result<Put, Ap
     let Some(payload) = payload else {
         return Err(ApiError::bad_request(
             "bad_task",
-            "The fields \"type\", a text, and \"payload\", any JSON, are required.",
+            "The fields \"type\" (a string) and \"payload\" (any JSON value) are required.",
         ));
     };
     let body: PutTask = Input::from_object(object).map_err(fields::invalid)?;

@@ -69,7 +69,7 @@ pub(super) async fn payment_result(
 pub(super) fn order_body(request: &ApiRequest) -> Result<NewOrder, ApiError> {
     let mut object =
     request.object().map_err(|_| {
-        let message = "The body must be a JSON object with the field \"cardNumber\", and perhaps \"amount\", \
+        let message = "The body must be a JSON object with the field \"cardNumber\", and optionally \"amount\", \
                        \"animals\" and \"patienceMs\".";
         ApiError::bad_request("bad_field", message)
     })?;

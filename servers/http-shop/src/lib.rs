@@ -201,7 +201,9 @@ fn refusal_error(refusal: Refusal) -> ApiError {
             new(conflict, "changed", "Check the basket, and order it if that is what you want.")
                 .with(|body| body.amount = Some(amount))
         }
-        Refusal::ResultConflict => new(conflict, "said_otherwise", "The first result stays."),
+        Refusal::ResultConflict => {
+            new(conflict, "said_otherwise", "The result that was reported first remains valid.")
+        }
     }
 }
 

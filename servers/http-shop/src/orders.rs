@@ -186,7 +186,7 @@ async fn order_response(
 fn path_number(request: &ApiRequest) -> Result<u64, ApiError> {
     request.path_parameter.parse().map_err(|_| {
         let message =
-            format!("{:?} is not a number of an animal or an order.", request.path_parameter);
+            format!("{:?} is not a valid animal number or order number.", request.path_parameter);
         ApiError::bad_request("bad_path", message)
     })
 }

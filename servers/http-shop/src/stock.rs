@@ -64,7 +64,7 @@ pub(super) async fn join(
     let customer = Bytes::from(name.0);
     if customer.contains(&b':') {
         // In HTTP basic authentication the name ends at the first colon.
-        return Err(fields::bad_field("name", "a text without a colon"));
+        return Err(fields::bad_field("name", "a string without a colon"));
     }
     if customer == ROOT && !access::root_exists(server).await? {
         access::require_root_password(server, &request.client, &password.0).await?;

@@ -96,7 +96,7 @@ pub const ROUTES: &[Route<ShopServer>] = &[
     .refusals(&[404, 409]),
     Route::get("/orders/{number}", &Action::ShowOrder, "Read an order")
         .responses(&[ResponseSpec::json::<FullOrder>(200), ResponseSpec::json::<FullOrder>(202)]),
-    Route::get("/orders", &Action::ListOrders, "List all orders, or as a customer your own")
+    Route::get("/orders", &Action::ListOrders, "List orders; customers see only their own")
         .query::<OrdersQuery>()
         .returns::<Orders>(),
     Route::new(RouteMethod::Put, "/bank", &Action::SetBank, "Set the bank's address")

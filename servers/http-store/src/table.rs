@@ -43,7 +43,7 @@ pub const ROUTES: &[Route<StoreServer>] = &[
     Route::get("/key/{+key}", &Action::Get, "Read a value")
         .query::<GetQuery>()
         .responses(&[ResponseSpec::with_revision::<StoredValue>()]),
-    Route::new(RouteMethod::Put, "/key/{+key}", &Action::Put, "Write a value, any JSON")
+    Route::new(RouteMethod::Put, "/key/{+key}", &Action::Put, "Write any JSON value")
         .query::<PutQuery>()
         .responses(&[ResponseSpec::with_revision::<Written>(), ResponseSpec::json::<Accepted>(202)])
         .refusals(&[409, 504]),
@@ -74,7 +74,7 @@ pub const ROUTES: &[Route<StoreServer>] = &[
         RouteMethod::Delete,
         "/entry",
         &Action::RemoveItem,
-        "Remove an item, or without a body the whole key",
+        "Remove an item, or the whole key if the request has no body",
     )
     .query::<ChangeQuery>()
     .body::<RemoveItem>()

@@ -138,7 +138,7 @@ pub(super) async fn execute(
         access::session_of_caller(server, request, caller.as_ref(), |_| true).await?;
     if ack == WriteConcern::Leader {
         if watched.is_some() || request.body.len() > UNACKNOWLEDGED_BYTES_MAX {
-            let message = "A write that expects a revision, or has more than a megabyte, must wait for a majority. \
+            let message = "A write that expects a revision, or is larger than a megabyte, must wait for a majority. \
                            Leave out ack=leader.";
             return Err(ApiError::bad_request("bad_query", message));
         }

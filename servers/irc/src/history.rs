@@ -252,7 +252,10 @@ impl Client {
             self.reply_failure(
                 "TARGETS",
                 "*",
-                HistoryError { code: "INVALID_PARAMS", reason: "Use two times with timestamp=" },
+                HistoryError {
+                    code: "INVALID_PARAMS",
+                    reason: "Specify two timestamps, each with timestamp=",
+                },
             );
             return Ok(());
         };

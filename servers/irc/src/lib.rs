@@ -88,7 +88,7 @@ pub const COMMANDS: &[&str] = &[
 ];
 
 /// The error for a client above the connection limit.
-const FULL: &[u8] = b"ERROR :This node has no connections left. Try another one.\r\n";
+const FULL: &[u8] = b"ERROR :This node has no connections left. Try another node.\r\n";
 
 /// IRC inside a WebSocket: each message is a line, as text or binary.
 pub const SUBPROTOCOL: Subprotocol<ChatServer> = Subprotocol {

@@ -118,12 +118,12 @@ impl Client {
         let invalid = |reason| Err::<Option<Mode>, _>(("696", letter.to_string(), reason));
         let mode = match letter {
             'k' if param.is_empty() || param.len() > 32 || param.contains([' ', ',', ':']) => {
-                invalid("A key has 1 to 32 bytes, without spaces, commas and colons")
+                invalid("A key must be 1 to 32 bytes long, without spaces, commas and colons")
             }
             'k' => Ok(Some(Mode::Key(bytes))),
             'l' => match param.parse() {
                 Ok(limit) if limit > 0 => Ok(Some(Mode::UserLimit(limit))),
-                _ => invalid("A limit is a number of users, at least 1"),
+                _ => invalid("A limit must be a number of users, at least 1"),
             },
             'o' | 'v' => {
                 return self.parse_privilege(room, letter, is_set, param).await;

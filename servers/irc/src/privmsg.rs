@@ -42,8 +42,9 @@ impl Client {
         }
         for (index, target) in targets.split(',').filter(|target| !target.is_empty()).enumerate() {
             if index == TARGETS_MAX {
-                let reason =
-                    format!("Not sent to this and later recipients: {TARGETS_MAX} are allowed");
+                let reason = format!(
+                    "Not sent to this and later recipients: at most {TARGETS_MAX} are allowed"
+                );
                 self.reply("407", &[&middle_parameter(target), &reason]);
                 break;
             }

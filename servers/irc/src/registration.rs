@@ -243,7 +243,7 @@ impl Client {
         self.connection.put_line(&format!("{previous_source} NICK :{nick}"));
         self.chat.set_profile(self.profile.clone());
         for room in inaccessible_rooms {
-            self.remove_from_channel(&room, "This nickname may not be in the channel");
+            self.remove_from_channel(&room, "This nickname is not allowed in the channel");
         }
         if had_password && !self.chat.subscription.has_password() {
             self.reply("901", &[&source(nick.as_bytes())[1..], "You are now logged out"]);

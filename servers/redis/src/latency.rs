@@ -192,7 +192,7 @@ fn diagnose_latency(server: &Server, reply: &mut Reply) {
     let events = server.latency.events().clone();
     let threshold_ms = server.latency.threshold_ms.load(Ordering::Relaxed);
     let mut text = match (threshold_ms, events.is_empty()) {
-        (0, true) => "This node notes no slow commands. To change this, send CONFIG SET \
+        (0, true) => "This node does not record slow commands. To change this, send CONFIG SET \
                       latency-monitor-threshold with a number of milliseconds.\n"
             .to_owned(),
         (_, true) => format!("No command has taken {threshold_ms} ms or more.\n"),

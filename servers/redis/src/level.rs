@@ -45,8 +45,8 @@ pub(super) fn execute(session: &mut Session, reply: &mut Reply, name: &str, args
         }
         _ => {
             let text = format!(
-                "ERR The levels of reads are {}, those of writes are majority and all. session can be followed by \
-                 a number from REVISION",
+                "ERR Invalid level. The read level must be {}, and the write level majority or all. The level session \
+                 can be followed by a number from REVISION",
                 ReadConsistency::NAMES
             );
             reply.error(text.as_bytes());

@@ -20,7 +20,7 @@ use super::{
 pub(super) const SMALL_BYTES_MAX: usize = 16 << 10;
 
 const NO_MEMORY_FOR_REQUEST: &[u8] =
-    b"OOM This node has no memory left for requests (--memory-mib), so this one was not executed. Try again soon.";
+    b"OOM This node has no memory left for requests (--memory-mib), so this request was not executed. Try again soon.";
 pub(super) const NO_MEMORY_FOR_REPLY: &[u8] =
     b"OOM This node has no memory left for replies (--memory-mib). Try again soon.";
 const TOO_SLOW: &[u8] = b"ERR Protocol error: the request did not arrive in time";

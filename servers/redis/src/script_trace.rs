@@ -30,7 +30,7 @@ pub(super) async fn use_script_trace(
     is_tracked: bool,
 ) -> io::Result<Bytes> {
     let (trace, replies) = ScriptTrace::split(response)
-        .map_err(|error| io::Error::other(format!("a trace of scripts: {error}")))?;
+        .map_err(|error| io::Error::other(format!("cannot decode a script trace: {error}")))?;
     for (database, CommandArgs(args)) in &trace.calls {
         supervision::show_script_command(server, *database, args);
     }

@@ -158,7 +158,7 @@ pub async fn require_root(server: &CommonServer, request: &ApiRequest) -> Result
         user if has_root_access(server, user.as_ref()).await? => Ok(()),
         None if server.is_root_required && !root_exists(server).await? => {
             Err(ApiError::unauthorized(
-                "Only root may do this, and root has no password yet. Start the nodes with one in \
+                "Only root may do this, and root has no password yet. Start the nodes with a password in \
                  ARCHIPEL_ROOT_PASSWORD or --root-password-file.",
             ))
         }
@@ -187,12 +187,15 @@ pub async fn token(server: &CommonServer, request: &ApiRequest) -> Result<ApiRes
     };
     if matches!(PresentedCredential::from_request(request)?, Some(PresentedCredential::Token(_))) {
         return Err(ApiError::forbidden(
-            "A token cannot be used to get another one. Authenticate with a password or a certificate.",
+            "A token cannot be used to get another token. Authenticate with a password or a certificate.",
         ));
     }
     let user_store = server.system.user_store().await?;
     let record = user_store.record(&caller.user)?.ok_or_else(|| {
-        ApiError::forbidden(format!("There is no user {:?}, so there is no token.", caller.user))
+        ApiError::forbidden(format!(
+            "There is no user {:?}, so no token can be issued.",
+            caller.user
+        ))
     })?;
     let (token, expires_s) = server.make_token(&caller, &record, &user_store.auth_status()?);
     let body = IssuedToken { token, user: caller.user, ends_ms: expires_s * 1000 };

@@ -434,7 +434,7 @@ impl UsersConfig {
     ) -> Result<(), &'static str> {
         let has_no_password = credential == CERTIFICATE;
         if !has_no_password && !credential.starts_with("$2") {
-            return Err("a user needs a password hash, or the word certificate");
+            return Err("a user has neither a password hash nor the word certificate");
         }
         let user = User {
             password: (!has_no_password).then(|| credential.to_owned().into()),

@@ -89,8 +89,9 @@ impl Parts {
         if number != self.number {
             let last = self.number;
             let next = self.number + 1;
-            let message =
-                format!("Parts are read in order. Ask for part {last} or {next}, not {number}.");
+            let message = format!(
+                "Parts must be read in order. Ask for part {last} or {next}, not {number}."
+            );
             return Err(ApiError::bad_request("bad_query", message));
         }
         Ok(self.part.clone())

@@ -114,7 +114,7 @@ fn end(server: &CommonServer, request: &ApiRequest) -> ApiResponse {
 }
 
 fn no_such_backup() -> ApiError {
-    let message = "This node has no such backup in progress. A backup ends if the node restarts, if four newer ones \
-                   begin, or if its client is silent for longer than its lease. Begin again.";
+    let message = "This node has no such backup in progress. A backup ends if the node restarts, if four newer backups \
+                   begin, or if its client is silent for longer than its lease. Start a new backup.";
     ApiError::new(StatusCode::NOT_FOUND, "not_found", message)
 }

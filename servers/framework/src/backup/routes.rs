@@ -77,7 +77,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Route::get(
         "/backups/{name}",
         &Action::ReadPart,
-        "Read a part of a backup; an empty part follows the last one",
+        "Read a part of a backup; an empty part marks the end",
     )
     .query::<BackupPartQuery>()
     .responses(&[ResponseSpec::new(200, BodySpec::Bytes)])
@@ -91,7 +91,7 @@ pub(crate) const ROUTES: &[Route] = &[
         RouteMethod::Post,
         "/last-backup",
         &Action::Record,
-        "Record that a backup was stored, for the metric",
+        "Record that a backup was stored, which updates the last-backup metric",
     )
     .returns::<Empty>(),
 ];

@@ -66,8 +66,8 @@ fn wrong_cluster(report: &NodeReport, reference: &NodeReport) -> Finding {
         report.address
     );
     let advice = format!(
-        "Stop it. If `archipel member list` shows it, run `archipel member remove {}`. Then move its data folder away, \
-         and start it again with the addresses of healthy members in --join.",
+        "Stop the node. If `archipel member list` shows it, run `archipel member remove {}`. Then move its data folder \
+         away, and start it again with the addresses of healthy members in --join.",
         report.status.node.id
     );
     let severity =
@@ -84,8 +84,8 @@ fn two_clusters(reports: &[NodeReport]) -> Option<Finding> {
     Some(Finding::problem(
         "two-clusters",
         format!("There are two clusters: {reason}"),
-        "Each may have acknowledged writes that the other lacks. Do not remove or replace a node before its folder is \
-         backed up: `archipel docs disaster` has the commands.",
+        "Each cluster may have acknowledged writes that the other lacks. Do not remove or replace a node before its \
+         folder is backed up: `archipel docs disaster` lists the commands.",
     ))
 }
 
@@ -143,8 +143,8 @@ fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     }
     erased.sort_unstable();
     let problem = format!(
-        "Only {intact} of {} voters still have the cluster's data, so acknowledged writes may be lost. These have \
-         an old copy of their folder, or another disk than before: {}.",
+        "Only {intact} of {} voters still have the cluster's data, so acknowledged writes may be lost. These voters \
+         run on an old copy of their folder, or on a different disk than before: {}.",
         voters().count(),
         erased.join(", ")
     );
@@ -170,9 +170,9 @@ fn absent_founders(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findin
     let finding = |member: &KnownMember| {
         Finding::problem(
             "never-seen",
-            format!("{} is a first member, but this cluster has never been in contact with it.", member.name),
-            "Start it. If it has run before, the other nodes have lost their data, and its folder may be the only \
-             copy: do not delete it.",
+            format!("{} is an initial member, but this cluster has never been in contact with it.", member.name),
+            "Start the node. If it has run before, the other nodes have lost their data, and its folder may be the \
+             only copy: do not delete it.",
         )
         .with(Severity::Hint)
     };

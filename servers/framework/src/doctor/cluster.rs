@@ -87,7 +87,7 @@ fn unreachable_member(member: &KnownMember) -> Finding {
         "unreachable",
         format!("{name} does not respond at {address}."),
         "Start its process, or restart it if it hangs. If it stops again, its log and `archipel doctor --dir FOLDER` \
-         on its machine say why. If the machine is lost for good, replace the node: `archipel docs replace-node` has \
+         on its machine say why. If the machine is lost for good, replace the node: `archipel docs replace-node` lists \
          the commands.",
     )
 }
@@ -121,8 +121,8 @@ pub(super) fn with_names(text: &str, reference: &NodeReport) -> String {
 
 fn refused_node(reason: &str) -> Finding {
     let advice = if reason.contains(host_io::ANOTHER_DISK) {
-        "Its data folder was replaced, or deleted and created again. Stop that node, move its data folder away, and \
-         let it join as a new member: `archipel docs replace-disk` has the commands."
+        "The node's data folder was replaced, or deleted and created again. Stop that node, move its data folder away, \
+         and let it join as a new member: `archipel docs replace-disk` lists the commands."
     } else {
         "The network works. Correct the options or the certificate of the node that the reason names, and restart it."
     };
@@ -149,8 +149,8 @@ fn non_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
                 report.name(),
                 report.address
             ),
-            "It has no vote and receives no data. If it was removed, stop it. To use its machine again, move its data \
-             folder away and start it with --join: it then joins as a new member.",
+            "The node has no vote and receives no data. If the node was removed, stop it. To use its machine again, \
+             move its data folder away and start it with --join: it then joins as a new member.",
         )
     };
     reports.iter().filter(is_non_member).map(finding).collect()
@@ -175,7 +175,7 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
                 reference.name(),
                 reference.status.term
             ),
-            "It is cut off from the other nodes: check the network between their ports for other nodes. No \
+            "The old leader is cut off from the other nodes: check the network between their peer ports. No \
              acknowledged write is lost: until it is back, it refuses requests or reports their outcome as unknown.",
         )
     };
@@ -209,7 +209,7 @@ fn cut_off_member(member: &KnownMember, leader: &str) -> Finding {
         "cut-off",
         format!("{} responds here, but {leader}, the leader, has no contact with it.", member.name),
         format!(
-            "Check the network between the two. Other nodes reach it at {}.",
+            "Check the network between the two nodes. The peer address of the unreachable node is {}.",
             member.peer_address
         ),
     )
@@ -227,7 +227,7 @@ fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
             "Nodes refuse to talk to each other, as described above. Solve that first."
         } else {
             "An election takes a few seconds at most. If there is still no leader, the nodes cannot reach each other: \
-             check their logs, and the network between their ports for other nodes."
+             check their logs, and the network between their peer ports."
         };
         return Finding::problem(
             "no-leader",
@@ -246,8 +246,8 @@ fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
              return only stale data.",
             voters - unresponsive
         ),
-        "Restart the missing nodes with their data folders. If those are lost, acknowledged writes may be lost too: \
-         `archipel docs disaster` has the commands.",
+        "Restart the missing nodes with their data folders. If the folders are lost, acknowledged writes may be lost \
+         too: `archipel docs disaster` lists the commands.",
     )
     .with(Severity::Unavailable)
 }
@@ -268,8 +268,9 @@ pub fn other_clusters(reports: &[NodeReport], reference: &NodeReport) -> Vec<Fin
                     other.address,
                     reference.name()
                 ),
-                "Either --cluster contains nodes of two clusters, or this node was started with a different --peers \
-                 or --cluster-token. Then stop it, and compare its options with the others'.",
+                "Either --cluster contains nodes of two clusters, or this node was started with a different --peers or \
+                 --cluster-token. In the second case, stop the node and compare its options with those of the other \
+                 nodes.",
             )
         })
         .collect()
@@ -284,7 +285,7 @@ fn check_membership(reference: &NodeReport) -> Vec<Finding> {
         findings.push(Finding::problem(
             "members-change",
             "The voters are being changed.",
-            "The change completes by itself when a majority of the old voters and a majority of the new ones can be \
+            "The change completes by itself when a majority of the old voters and a majority of the new voters can be \
              reached.",
         ));
     }
@@ -298,7 +299,7 @@ fn check_membership(reference: &NodeReport) -> Vec<Finding> {
     if voters > 1 && voters.is_multiple_of(2) {
         let problem =
             format!("{voters} voters tolerate no more failures than {} would.", voters - 1);
-        let advice = "Add a voter or remove one: `archipel docs grow` has the commands.";
+        let advice = "Add a voter or remove one: `archipel docs grow` lists the commands.";
         findings.push(Finding::problem("even", problem, advice).with(Severity::Hint));
     }
     findings
@@ -312,7 +313,7 @@ fn check_versions(reports: &[NodeReport]) -> Vec<Finding> {
     }
     let versions: Vec<String> = versions.into_iter().collect();
     let problem = format!("The nodes run different versions: {}.", versions.join(", "));
-    let advice = "If you are upgrading, continue with the next host: `archipel docs upgrade` has the commands.";
+    let advice = "If you are upgrading, continue with the next host: `archipel docs upgrade` lists the commands.";
     vec![Finding::problem("versions", problem, advice).with(Severity::Hint)]
 }
 

@@ -83,8 +83,8 @@ fn check_lag(report: &NodeReport, commit: u64) -> Option<Finding> {
         Finding::problem(
             "lag",
             format!("{} is {behind} log entries behind.", report.name()),
-            "Check again in a minute: a node that was away catches up by itself. If the number grows, its disk or \
-             processor is too slow for the number of writes.",
+            "Check again in a minute: a node that was offline catches up by itself. If the lag grows, the node's disk \
+             or processor is too slow for the write load.",
         )
     })
 }
@@ -97,7 +97,8 @@ fn check_log(report: &NodeReport) -> Option<Finding> {
                 "Acknowledged entries may be missing at the end of the log of {}, so it does not vote.",
                 report.name()
             ),
-            "It votes again after it has heard from a leader. Make sure that a majority of the other nodes is running.",
+            "The node votes again after it has heard from a leader. Make sure that a majority of the other nodes is \
+             running.",
         )
     })
 }
@@ -112,7 +113,7 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
                 "The disk of {name} is full. Requests that need space are refused; reads and elections go on."
             ),
             "Delete data, or free some space on that disk. The node then continues by itself. `archipel docs disks` \
-             has the commands.",
+             lists the commands.",
         ));
     }
     // Earlier versions report only the free space.
@@ -121,7 +122,7 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
         Finding::problem(
             "little-room",
             format!("The disk of {name} has room for only {} MiB more.", room_bytes >> 20),
-            "Delete data or add space soon: after that, writes that add data are refused.",
+            "Delete data or add space soon: once the disk is full, writes that add data are refused.",
         )
     })
 }
@@ -134,8 +135,8 @@ fn check_certificate(report: &NodeReport) -> Option<Finding> {
         Finding::problem(
             "certificate",
             format!("The certificate of {} expires in {} days.", report.name(), left_ms / DAY_MS),
-            "Replace it, for example with `archipel certs node`; the node reads the new one by itself. After it has \
-             expired, neither nodes nor clients can connect.",
+            "Replace the certificate, for example with `archipel certs node`; the node reloads it automatically. Once \
+             the certificate has expired, neither nodes nor clients can connect.",
         )
     })
 }

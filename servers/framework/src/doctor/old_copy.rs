@@ -39,6 +39,6 @@ pub fn old_copy_finding(name: &str) -> Finding {
         ),
         "If its current folder still exists, start the node on that folder. Otherwise stop the node, move the old copy \
          away, and let the node join as a new member, which needs a majority of the other voters: `archipel docs \
-         replace-disk` has the commands.",
+         replace-disk` lists the commands.",
     )
 }

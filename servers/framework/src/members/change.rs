@@ -83,7 +83,7 @@ fn text(value: String, name: &str) -> Result<String, ApiError> {
     // Names and addresses are displayed on terminals and in logs, so control characters are not allowed.
     let value = value.filter(|text| !text.contains(char::is_control));
     value.ok_or_else(|| {
-        let what = "must be a text that is not empty and has no control characters";
+        let what = "must be a non-empty string without control characters";
         ApiError::bad_request("bad_member", format!("The field {name:?} {what}."))
     })
 }

@@ -30,12 +30,12 @@ pub(crate) async fn metrics(server: &Arc<CommonServer>) -> ApiResponse {
     http_metrics(server, &mut page);
     page.gauge(
         "last_backup_timestamp_seconds",
-        "When a complete backup was last reported to this node, since 1970; 0 if never.",
+        "When a complete backup was last reported to this node, in seconds since 1970; 0 if never.",
         server.last_backup.seconds(),
     );
     page.gauge(
         "backups_in_progress",
-        "Backups, snapshots of etcd and exports that this node is delivering.",
+        "Backups, etcd snapshots and exports that this node is delivering.",
         server.backups_in_progress.count(),
     );
     if let Some((write, server)) = server.api.metrics.as_ref().zip(server.of_replica()) {
@@ -90,8 +90,8 @@ fn raft_metrics(node: &NodeHandle, page: &mut MetricsPage) {
     }
 }
 
-const DISK_ROOM_HELP: &str =
-    "Bytes that the node can still store before it refuses writes that add data; 0 while it does.";
+const DISK_ROOM_HELP: &str = "Bytes that the node can still store before it refuses writes that add data; 0 while it \
+                              refuses them.";
 
 fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
     let host = server.node.metrics();
@@ -101,7 +101,7 @@ fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
     // The name and unit of earlier versions.
     page.describe(
         "log_flush_microseconds",
-        "As archipel_log_flush_seconds, which replaces it.",
+        "Superseded by archipel_log_flush_seconds, which measures the same duration.",
         "summary",
     );
     let flush = &host.fsync_us;
@@ -131,7 +131,7 @@ fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
     );
     page.counter(
         "requests_total",
-        "Requests from clients. A batch of them counts once.",
+        "Requests from clients. A batch of requests counts once.",
         host.requests,
     );
     page.counter("requests_refused_total", "Refused requests.", host.requests_refused);
@@ -158,7 +158,7 @@ fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
     page.counter("tables_flushes_total", "Flushes of the tables.", host.table_flushes);
     page.counter(
         "tables_verified_total",
-        "Complete verifications of the tables without an error.",
+        "Full verifications of the tables that found no error.",
         host.tables_verified,
     );
     page.counter("snapshots_sent_total", "Sent snapshots.", host.snapshots_sent);
@@ -174,11 +174,15 @@ fn turn_metrics(server: &CommonServer, page: &mut MetricsPage) {
         "histogram",
     );
     page.histogram("consensus_turn_seconds", &[], &host.turn_times);
-    page.describe("consensus_longest_turn_seconds", "The longest turn since the start.", "gauge");
+    page.describe(
+        "consensus_longest_turn_seconds",
+        "Longest turn of the consensus thread since the node started.",
+        "gauge",
+    );
     page.float_sample("consensus_longest_turn_seconds", &[], seconds(host.turn_us_max));
     page.gauge(
         "consensus_turn_work_max",
-        "The most work for clients in a turn since the start, in counted units.",
+        "Most client work in one turn of the consensus thread since the node started, in work units.",
         host.turn_work_max,
     );
 }
@@ -194,7 +198,7 @@ fn http_metrics(server: &CommonServer, page: &mut MetricsPage) {
         page.sample("http_answers_total", &[("class", class)], count.load(Ordering::Relaxed));
     }
     let uptime = server.started.elapsed().as_secs();
-    page.gauge("uptime_seconds", "Seconds since the start.", uptime);
+    page.gauge("uptime_seconds", "Seconds since the node started.", uptime);
 }
 
 fn process_metrics(page: &mut MetricsPage) {

@@ -129,11 +129,9 @@ pub(super) fn write_metrics(server: &NodeServer, page: &mut MetricsPage) {
             page.sample(name, &[("limit", &usage.name)], value(usage));
         }
     };
-    write("limit_used", "How much is used of a limit on what the cluster stores.", |limit| {
-        limit.used
-    });
-    write("limit_max", "The size of that limit.", |limit| limit.max);
-    write("limit_reached", "1 while that limit is reached.", |limit| limit.reached.into());
+    write("limit_used", "Current usage of a storage limit of the cluster.", |limit| limit.used);
+    write("limit_max", "Maximum that a storage limit allows.", |limit| limit.max);
+    write("limit_reached", "1 while a storage limit is reached.", |limit| limit.reached.into());
 }
 
 /// Measures the limits of a system with a leader, and logs those that are reached, until the task is aborted.

@@ -103,7 +103,7 @@ pub(super) fn unknown_host(host: &str) -> ApiError {
     let host: String = host.chars().take(255).collect();
     let message = format!(
         "Browsers may not reach this node by the name {host:?}. If that is a name of the node, start it with \
-         {ALLOW_ORIGINS_OPTION} {host}. A program that is no browser can also send the header Sec-Program."
+         {ALLOW_ORIGINS_OPTION} {host}. A program that is not a browser can also send the header Sec-Program."
     );
     static FIRST: Once = Once::new();
     FIRST.call_once(|| log_first_refusal(&message));

@@ -44,7 +44,9 @@ pub const ALLOW_ORIGINS_OPTION: &str = "--allow-origins";
 
 /// Tells the operator about a refusal. Any page can cause them, so only the first one of a kind is logged.
 fn log_first_refusal(message: &str) {
-    tracing::warn!("A request was refused with status 403: {message} Further ones are not logged.");
+    tracing::warn!(
+        "A request was refused with status 403: {message} Further refusals are not logged."
+    );
 }
 
 /// An allowed host name, or an origin whose pages are allowed.

@@ -102,7 +102,7 @@ pub(super) fn foreign_page_error(origin: &HeaderValue) -> ApiError {
              {ALLOW_ORIGINS_OPTION} {origin}."
         ),
         _ => format!(
-            "Pages of unknown origin may not send requests to this node. If you trust this one, serve it from an \
+            "Pages of unknown origin may not send requests to this node. If you trust this page, serve it from an \
              origin that you allow with {ALLOW_ORIGINS_OPTION}."
         ),
     };

@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 use super::{BodySpec, ResponseSpec, Route, all};
 use crate::{response::REVISION, system::HttpApi};
 
-const DESCRIPTION: &str = "Bodies are JSON. An error has a sentence for people, `error`, and a word for programs, \
-                           `code`. If the outcome of a write is unknown, the status is 504.";
+const DESCRIPTION: &str = "Bodies are JSON. An error contains a human-readable message, `error`, and a \
+                           machine-readable `code`. If the outcome of a write is unknown, the status is 504.";
 
 /// In addition, if the system has a leader.
 const IDEMPOTENCY: &str = " Repeated with the same `X-Client-Id` and `X-Serial`, the write takes effect only once. \
@@ -17,8 +17,8 @@ const IDEMPOTENCY: &str = " Repeated with the same `X-Client-Id` and `X-Serial`,
                            refused with 422.";
 
 /// The same without a leader, where nobody can tell whether a write is repeated.
-const NO_IDEMPOTENCY: &str = " If too few nodes have made a change in time, the status is 503. It may then still \
-                              become visible, and a repeated change takes effect again.";
+const NO_IDEMPOTENCY: &str = " If too few nodes have acknowledged a change in time, the status is 503. The change may \
+                              then still become visible, and a repeated change takes effect again.";
 
 /// Errors that every request may get: it is invalid, not authenticated or not permitted, too slow, too large or over
 /// the rate limit, the node is damaged, or there is no majority.

@@ -160,7 +160,7 @@ pub(super) const ROUTES: &[Route] = &[
         .returns::<Ready>(),
     Route::get("/metrics", &Action::Metrics, "Metrics for Prometheus")
         .responses(&[ResponseSpec::new(200, BodySpec::Text)]),
-    Route::get("/metrics/history", &Action::History, "Metrics of the last quarter of an hour")
+    Route::get("/metrics/history", &Action::History, "Metrics of the last 15 minutes")
         .query::<SamplesQuery>()
         .returns::<OwnMetrics>(),
     Route::get("/cluster/report", &Action::Report, "The status of all nodes, and what is wrong")
@@ -171,10 +171,10 @@ pub(super) const ROUTES: &[Route] = &[
         RouteMethod::Post,
         "/token",
         &Action::Token,
-        "Get a token for a password or a certificate",
+        "Exchange a password or a certificate for a token",
     )
     .responses(&[ResponseSpec::json::<IssuedToken>(201)]),
-    Route::get("/access", &Action::Access, "Show what you may do")
+    Route::get("/access", &Action::Access, "Show your permissions")
         .query::<AccessQuery>()
         .returns::<Permissions>(),
     Route::get("/members", &ReplicaAction::Members, "List the members").returns::<Members>(),
@@ -215,7 +215,7 @@ pub(super) const ROUTES: &[Route] = &[
         RouteMethod::Post,
         "/cluster/replay/run/{viewer}",
         &ReplicaAction::Replay,
-        "Send a request of the page that replays the last inputs of all nodes",
+        "Control a replay of the last inputs of all nodes, as the replay page does",
     )
     .body::<ReplayRequest>()
     .returns::<Map<String, Value>>(),
@@ -223,7 +223,7 @@ pub(super) const ROUTES: &[Route] = &[
         RouteMethod::Post,
         "/cluster/replay/run/{viewer}/close",
         &ReplicaAction::CloseReplay,
-        "End the replay of a page",
+        "End a replay",
     )
     .returns::<Empty>(),
 ];

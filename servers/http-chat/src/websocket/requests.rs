@@ -134,7 +134,7 @@ impl Client {
             Ok(_) => {
                 return self
                     .send_error(
-                        &ApiError::bad_request("not_json", "A message is a JSON object."),
+                        &ApiError::bad_request("not_json", "The message is not a JSON object."),
                         &Value::Null,
                     )
                     .await;
@@ -342,7 +342,10 @@ impl Client {
         let room = self.room_field(message)?;
         let text = message_text(content.as_deref().unwrap_or_default());
         if is_deletion && content.is_some() || !is_deletion && text.is_empty() {
-            return Err(field_error("content", "a text. To delete the message, send \"delete\""));
+            return Err(field_error(
+                "content",
+                "a non-empty string. To delete the message, send \"delete\"",
+            ));
         }
         let session = self.idempotency_key(message, serial, |user| {
             let room = room_name_for(&room, user);

@@ -161,7 +161,7 @@ fn advice(name: &str) -> &'static str {
         "shutdown" => "stop the node with SIGTERM.",
         "module" => "this store has no modules.",
         "migrate" => {
-            "`archipel import` copies keys from Redis, and DUMP and RESTORE move single ones."
+            "`archipel import` copies keys from Redis, and DUMP and RESTORE move single keys."
         }
         "sync" | "psync" | "replconf" => {
             "the nodes replicate by a protocol of their own. `redis-cli --rdb` and `archipel export` copy the data."

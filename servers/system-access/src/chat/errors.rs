@@ -67,7 +67,7 @@ pub fn failure_error(failure: Failure) -> ApiError {
         Failure::NoQuestion => (StatusCode::CONFLICT, "no_question"),
         Failure::Taken => (StatusCode::CONFLICT, "taken"),
         Failure::Password => {
-            return ApiError::unauthorized("That nickname has a password, and this is not it.");
+            return ApiError::unauthorized("The password for that nickname is missing or wrong.");
         }
         Failure::Full | Failure::ManyBans => (StatusCode::TOO_MANY_REQUESTS, "full"),
         Failure::Key => (StatusCode::FORBIDDEN, "key"),

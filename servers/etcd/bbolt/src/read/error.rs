@@ -130,7 +130,7 @@ impl<E: fmt::Display> fmt::Display for ReadError<E> {
             Self::Source(error) => error.fmt(formatter),
             Self::Metas { first, second } => write!(
                 formatter,
-                "this is no bbolt file, or its start is damaged: the first meta {first}, the second {second}"
+                "this is not a bbolt file, or its start is damaged: the first meta page {first}, the second {second}"
             ),
             Self::Page { page, flaw } => write!(formatter, "page {page} {flaw}"),
             Self::Element { page, number, flaw } => {
@@ -160,11 +160,11 @@ impl fmt::Display for PageFlaw {
             Self::OutOfBounds { end } => {
                 write!(
                     formatter,
-                    "is out of bounds: trees have the pages from 2 up to, but not including, {end}"
+                    "is out of bounds: the number of a tree page must be at least 2 and less than {end}"
                 )
             }
             Self::CutOff { file_bytes } => {
-                write!(formatter, "is truncated: the file has only {file_bytes} bytes")
+                write!(formatter, "is truncated: the file is only {file_bytes} bytes long")
             }
             Self::Id { found } => write!(formatter, "has the number {found} in its header"),
             Self::Kind { flags } => {
@@ -173,12 +173,12 @@ impl fmt::Display for PageFlaw {
             Self::Size { bytes } => {
                 write!(
                     formatter,
-                    "has {bytes} bytes with its overflow pages, which is above the limit"
+                    "is {bytes} bytes long with its overflow pages, which exceeds the limit"
                 )
             }
             Self::Count { count } => write!(formatter, "has no room for its {count} elements"),
             Self::Empty => write!(formatter, "has no elements"),
-            Self::Depth => write!(formatter, "is deeper than any tree"),
+            Self::Depth => write!(formatter, "is nested deeper than a valid tree allows"),
         }
     }
 }
@@ -187,10 +187,7 @@ impl fmt::Display for ElementFlaw {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Position { found } => {
-                write!(
-                    formatter,
-                    "has its key after {found} bytes, which leaves a gap or an overlap"
-                )
+                write!(formatter, "has its key at offset {found}, which leaves a gap or an overlap")
             }
             Self::CutOff => write!(formatter, "continues after the end of the page"),
             Self::EmptyKey => write!(formatter, "has an empty key"),

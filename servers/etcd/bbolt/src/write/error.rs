@@ -31,16 +31,22 @@ impl<E: fmt::Display> fmt::Display for WriteError<E> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sink(error) => error.fmt(formatter),
-            Self::NoBucket => write!(formatter, "a pair needs a bucket: start one first"),
+            Self::NoBucket => write!(
+                formatter,
+                "a key/value pair was written outside a bucket: start a bucket first"
+            ),
             Self::EmptyKey => write!(formatter, "a key is empty, which bbolt does not allow"),
             Self::LongKey { bytes } => {
-                write!(formatter, "a key has {bytes} bytes; bbolt allows at most 32768")
+                write!(formatter, "a key is {bytes} bytes long; bbolt allows at most 32768")
             }
             Self::LongValue { bytes } => {
-                write!(formatter, "a value has {bytes} bytes; bbolt allows less than 2 GiB")
+                write!(formatter, "a value is {bytes} bytes long; bbolt allows less than 2 GiB")
             }
             Self::OutOfOrder => {
-                write!(formatter, "keys must ascend, and none may come twice: sort them first")
+                write!(
+                    formatter,
+                    "a key is out of order or repeated: sort the keys and remove duplicates"
+                )
             }
             Self::NotAsMeasured => write!(
                 formatter,

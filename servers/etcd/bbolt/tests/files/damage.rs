@@ -121,7 +121,7 @@ fn a_truncated_file_is_refused_wherever_it_ends() {
 fn other_files_are_refused_as_no_bbolt_file() {
     for length in [0, 1, 100, 10_000] {
         let error = read(&vec![b'x'; length][..]).unwrap_err();
-        assert!(error.to_string().contains("no bbolt file"), "{error}");
+        assert!(error.to_string().contains("not a bbolt file"), "{error}");
     }
     let mut file = write(&small());
     file[16 + 4] = 3;

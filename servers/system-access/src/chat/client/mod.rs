@@ -284,7 +284,7 @@ impl ChatClient {
         }
         let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
         let hash = hashed.expect("hashing does not panic").map_err(|_| {
-            ApiError::bad_request("bad_password", "A password may have at most 72 bytes.")
+            ApiError::bad_request("bad_password", "A password may be at most 72 bytes long.")
         })?;
         let name = self.user.clone();
         let client = self.client_id;
