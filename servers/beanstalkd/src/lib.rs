@@ -110,7 +110,8 @@ impl Server {
         let Some((stream, certificate)) = self.accept(stream).await else {
             return;
         };
-        let client = Client::new(Arc::clone(&self), address.map(|it| it.ip()), rate_limiter);
+        let client =
+            Client::new(Arc::clone(&self), address.map(|address| address.ip()), rate_limiter);
         let index = (client.connection_id.connection - 1) % self.event_loops.len() as u64;
         let event_loop =
             &self.event_loops[usize::try_from(index).expect("there are few event loops")];
@@ -166,7 +167,7 @@ impl Server {
                     format!("A beanstalkd client was refused: {name} does not have the role root.")
                 }
                 None => {
-                    "A beanstalkd client was refused: it has no certificate of a user.".to_owned()
+                    "A beanstalkd client was refused: it presented no user certificate.".to_owned()
                 }
             });
         }

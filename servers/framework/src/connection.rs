@@ -143,20 +143,23 @@ async fn converse(
         let handle = move |request| respond(request, server, other_protocol, client);
         check_origin(server, request, Either::Left, handle)
     };
-    let limits = (&server.limits, &server.traffic);
+
     let ends_at_half_close = |path: &str| {
         server.api.delivery_paths.contains(&path)
             || other_protocol.is_some_and(|protocol| protocol.serves_path(path))
     };
-    serve_http1((stream, client), ends_at_half_close, limits, respond, stop).await;
+    serve_http1(stream, client, ends_at_half_close, &server.limits, &server.traffic, respond, stop)
+        .await;
 }
 
 /// Serves HTTP/1.1 within the limits for rate, size and time. `respond` must check the origin of each request.
 /// `ends_at_half_close` is true for the paths whose requests are dropped when the client closes its sending side.
 pub(crate) async fn serve_http1<F>(
-    (stream, client): (Stream, &ClientInfo),
+    stream: Stream,
+    client: &ClientInfo,
     ends_at_half_close: impl Fn(&str) -> bool,
-    (limits, traffic): (&Limits, &Traffic),
+    limits: &Limits,
+    traffic: &Traffic,
     respond: impl Fn(Request<Incoming>) -> F,
     stop: watch::Receiver<bool>,
 ) where
@@ -247,8 +250,7 @@ pub(crate) async fn serve_http1<F>(
 }
 
 fn head_too_slow() -> ApiError {
-    let message =
-        "The head of the request did not arrive in time. Send it again over a faster connection.";
+    let message = "The request headers did not arrive in time. Send the request again over a faster connection.";
     ApiError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", message)
 }
 
@@ -271,7 +273,7 @@ fn head_bytes<B>(request: &Request<B>) -> usize {
 /// The error for a request whose path and headers are too long.
 pub fn head_too_large() -> ApiError {
     let message = format!(
-        "The path and the headers of a request may have {} KiB together. Send a shorter path, or fewer cookies.",
+        "The path and the headers of this request together exceed {} KiB. Send a shorter path, or fewer cookies.",
         HEAD_BYTES_MAX >> 10
     );
     ApiError::new(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "head_too_large", message)

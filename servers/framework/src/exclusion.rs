@@ -22,7 +22,7 @@ impl Exclusion {
     /// The exclusion that a role stands for, if any.
     #[must_use]
     pub fn of_role(role: &str) -> Option<Self> {
-        [Self::Removed, Self::OldCopy].into_iter().find(|it| it.role() == role)
+        [Self::Removed, Self::OldCopy].into_iter().find(|exclusion| exclusion.role() == role)
     }
 
     /// What has happened to the node of this name, as a sentence.
@@ -42,13 +42,13 @@ impl Exclusion {
     pub const fn advice(self) -> &'static str {
         match self {
             Self::Removed => {
-                "Stop it. To use its machine again, move its data folder away and start it with --join: it then joins \
-                 as a new member."
+                "Stop the node. To use its machine again, move its data folder away and start it with --join: it then \
+                 joins as a new member."
             }
             Self::OldCopy => {
-                "Stop it, move the folder away, and start it with --join and its old name: it returns as a new member, \
-                 and gets the data from the others. `archipel docs dynamo` says what to do if this is its current \
-                 folder, and how to restore a whole cluster."
+                "Stop the node, move the folder away, and start it with --join and its old name: it returns as a new \
+                 member, and gets the data from the others. `archipel docs dynamo` says what to do if this is its \
+                 current folder, and how to restore a whole cluster."
             }
         }
     }

@@ -101,7 +101,7 @@ fn parse_rfc3339(text: &str) -> Result<u64, String> {
 
 /// The digits after a second's decimal point, as milliseconds. They are rounded up, so that nothing happens early.
 fn fraction_ms(text: &str) -> i64 {
-    let mut digits = text.chars().map_while(|it| it.to_digit(10)).fuse();
+    let mut digits = text.chars().map_while(|digit| digit.to_digit(10)).fuse();
     let ms = (0..3).fold(0, |ms, _| ms * 10 + digits.next().unwrap_or(0));
     i64::from(ms) + i64::from(digits.any(|digit| digit > 0))
 }
@@ -110,7 +110,7 @@ fn split_numbers<const COUNT: usize>(text: &str, separator: char) -> Option<[i64
     let is_number = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     let parts: Vec<i64> = text
         .split(separator)
-        .map(|part| part.parse().ok().filter(|_| is_number(part)))
+        .map(|part| if is_number(part) { part.parse().ok() } else { None })
         .collect::<Option<_>>()?;
     parts.try_into().ok()
 }

@@ -68,7 +68,7 @@ async fn respond(
 
 async fn pay(server: &NodeServer, request: &ApiRequest) -> Result<response::ApiResponse, ApiError> {
     let NewPayment { card, amount: Integer(amount) } = request.parse()?;
-    let card = u128::from_str_radix(&card, 16).ok().filter(|_| card.len() == 32);
+    let card = if card.len() == 32 { u128::from_str_radix(&card, 16).ok() } else { None };
     let card = card.ok_or_else(|| fields::bad_field("card", "a token from POST /tokens"))?;
     let command =
         Command::Pay { idempotency_key: payment_number(request)?, card: CardToken(card), amount };
@@ -79,7 +79,7 @@ async fn pay(server: &NodeServer, request: &ApiRequest) -> Result<response::ApiR
 fn payment_number(request: &ApiRequest) -> Result<Bytes, ApiError> {
     if !(1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&request.path_parameter.len()) {
         let message =
-            format!("A payment's number must have from 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes.");
+            format!("A payment's number must be 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes long.");
         return Err(ApiError::bad_request("bad_path", message));
     }
     Ok(Bytes::copy_from_slice(request.path_parameter.as_bytes()))

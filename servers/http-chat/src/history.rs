@@ -85,7 +85,7 @@ pub(crate) async fn messages(
             let lines = page.messages.iter();
             let messages = lines
                 .map(|(number, line)| {
-                    message_json(server.cluster, &room, (page.epoch, *number), line, &user)
+                    message_json(server.cluster, &room, page.epoch, *number, line, &user)
                 })
                 .collect();
             Ok(response::ApiResponse::ok(&Messages {
@@ -112,8 +112,9 @@ pub(crate) async fn members(
     match run_query(server, request, Query::Users { room: room.clone(), user }).await? {
         Response::Users(users) => {
             let members = users.iter().take(limit);
-            let members =
-                members.map(|it| user_json(&it.user, Some(it.status), it.since_ms)).collect();
+            let members = members
+                .map(|member| user_json(&member.user, Some(member.status), member.since_ms))
+                .collect();
             Ok(response::ApiResponse::ok(&RoomMembers {
                 room: text(&room),
                 members,

@@ -43,7 +43,8 @@ fn json_with_part(node: NodeId, member: &Member, part: &str) -> StoreMember {
 /// `GET /members`.
 pub(super) fn list(server: &DynamoServer) -> ApiResponse {
     let status = server.system.node.status();
-    let member = |it: &MemberStatus| json_with_part(it.node, &described(it), part(it.state));
+    let member =
+        |member: &MemberStatus| json_with_part(member.node, &described(member), part(member.state));
     ApiResponse::ok(&StoreMembers {
         system: "dynamo".into(),
         cluster: format!("{:032x}", server.cluster.0),
@@ -85,8 +86,8 @@ pub(super) async fn remove(
     let is_lost = request.query.read::<LeaveQuery>()?.lost.unwrap_or_default();
     if member.is_suspected && !is_lost {
         let message = format!(
-            "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
-             return, remove it with the parameter lost=true.",
+            "{} does not respond, so it cannot hand off the data that no other node stores. Start it again. If it will \
+             never return, remove it with the parameter lost=true.",
             member.name
         );
         return Err(ApiError::new(StatusCode::CONFLICT, "does_not_respond", message));

@@ -30,7 +30,7 @@ pub(super) async fn get(
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
     let key = key_of(request, kind)?;
-    check_access(server, request, (&key, Access::Read)).await?;
+    check_access(server, request, &key, Access::Read).await?;
     let store = &*server.system;
     let quorum = Quorums::of(&request.query, &store.node.status())?.read;
     let outcome = execute(store, Request::Read { key: key.clone(), quorum }, quorum).await?;
@@ -58,7 +58,7 @@ pub(super) async fn change(
     // The context does not count: however long it is, the client must be able to replace what it has read.
     let context = body.as_ref().ok().and_then(|body| body.get("context")?.as_str());
     if request.body.len() > VALUE_BYTES_MAX + context.map_or(0, str::len) {
-        let message = "A change may have 256 KiB. Divide the value among several keys.";
+        let message = "The change is larger than 256 KiB. Divide the value among several keys.";
         return Err(ApiError::too_large("value_too_large", message).with_limit(VALUE_BYTES_MAX));
     }
     let (change, context) = change::parse(kind, body?)?;
@@ -82,7 +82,7 @@ pub(super) async fn delete(
     // The response does not show what remains, so its context must not cover that: the next write would replace it.
     let seen = if is_deleted { outcome.object.as_ref().map(Object::context) } else { seen };
     let may_read = may_read(server, request, &key).await;
-    let context = seen.filter(|_| may_read).map(|seen| context::encode(&key, &seen));
+    let context = if may_read { seen.map(|seen| context::encode(&key, &seen)) } else { None };
     let reply = DeletionReply {
         key: api::text(&key.name),
         deleted: is_deleted,
@@ -94,7 +94,7 @@ pub(super) async fn delete(
 
 /// True if the response to a change may show the key. Its context counts as a part of it, because it has sums.
 async fn may_read(server: &DynamoServer, request: &ApiRequest, key: &Key) -> bool {
-    check_access(server, request, (key, Access::Read)).await.is_ok()
+    check_access(server, request, key, Access::Read).await.is_ok()
 }
 
 async fn make(
@@ -105,7 +105,7 @@ async fn make(
     change: Change,
 ) -> Result<(Key, Option<Context>, Outcome), ApiError> {
     let key = key_of(request, kind)?;
-    check_access(server, request, (&key, Access::Write)).await?;
+    check_access(server, request, &key, Access::Write).await?;
     let store = &*server.system;
     let seen = context::of_request(request, context.as_deref(), &key)?;
     let quorum = Quorums::of(&request.query, &store.node.status())?.write;
@@ -119,10 +119,8 @@ fn key_of(request: &ApiRequest, kind: Kind) -> Result<Key, ApiError> {
     match name.len() {
         0 => Err(ApiError::bad_request("bad_key", "The key is empty. Add it to the path.")),
         1..=KEY_BYTES_MAX => Ok(Key { kind, name: Bytes::copy_from_slice(name) }),
-        _ => {
-            Err(ApiError::too_large("key_too_large", "A key may have 4 KiB.")
-                .with_limit(KEY_BYTES_MAX))
-        }
+        _ => Err(ApiError::too_large("key_too_large", "The key is longer than 4 KiB.")
+            .with_limit(KEY_BYTES_MAX)),
     }
 }
 
@@ -140,7 +138,7 @@ async fn execute(
             Ok(Outcome { object, nodes: describe_nodes(&status, &nodes) })
         }
         Response::TooFewNodes { needed, nodes } => {
-            let answered = nodes.iter().filter(|it| it.is_replica || !quorum.is_strict).count();
+            let answered = nodes.iter().filter(|node| node.is_replica || !quorum.is_strict).count();
             let advice = if is_read {
                 "Try again, or read from fewer nodes with a smaller r.".to_owned()
             } else {
@@ -158,7 +156,7 @@ async fn execute(
         Response::Listed(_) => panic!("only a listing ends with a page"),
         Response::TooLarge(bytes_max) => {
             let message = format!(
-                "Not done: the key would have more than {} KiB. If it has siblings, read them, and write the value \
+                "Not done: the key would hold more than {} KiB. If it has siblings, read them, and write the value \
                  that replaces them with the context. Otherwise remove something, or use several keys.",
                 bytes_max / 1024
             );
@@ -172,7 +170,8 @@ fn describe_nodes(status: &Status, nodes: &[Participant]) -> Vec<RespondingNode>
     let now_ms = host_io::wall_ms();
     let describe = |participant: &Participant| {
         let member = status.members.iter().find(|member| member.node == participant.node);
-        let name = member.map_or_else(|| participant.node.to_string(), |it| it.name.clone());
+        let name =
+            member.map_or_else(|| participant.node.to_string(), |member| member.name.clone());
         // 0 stands for a node without a version.
         let changed_ms = Some(participant.changed_ms).filter(|changed_ms| *changed_ms > 0);
         let version_age_ms = changed_ms.map(|changed_ms| now_ms.saturating_sub(changed_ms));
@@ -204,7 +203,7 @@ fn respond(
 
 /// Adds the header with the context.
 fn with_context(response: ApiResponse, context: Option<String>) -> ApiResponse {
-    let Some(context) = context.filter(|it| it.len() <= context::HEADER_BYTES_MAX) else {
+    let Some(context) = context.filter(|context| context.len() <= context::HEADER_BYTES_MAX) else {
         return response;
     };
     let context = HeaderValue::try_from(context).expect("base64 is a valid header value");

@@ -70,9 +70,11 @@ pub(super) fn invalid_lease() -> ApiError {
 
 /// The text of a lease for the worker.
 pub(super) fn lease_text(server: &QueueServer, task: TaskId, token: u64) -> String {
-    match key(server).filter(|_| server.gives_proofs()) {
-        Some(key) => format!("{token}.{}", prove(&key, KIND, &signed_text(task, token))),
-        None => token.to_string(),
+    match key(server) {
+        Some(key) if server.gives_proofs() => {
+            format!("{token}.{}", prove(&key, KIND, &signed_text(task, token)))
+        }
+        _ => token.to_string(),
     }
 }
 
@@ -112,7 +114,7 @@ mod tests {
             let fields = value.as_object().unwrap().clone();
             let sent = DeleteTask::from_object(fields).map_err(crate::fields::invalid)?.lease;
             let lease = sent.as_ref().map(Lease::of).transpose();
-            lease.map(|lease| lease.map(|it| (it.token, it.proof.map(str::to_owned))))
+            lease.map(|lease| lease.map(|lease| (lease.token, lease.proof.map(str::to_owned))))
         };
         assert_eq!(parse(json!({ "lease": "3" })).unwrap(), Some((3, None)));
         assert_eq!(parse(json!({ "lease": 3 })).unwrap(), Some((3, None)));

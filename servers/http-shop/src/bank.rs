@@ -69,7 +69,7 @@ pub(super) async fn payment_result(
 pub(super) fn order_body(request: &ApiRequest) -> Result<NewOrder, ApiError> {
     let mut object =
     request.object().map_err(|_| {
-        let message = "The body must be a JSON object with the field \"cardNumber\", and perhaps \"amount\", \
+        let message = "The body must be a JSON object with the field \"cardNumber\", and optionally \"amount\", \
                        \"animals\" and \"patienceMs\".";
         ApiError::bad_request("bad_field", message)
     })?;
@@ -134,7 +134,7 @@ pub(super) async fn send(
         return None;
     }
     // Status 202 means that the bank will report the result later.
-    parse_result(&payment.state).filter(|_| reply.status == 200)
+    if reply.status == 200 { parse_result(&payment.state) } else { None }
 }
 
 /// Sends a request to each of the bank's nodes until one responds.

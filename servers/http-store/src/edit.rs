@@ -33,15 +33,9 @@ pub(super) async fn change(
 ) -> Result<ApiResponse, ApiError> {
     let key = request.key()?;
     let commands = commands(request, action)?;
-    let result = execute(
-        server,
-        request,
-        caller,
-        (database(request)?, key),
-        commands,
-        WriteConcern::Majority,
-    )
-    .await?;
+    let result =
+        execute(server, request, caller, database(request)?, key, commands, WriteConcern::Majority)
+            .await?;
     let WriteResult { revision, .. } = result.expect("a write that waits has a result");
     Ok(ApiResponse::ok(&Changed { revision }))
 }
@@ -61,8 +55,9 @@ pub(super) fn commands(request: &ApiRequest, action: Action) -> Result<Vec<Comma
         (_, Some("zset")) => &["value", "score"],
         _ => &["value"],
     };
-    let is_required =
-        |name: &str| (request.route.body)().iter().any(|it| it.is_required && it.name == name);
+    let is_required = |name: &str| {
+        (request.route.body)().iter().any(|field| field.is_required && field.name == name)
+    };
     body.retain(|name, _| name == "type" || used.contains(&name.as_str()) || is_required(name));
     match action {
         Action::WriteItem => {

@@ -231,7 +231,7 @@ impl Client {
         let names: Vec<String> = people
             .iter()
             .map(|(user, _)| {
-                let prefix = prefix((operators.has(user), voices.has(user)), has_all);
+                let prefix = prefix(operators.has(user), voices.has(user), has_all);
                 let name = if has_hosts { source(user).split_off(1) } else { text(user) };
                 format!("{prefix}{name}")
             })
@@ -269,7 +269,8 @@ impl Client {
             self.reply_missing_parameters(message);
             return Ok(());
         };
-        let reason = message.param(2).map_or_else(|| self.nick(), |it| short_text(it).to_owned());
+        let reason =
+            message.param(2).map_or_else(|| self.nick(), |reason| short_text(reason).to_owned());
         let mut channels = channels.split(',');
         let mut channel = channels.next().unwrap_or_default();
         for (index, nick) in nicks.split(',').filter(|nick| !nick.is_empty()).enumerate() {
@@ -324,7 +325,7 @@ impl Client {
         let view = self.chat.service.local_view().await?;
         let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
         let is_operator =
-            self.channels.get(&room).is_some_and(|it| it.operators.has(&self.chat.user));
+            self.channels.get(&room).is_some_and(|channel| channel.operators.has(&self.chat.user));
         // In an invite-only channel, the others are refused below, whoever they invite.
         let may_invite = is_operator || !modes.has(Flag::InviteOnly);
         if may_invite && self.read_members(&room).await?.has(&user) {
@@ -349,7 +350,7 @@ impl Client {
 }
 
 /// The signs before a nickname: of an operator or a user with voice. Only some clients understand both at once.
-pub(crate) const fn prefix((is_operator, has_voice): (bool, bool), has_all: bool) -> &'static str {
+pub(crate) const fn prefix(is_operator: bool, has_voice: bool, has_all: bool) -> &'static str {
     match (is_operator, has_voice) {
         (true, true) if has_all => "@+",
         (true, _) => "@",

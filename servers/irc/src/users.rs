@@ -119,7 +119,7 @@ impl Client {
             let profile = channel::profile(&view, &user).map_err(storage_error)?;
             let profile = profile.unwrap_or_default();
             let (user_name, real_name) = names_of(&profile, &user);
-            let prefix = prefix((operators.has(&user), voices.has(&user)), has_all);
+            let prefix = prefix(operators.has(&user), voices.has(&user), has_all);
             let user = text(&user);
             let flags = format!("{}{prefix}", away_flag(status));
             let host = shown_host(&user);
@@ -144,12 +144,13 @@ impl Client {
             return Ok(Vec::new());
         };
         let is_visible = |user: &Bytes| {
-            *user == self.chat.user || self.channels.values().any(|it| it.people.has(user))
+            *user == self.chat.user
+                || self.channels.values().any(|channel| channel.people.has(user))
         };
-        let matches = |it: &Presence| {
-            (mask == "0" || matches_mask(mask.as_bytes(), &it.user)) && is_visible(&it.user)
+        let matches = |person: &Presence| {
+            (mask == "0" || matches_mask(mask.as_bytes(), &person.user)) && is_visible(&person.user)
         };
-        Ok(people.into_iter().filter(matches).map(|it| (it.user, it.status)).collect())
+        Ok(people.into_iter().filter(matches).map(|person| (person.user, person.status)).collect())
     }
 
     async fn reply_whois(&mut self, name: &str) -> Result<(), ApiError> {
@@ -164,8 +165,9 @@ impl Client {
                     .iter()
                     .filter(|(_, channel)| channel.people.has(&user))
                     .map(|(room, channel)| {
-                        let signs = (channel.operators.has(&user), channel.voices.has(&user));
-                        format!("{}{}", prefix(signs, true), self.target(room))
+                        let signs =
+                            prefix(channel.operators.has(&user), channel.voices.has(&user), true);
+                        format!("{signs}{}", self.target(room))
                     })
                     .collect();
                 let user = text(&user);
@@ -188,7 +190,8 @@ impl Client {
             self.reply("431", &["No nickname given"]);
             return Ok(());
         };
-        let limit = message.param(1).and_then(|limit| limit.parse().ok()).filter(|it| *it > 0);
+        let limit =
+            message.param(1).and_then(|limit| limit.parse().ok()).filter(|limit| *limit > 0);
         let view = self.chat.service.local_view().await?;
         let former_users = channel::former_users(&view, name.as_bytes()).map_err(storage_error)?;
         if former_users.is_empty() {

@@ -122,7 +122,8 @@ impl Pipeline {
     /// Adds a command of the store.
     pub(super) fn add_command(
         &mut self,
-        (database, is_muted): (u8, bool),
+        database: u8,
+        is_muted: bool,
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
     ) {
@@ -200,7 +201,7 @@ impl Pipeline {
         self.release_view();
         let mut parts = std::mem::take(self).parts;
         let unanswered =
-            parts.drain(..).filter(|part| !part.is_muted).map(|it| it.requests()).sum();
+            parts.drain(..).filter(|part| !part.is_muted).map(|part| part.requests()).sum();
         // The next pipeline needs the memory again.
         parts.shrink_to(4);
         self.parts = parts;

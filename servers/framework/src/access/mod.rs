@@ -72,7 +72,7 @@ pub async fn authenticate(
         }
         PresentedCredential::Password { user, password } => {
             let is_right =
-                check_password(server, &request.client, user_store, (&user, password)).await?;
+                check_password(server, &request.client, user_store, &user, password).await?;
             is_right.then(|| authenticated(user))
         }
     };
@@ -87,7 +87,8 @@ async fn check_password(
     server: &CommonServer,
     client: &ClientInfo,
     user_store: Box<dyn UserStore>,
-    (user, password): (&str, String),
+    user: &str,
+    password: String,
 ) -> Result<bool, ApiError> {
     let hash = user_store.password_hash(user)?.unwrap_or_default();
     drop(user_store);
@@ -116,7 +117,7 @@ pub async fn token_by_password(
         return Ok(None);
     }
     let record = user_store.record(&user)?;
-    if !check_password(server, client, user_store, (&user, password)).await? {
+    if !check_password(server, client, user_store, &user, password).await? {
         return Err(wrong_credentials());
     }
     let caller = AuthenticatedUser { auth_revision: status.revision, user };
@@ -157,7 +158,7 @@ pub async fn require_root(server: &CommonServer, request: &ApiRequest) -> Result
         user if has_root_access(server, user.as_ref()).await? => Ok(()),
         None if server.is_root_required && !root_exists(server).await? => {
             Err(ApiError::unauthorized(
-                "Only root may do this, and root has no password yet. Start the nodes with one in \
+                "Only root may do this, and root has no password yet. Start the nodes with a password in \
                  ARCHIPEL_ROOT_PASSWORD or --root-password-file.",
             ))
         }
@@ -186,12 +187,15 @@ pub async fn token(server: &CommonServer, request: &ApiRequest) -> Result<ApiRes
     };
     if matches!(PresentedCredential::from_request(request)?, Some(PresentedCredential::Token(_))) {
         return Err(ApiError::forbidden(
-            "A token cannot be used to get another one. Authenticate with a password or a certificate.",
+            "A token cannot be used to get another token. Authenticate with a password or a certificate.",
         ));
     }
     let user_store = server.system.user_store().await?;
     let record = user_store.record(&caller.user)?.ok_or_else(|| {
-        ApiError::forbidden(format!("There is no user {:?}, so there is no token.", caller.user))
+        ApiError::forbidden(format!(
+            "There is no user {:?}, so no token can be issued.",
+            caller.user
+        ))
     })?;
     let (token, expires_s) = server.make_token(&caller, &record, &user_store.auth_status()?);
     let body = IssuedToken { token, user: caller.user, ends_ms: expires_s * 1000 };

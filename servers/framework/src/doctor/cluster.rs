@@ -17,7 +17,7 @@ pub fn check_replicated(reports: &[NodeReport], reference: &NodeReport) -> Vec<F
     let mut findings = unreachable_members(reports, reference);
     let members = reports.iter().flat_map(NodeReport::members);
     findings.extend(refused_nodes(
-        &members.filter_map(|it| it.refusal.as_deref()).collect(),
+        &members.filter_map(|member| member.refusal.as_deref()).collect(),
         reports,
         reference,
     ));
@@ -60,7 +60,7 @@ pub fn unresponsive_members<'a>(
     reference: &'a NodeReport,
 ) -> Vec<&'a KnownMember> {
     let is_unresponsive =
-        |member: &&KnownMember| !reports.iter().any(|it| is_same_node(member, it));
+        |member: &&KnownMember| !reports.iter().any(|report| is_same_node(member, report));
     reference.members().iter().filter(is_unresponsive).collect()
 }
 
@@ -87,7 +87,7 @@ fn unreachable_member(member: &KnownMember) -> Finding {
         "unreachable",
         format!("{name} does not respond at {address}."),
         "Start its process, or restart it if it hangs. If it stops again, its log and `archipel doctor --dir FOLDER` \
-         on its machine say why. If the machine is lost for good, replace the node: `archipel docs replace-node` has \
+         on its machine say why. If the machine is lost for good, replace the node: `archipel docs replace-node` lists \
          the commands.",
     )
 }
@@ -121,8 +121,8 @@ pub(super) fn with_names(text: &str, reference: &NodeReport) -> String {
 
 fn refused_node(reason: &str) -> Finding {
     let advice = if reason.contains(host_io::ANOTHER_DISK) {
-        "Its data folder was replaced, or deleted and created again. Stop that node, move its data folder away, and \
-         let it join as a new member: `archipel docs replace-disk` has the commands."
+        "The node's data folder was replaced, or deleted and created again. Stop that node, move its data folder away, \
+         and let it join as a new member: `archipel docs replace-disk` lists the commands."
     } else {
         "The network works. Correct the options or the certificate of the node that the reason names, and restart it."
     };
@@ -149,8 +149,8 @@ fn non_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
                 report.name(),
                 report.address
             ),
-            "It has no vote and receives no data. If it was removed, stop it. To use its machine again, move its data \
-             folder away and start it with --join: it then joins as a new member.",
+            "The node has no vote and receives no data. If the node was removed, stop it. To use its machine again, \
+             move its data folder away and start it with --join: it then joins as a new member.",
         )
     };
     reports.iter().filter(is_non_member).map(finding).collect()
@@ -175,7 +175,7 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
                 reference.name(),
                 reference.status.term
             ),
-            "It is cut off from the other nodes: check the network between their ports for other nodes. No \
+            "The old leader is cut off from the other nodes: check the network between their peer ports. No \
              acknowledged write is lost: until it is back, it refuses requests or reports their outcome as unknown.",
         )
     };
@@ -184,9 +184,11 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
     // The reason of a refusal is known, and reported instead.
     let is_refused = |member: &&KnownMember| {
         let from_leader = member.refusal.is_some();
-        from_leader || reports.iter().any(|it| is_same_node(member, it) && has_refusal(it))
+        from_leader
+            || reports.iter().any(|report| is_same_node(member, report) && has_refusal(report))
     };
-    let cut_off = reference.members().iter().filter(is_cut_off).filter(|it| !is_refused(it));
+    let cut_off =
+        reference.members().iter().filter(is_cut_off).filter(|member| !is_refused(member));
     let cut_off = cut_off.filter_map(|member| {
         let responded_here = reports.iter().any(|report| report.status.node.id == member.id);
         responded_here.then(|| cut_off_member(member, reference.name()))
@@ -207,7 +209,7 @@ fn cut_off_member(member: &KnownMember, leader: &str) -> Finding {
         "cut-off",
         format!("{} responds here, but {leader}, the leader, has no contact with it.", member.name),
         format!(
-            "Check the network between the two. Other nodes reach it at {}.",
+            "Check the network between the two nodes. The peer address of the unreachable node is {}.",
             member.peer_address
         ),
     )
@@ -225,7 +227,7 @@ fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
             "Nodes refuse to talk to each other, as described above. Solve that first."
         } else {
             "An election takes a few seconds at most. If there is still no leader, the nodes cannot reach each other: \
-             check their logs, and the network between their ports for other nodes."
+             check their logs, and the network between their peer ports."
         };
         return Finding::problem(
             "no-leader",
@@ -244,8 +246,8 @@ fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
              return only stale data.",
             voters - unresponsive
         ),
-        "Restart the missing nodes with their data folders. If those are lost, acknowledged writes may be lost too: \
-         `archipel docs disaster` has the commands.",
+        "Restart the missing nodes with their data folders. If the folders are lost, acknowledged writes may be lost \
+         too: `archipel docs disaster` lists the commands.",
     )
     .with(Severity::Unavailable)
 }
@@ -266,8 +268,9 @@ pub fn other_clusters(reports: &[NodeReport], reference: &NodeReport) -> Vec<Fin
                     other.address,
                     reference.name()
                 ),
-                "Either --cluster contains nodes of two clusters, or this node was started with a different --peers \
-                 or --cluster-token. Then stop it, and compare its options with the others'.",
+                "Either --cluster contains nodes of two clusters, or this node was started with a different --peers or \
+                 --cluster-token. In the second case, stop the node and compare its options with those of the other \
+                 nodes.",
             )
         })
         .collect()
@@ -282,7 +285,7 @@ fn check_membership(reference: &NodeReport) -> Vec<Finding> {
         findings.push(Finding::problem(
             "members-change",
             "The voters are being changed.",
-            "The change completes by itself when a majority of the old voters and a majority of the new ones can be \
+            "The change completes by itself when a majority of the old voters and a majority of the new voters can be \
              reached.",
         ));
     }
@@ -296,7 +299,7 @@ fn check_membership(reference: &NodeReport) -> Vec<Finding> {
     if voters > 1 && voters.is_multiple_of(2) {
         let problem =
             format!("{voters} voters tolerate no more failures than {} would.", voters - 1);
-        let advice = "Add a voter or remove one: `archipel docs grow` has the commands.";
+        let advice = "Add a voter or remove one: `archipel docs grow` lists the commands.";
         findings.push(Finding::problem("even", problem, advice).with(Severity::Hint));
     }
     findings
@@ -310,7 +313,7 @@ fn check_versions(reports: &[NodeReport]) -> Vec<Finding> {
     }
     let versions: Vec<String> = versions.into_iter().collect();
     let problem = format!("The nodes run different versions: {}.", versions.join(", "));
-    let advice = "If you are upgrading, continue with the next host: `archipel docs upgrade` has the commands.";
+    let advice = "If you are upgrading, continue with the next host: `archipel docs upgrade` lists the commands.";
     vec![Finding::problem("versions", problem, advice).with(Severity::Hint)]
 }
 
@@ -343,7 +346,8 @@ mod tests {
         let members: Vec<Value> = (0..3)
             .map(|index| {
                 let own = (index + 1).to_string();
-                member(&own, active.filter(|_| own != id).map(|active| active[index]))
+                let is_active = if own == id { None } else { active.map(|active| active[index]) };
+                member(&own, is_active)
             })
             .collect();
         let status = json!({

@@ -30,7 +30,10 @@ static NAMESPACE: LazyLock<Option<String>> =
 /// HTTP/2 only with TLS.
 pub(super) fn requested_host(head: &Parts) -> Option<&str> {
     let is_checked = head.version < Version::HTTP_2 && may_be_browser(&head.headers);
-    let host = head.headers.get(HOST).filter(|_| is_checked)?;
+    if !is_checked {
+        return None;
+    }
+    let host = head.headers.get(HOST)?;
     // A header that is not text becomes an invalid name, which is refused.
     let host = host.to_str().map_or("?.?", without_port);
     Some(host).filter(|host| !host.is_empty())
@@ -100,7 +103,7 @@ pub(super) fn unknown_host(host: &str) -> ApiError {
     let host: String = host.chars().take(255).collect();
     let message = format!(
         "Browsers may not reach this node by the name {host:?}. If that is a name of the node, start it with \
-         {ALLOW_ORIGINS_OPTION} {host}. A program that is no browser can also send the header Sec-Program."
+         {ALLOW_ORIGINS_OPTION} {host}. A program that is not a browser can also send the header Sec-Program."
     );
     static FIRST: Once = Once::new();
     FIRST.call_once(|| log_first_refusal(&message));

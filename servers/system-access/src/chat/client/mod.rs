@@ -30,7 +30,7 @@ use service::RetryBudget;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
-pub use messages::earlier_version;
+pub use messages::{Draft, Receipt, earlier_version};
 
 use crate::chat::ChatServer;
 use crate::chat::{
@@ -144,7 +144,7 @@ impl ChatClient {
             password_hash,
             allow_multiple,
             reserve_ms,
-            address: self.client_info.address.filter(|_| self.has_edits()),
+            address: if self.has_edits() { self.client_info.address } else { None },
         };
         let has_modes = self.server.written_format() >= MODES_SINCE;
         let inaccessible =
@@ -177,7 +177,7 @@ impl ChatClient {
                 // If not, the node has been restarted since.
                 return self.service.is_connected(user);
             }
-            links.iter().any(|it| it.node == *node && it.state == LinkState::Connected)
+            links.iter().any(|link| link.node == *node && link.state == LinkState::Connected)
         };
         Ok(!nodes.is_empty() && !nodes.iter().any(may_be_connected))
     }
@@ -214,7 +214,10 @@ impl ChatClient {
                 )?;
             return Ok(if is_correct { stored_hash } else { Bytes::new() });
         }
-        let Some(token) = token.filter(|_| !stored_hash.is_empty()) else {
+        if stored_hash.is_empty() {
+            return Ok(Bytes::new());
+        }
+        let Some(token) = token else {
             return Ok(Bytes::new());
         };
         let auth_status = self.server.auth_status().await?;
@@ -281,7 +284,7 @@ impl ChatClient {
         }
         let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
         let hash = hashed.expect("hashing does not panic").map_err(|_| {
-            ApiError::bad_request("bad_password", "A password may have at most 72 bytes.")
+            ApiError::bad_request("bad_password", "A password may be at most 72 bytes long.")
         })?;
         let name = self.user.clone();
         let client = self.client_id;
