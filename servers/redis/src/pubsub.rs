@@ -116,6 +116,7 @@ impl Subscriptions {
     pub(super) fn clear(&mut self) {
         self.filters.clear();
         self.listener = None;
+        self.count_memory();
     }
 
     /// The number of subscriptions that this command confirms. Sharded channels are counted separately.
