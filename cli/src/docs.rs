@@ -132,7 +132,7 @@ mod tests {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 for_each_source(&path, check);
-            } else if path.extension().is_some_and(|it| it == "rs") {
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
                 check(&path, &fs::read_to_string(&path).unwrap());
             }
         }

@@ -134,8 +134,9 @@ fn list(language: Language, wants_json: bool) {
     }
     table.print();
     let solved = all.iter().filter(|(name, ..)| progress.is_solved(name)).count();
-    let (count, labs, labs_solved) =
-        (all.len(), labs().count(), labs().filter(|lab| progress.is_solved(&lab.name)).count());
+    let count = all.len();
+    let labs_solved = labs().filter(|lab| progress.is_solved(&lab.name)).count();
+    let labs = labs().count();
     let summary = translate!(
         language,
         "You have solved {solved} of {count}, among them {labs_solved} of {labs} labs.",

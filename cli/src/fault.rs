@@ -287,8 +287,10 @@ impl Target {
     /// Connects to the first controls that run. By default, a lab in the current folder comes first.
     async fn connect(&self) -> Option<(Access, Connection)> {
         let lab = if self.dir == Path::new(DEFAULT_FOLDER) { Path::new(".") } else { &self.dir };
-        for access in
-            [&lab.join(OWN_FOLDER), &self.dir].map(|it| AccessFile::read(it)).into_iter().flatten()
+        for access in [&lab.join(OWN_FOLDER), &self.dir]
+            .map(|folder| AccessFile::read(folder))
+            .into_iter()
+            .flatten()
         {
             let address = format!("127.0.0.1:{}", access.port);
             let options = ConnectOptions::default();

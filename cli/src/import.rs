@@ -56,8 +56,11 @@ pub(crate) struct ImportOptions {
 impl ImportOptions {
     /// The options for the data of Redis; `None` for a snapshot of etcd.
     fn of_redis(&self) -> Option<RedisImportOptions> {
+        if !self.node_options.is_empty() {
+            return None;
+        }
         let is_etcd = |path: &Path| path.is_file() && EtcdSnapshot::open(path).is_ok();
-        self.redis.with_file(self.file.as_deref(), is_etcd).filter(|_| self.node_options.is_empty())
+        self.redis.with_file(self.file.as_deref(), is_etcd)
     }
 }
 

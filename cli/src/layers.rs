@@ -60,7 +60,8 @@ const LAYERS: &[Layer] = &[
         name: "name in each language of `archipel play`",
         place: "simulator/player/page/texts.js",
         has_row: |system, text| {
-            let mut lists = text.split("systems: {").skip(1).filter_map(|it| it.split('}').next());
+            let mut lists =
+                text.split("systems: {").skip(1).filter_map(|rest| rest.split('}').next());
             lists.all(|names| names.contains(&format!("{system}: \"")))
         },
         exceptions: SIMULATED_AS_MARKET,

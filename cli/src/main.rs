@@ -101,7 +101,7 @@ fn fail(error: &CommandError, wants_json: bool) -> Exit {
     }
     // If standard error is closed, the exit code still tells the caller.
     let message = table::escape_lines(&adapt(&error.message));
-    let _ = writeln!(io::stderr(), "archipel: {message}");
+    let _ = writeln!(io::stderr(), "{}{message}", exit::ERROR_PREFIX);
     error.exit
 }
 

@@ -105,8 +105,10 @@ pub(crate) fn run(
     }
     if options.json {
         let mut json = summary.to_json();
-        (json["dir"], json["bump"]) = (json!(folder), json!(bump));
-        (json["clusterToken"], json["warning"]) = (json!(node.cluster_token), json!(warning));
+        json["dir"] = json!(folder);
+        json["bump"] = json!(bump);
+        json["clusterToken"] = json!(node.cluster_token);
+        json["warning"] = json!(warning);
         print_json(&json);
         return Ok(Exit::Success);
     }

@@ -191,7 +191,8 @@ fn table(nodes: &[NodeReport]) -> Table {
             table.add_row(row);
             continue;
         }
-        let has_log = node::system::by_name(&status.system).ok().is_none_or(|it| it.has_leader());
+        let has_log =
+            node::system::by_name(&status.system).ok().is_none_or(|system| system.has_leader());
         let number = |number: u64| if has_log { number.to_string() } else { "-".to_owned() };
         table.add_row(vec![
             status.node.name.clone(),

@@ -95,12 +95,16 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
     let (file, kind, name, line) = match command {
         UserCommand::Add(options) => {
             let credential = credential(options)?;
-            options.roles.iter().filter(|it| !it.is_empty()).try_for_each(|it| check_word(it))?;
+            options
+                .roles
+                .iter()
+                .filter(|role| !role.is_empty())
+                .try_for_each(|role| check_word(role))?;
             let line = join(&["user", &options.name, &credential], &options.roles);
             (&options.file.file, "user", &options.name, Some(line))
         }
         UserCommand::Role(options) => {
-            let rights = options.rights.iter().map(|it| permission_item(it));
+            let rights = options.rights.iter().map(|permission| permission_item(permission));
             let line = join(&["role", &options.name], &rights.collect::<CommandResult<Vec<_>>>()?);
             (&options.file.file, "role", &options.name, Some(line))
         }
@@ -176,7 +180,7 @@ fn credential(options: &AddOptions) -> CommandResult<String> {
     if options.certificate {
         return Ok("certificate".to_owned());
     }
-    let password = std::env::var("ARCHIPEL_PASSWORD").ok().filter(|it| !it.is_empty());
+    let password = std::env::var("ARCHIPEL_PASSWORD").ok().filter(|password| !password.is_empty());
     let password = password.ok_or_else(|| {
         CommandError::usage(
             "Put the password into the environment variable ARCHIPEL_PASSWORD, or use --certificate.",

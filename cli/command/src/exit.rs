@@ -11,6 +11,10 @@ use client::Error;
 
 use crate::table::escape_line;
 
+/// Begins the message that a failed command prints to standard error. `archipel up` and `archipel lab up` use it to
+/// find that message in the output of a node.
+pub const ERROR_PREFIX: &str = "archipel: ";
+
 /// The table of exit codes in `archipel --help`.
 pub const TABLE: &str = "\
 Exit codes:
@@ -94,7 +98,8 @@ pub fn handle_closed_stdout() {
             {
                 process::exit(Exit::Success as i32);
             }
-            let _ = writeln!(io::stderr(), "archipel: The output could not be written: {reason}.");
+            let _ =
+                writeln!(io::stderr(), "{ERROR_PREFIX}The output could not be written: {reason}.");
             process::exit(Exit::OutputError as i32);
         }
         default_hook(info);

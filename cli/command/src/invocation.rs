@@ -68,7 +68,8 @@ impl Invocation {
             let before = &text[..start];
             let after = &text[start + found.len()..];
             let separators = ["\n", "`", "(", "  ", ": ", "; ", "| ", "& ", "$ ", "... "];
-            let is_first = before.is_empty() || separators.iter().any(|it| before.ends_with(it));
+            let is_first =
+                before.is_empty() || separators.iter().any(|separator| before.ends_with(separator));
             let next = after.split([' ', '\n', '`', ')', ';', ',', '.']).next().unwrap_or_default();
             let is_continued = before.trim_end().ends_with('\\');
             if is_first && !is_continued && self.subcommands.iter().any(|name| name == next) {

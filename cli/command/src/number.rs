@@ -37,9 +37,11 @@ fn parse_mib(text: &str) -> Option<u64> {
     let Some((whole, fraction)) = number.split_once('.') else {
         return number.parse::<u64>().ok()?.checked_mul(unit_mib);
     };
+    if unit_mib <= 1 {
+        return None;
+    }
     // In many countries, 1.024 is a thousand and twenty-four.
-    let scale =
-        [10, 100].into_iter().nth(fraction.len().checked_sub(1)?).filter(|_| unit_mib > 1)?;
+    let scale = [10, 100].into_iter().nth(fraction.len().checked_sub(1)?)?;
     Some(format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit_mib)? / scale)
 }
 

@@ -9,7 +9,9 @@ pub fn quote(word: &str) -> String {
 
 fn is_plain(word: &str, punctuation: &str) -> bool {
     !word.is_empty()
-        && word.chars().all(|it| it.is_ascii_alphanumeric() || punctuation.contains(it))
+        && word
+            .chars()
+            .all(|character| character.is_ascii_alphanumeric() || punctuation.contains(character))
 }
 
 fn quote_for_posix(word: &str) -> String {

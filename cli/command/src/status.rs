@@ -32,7 +32,9 @@ pub async fn request_all(cluster: &Cluster) -> Vec<NodeReport> {
     }
     // An address that no member has and at which nothing responds is only one of the default addresses.
     let members = nodes.iter().flat_map(NodeReport::members);
-    let members = BTreeMap::from_iter(members.map(|it| (it.client_address.clone(), it.id.clone())));
+    let members = BTreeMap::from_iter(
+        members.map(|member| (member.client_address.clone(), member.id.clone())),
+    );
     let responding = BTreeSet::from_iter(nodes.iter().map(|node| node.status.node.id.clone()));
     // A member may respond at a local address and not at the one it advertises, which is reachable only from elsewhere.
     // It is not listed a second time as missing.
@@ -44,8 +46,9 @@ pub async fn request_all(cluster: &Cluster) -> Vec<NodeReport> {
     // A node that also responds at an address that it does not advertise, such as localhost, is listed once.
     nodes.sort_by_key(|node| members.get(&node.address) != Some(&node.status.node.id));
     let mut listed = BTreeSet::new();
-    nodes.retain(|it| {
-        !it.responded() || listed.insert((it.status.node.id.clone(), it.status.node.process_id))
+    nodes.retain(|node| {
+        !node.responded()
+            || listed.insert((node.status.node.id.clone(), node.status.node.process_id))
     });
     nodes.sort_by_key(|node| (!node.responded(), node.name().to_owned(), node.address.clone()));
     nodes
@@ -66,7 +69,7 @@ pub async fn request_status_within(cluster: &Cluster, address: &str, timeout: Du
 
 /// A node's part in the membership (voter, learner, ...) as the node itself knows it.
 pub fn part(status: &NodeStatus) -> Option<&str> {
-    status.members.iter().find(|it| it.id == status.node.id).map(|own| own.part.as_str())
+    status.members.iter().find(|member| member.id == status.node.id).map(|own| own.part.as_str())
 }
 
 /// The role for display: a follower without a vote is shown as a learner, and a removed node as no member.

@@ -199,7 +199,12 @@ mod tests {
     fn escaped_json_has_the_same_value() {
         let value = serde_json::json!({ "name": "clé\u{1b}[2J\n\u{9b}2J\u{7f}\u{202e}" });
         let shown = escape_json(&format!("{value:#}\n"));
-        assert!(shown.chars().all(|it| it == '\n' || !super::is_terminal_control(it)), "{shown:?}");
+        assert!(
+            shown
+                .chars()
+                .all(|character| character == '\n' || !super::is_terminal_control(character)),
+            "{shown:?}"
+        );
         assert_eq!(serde_json::from_str::<serde_json::Value>(&shown).unwrap(), value);
     }
 }

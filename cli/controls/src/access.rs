@@ -56,7 +56,10 @@ impl FromStr for Access {
     fn from_str(text: &str) -> Result<Self, ()> {
         let (port, token) = text.trim().split_once('-').ok_or(())?;
         let is_token = BASE64_URL_SAFE_NO_PAD.decode(token).is_ok_and(|bytes| bytes.len() == 16);
-        let port = port.parse().ok().filter(|_| is_token).ok_or(())?;
+        if !is_token {
+            return Err(());
+        }
+        let port = port.parse().map_err(|_| ())?;
         Ok(Self { port, token: token.to_owned() })
     }
 }

@@ -37,7 +37,7 @@ impl Numbers {
         let new = || Spellings { first: text.into(), strings: [None, None], has_number: false };
         let known = self.0.entry(value).or_insert_with(new);
         let is_free_or_same =
-            |string: &&mut Option<Box<str>>| string.as_deref().is_none_or(|it| it == text);
+            |string: &&mut Option<Box<str>>| string.as_deref().is_none_or(|known| known == text);
         if is_number {
             known.has_number = true;
         } else if let Some(string) = known.strings.iter_mut().find(is_free_or_same) {

@@ -230,9 +230,12 @@ fn parse_function(fields: &Map<String, Value>) -> Result<Function, String> {
 
 /// Refuses a field such as `"Key"` in place of an optional one, because ignoring it would change the verdict.
 fn check_spelling(fields: &Map<String, Value>, name: &str) -> Result<(), String> {
+    if fields.contains_key(name) {
+        return Ok(());
+    }
     let is_similar =
         |field: &&String| field.trim().trim_start_matches(':').eq_ignore_ascii_case(name);
-    match fields.keys().find(is_similar).filter(|_| !fields.contains_key(name)) {
+    match fields.keys().find(is_similar) {
         Some(field) => Err(format!("the field {field:?} must be written {name:?}")),
         None => Ok(()),
     }
@@ -312,7 +315,8 @@ fn parse_bytes(
         Value::Number(number) => numbers.bytes(&number.to_string(), true),
         Value::Object(fields) if fields.len() == 1 => {
             let digits = fields.get("hex").and_then(Value::as_str);
-            let bytes = digits.and_then(|it| HEX.decode(it.as_bytes()).ok()).ok_or_else(error)?;
+            let bytes =
+                digits.and_then(|digits| HEX.decode(digits.as_bytes()).ok()).ok_or_else(error)?;
             String::from_utf8(bytes)
                 .map_or_else(|binary| Ok(binary.into_bytes()), |text| numbers.bytes(&text, false))
         }

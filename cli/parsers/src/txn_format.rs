@@ -32,9 +32,9 @@ pub fn transaction(text: &str) -> Result<TxnRequest, String> {
             continue;
         }
         let parsed = match part_index {
-            0 => condition(line).map(|it| compare.push(it)),
-            1 => operation(line).map(|it| success.push(it)),
-            2 => operation(line).map(|it| failure.push(it)),
+            0 => condition(line).map(|parsed| compare.push(parsed)),
+            1 => operation(line).map(|parsed| success.push(parsed)),
+            2 => operation(line).map(|parsed| failure.push(parsed)),
             _ => return Err("There are more than three parts.".to_owned()),
         };
         parsed.map_err(|what| format!("Line {}: {what}.", number + 1))?;
@@ -127,8 +127,9 @@ fn token(text: &str, delimiter: Option<char>) -> Result<(String, &str), String> 
         );
     }
     if !text.starts_with('"') {
-        let end =
-            text.find(|it: char| it.is_whitespace() || Some(it) == delimiter).unwrap_or(text.len());
+        let end = text
+            .find(|character: char| character.is_whitespace() || Some(character) == delimiter)
+            .unwrap_or(text.len());
         return Ok((text[..end].to_owned(), &text[end..]));
     }
     let mut strings = serde_json::Deserializer::from_str(text).into_iter::<String>();

@@ -77,7 +77,8 @@ impl ShopDemo {
     pub(super) async fn inject_fault(&self, name: &str) -> bool {
         if let Some(fault) = InjectedFault::ALL.into_iter().find(|fault| fault.name() == name) {
             let mut state = self.fault_injector.state();
-            state.next = Some(fault).filter(|_| state.next != Some(fault));
+            // Choosing the same fault again cancels it.
+            state.next = if state.next == Some(fault) { None } else { Some(fault) };
             return true;
         }
         let message = match name {

@@ -218,15 +218,15 @@ async fn run_demo(options: &ShopOptions) -> CommandResult {
     }));
     tokio::spawn(set_up(Arc::clone(&demo), port));
     let shop_system = if mode == Mode::SingleLog { "market" } else { "shop" };
-    let mut shop =
-        up_options(options, "shop", shop_system, (port + SHOP_PORT_OFFSET, mode.nodes()));
+    let mut shop = up_options(options, "shop", shop_system, port + SHOP_PORT_OFFSET, mode.nodes());
     shop.node_options.extend(demo.shopkeeper.is_some().then(|| "--require-root".to_owned()));
-    if let Some(file) = demo.shopkeeper.as_ref().map_or(&options.root_password_file, |it| &it.file)
+    if let Some(file) =
+        demo.shopkeeper.as_ref().map_or(&options.root_password_file, |shopkeeper| &shopkeeper.file)
     {
         shop.node_options.push(format!("--root-password-file={}", file.display()));
     }
-    let bank = up_options(options, "bank", "bank", (port + BANK_PORT_OFFSET, mode.nodes()));
-    let store = up_options(options, "store", "kv", (port + STORE_PORT_OFFSET, 1));
+    let bank = up_options(options, "bank", "bank", port + BANK_PORT_OFFSET, mode.nodes());
+    let store = up_options(options, "store", "kv", port + STORE_PORT_OFFSET, 1);
     let run_bank = async {
         if mode == Mode::SingleLog {
             Ok(())
@@ -248,7 +248,8 @@ fn up_options(
     options: &ShopOptions,
     name: &str,
     system_name: &str,
-    (port, nodes): (u16, u16),
+    port: u16,
+    nodes: u16,
 ) -> UpOptions {
     UpOptions {
         replicas: None,

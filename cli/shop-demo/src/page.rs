@@ -103,8 +103,8 @@ async fn read(
     let checked = origins.check(&head, &format!("127.0.0.1:{port}"));
     checked.map_err(|refusal| (refusal.status().as_u16(), refusal.message().to_owned()))?;
     let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
-    let headers =
-        header(AUTHORIZATION).map_or_else(String::new, |it| format!("authorization: {it}\r\n"));
+    let headers = header(AUTHORIZATION)
+        .map_or_else(String::new, |value| format!("authorization: {value}\r\n"));
     let body = Limited::new(body, BODY_BYTES_MAX)
         .collect()
         .await

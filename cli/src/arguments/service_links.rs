@@ -10,8 +10,9 @@ const VARIABLE: &str = "ARCHIPEL_PORT";
 
 /// The value of the variable, if it is a service link.
 fn link() -> Option<String> {
-    let is_link =
-        |value: &String| ["tcp://", "udp://", "sctp://"].iter().any(|it| value.starts_with(it));
+    let is_link = |value: &String| {
+        ["tcp://", "udp://", "sctp://"].iter().any(|scheme| value.starts_with(scheme))
+    };
     env::var(VARIABLE).ok().filter(is_link)
 }
 

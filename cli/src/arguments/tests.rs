@@ -232,7 +232,7 @@ fn every_size_accepts_units() {
         let alone = Arg::new("value").value_parser(option.get_value_parser().clone());
         let matches = Command::new("test").arg(alone).try_get_matches_from(["test", "512MB"]);
         assert_eq!(
-            matches.ok().and_then(|it| it.get_one::<u64>("value").copied()),
+            matches.ok().and_then(|matches| matches.get_one::<u64>("value").copied()),
             Some(512),
             "{path}"
         );

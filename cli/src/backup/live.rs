@@ -170,13 +170,14 @@ impl Node<'_> {
         let plain = format!("{path}?stale={is_stale}");
         let leased = format!("{plain}&leaseSeconds={seconds}");
         let put = |path| Request { method: "PUT", path, body: "" };
-        let mut response = self.send(&put(&leased)).await?;
+        let (mut reply, _) = self.send(&put(&leased)).await?;
         // An earlier version has no leases.
-        if response.0.code() == "bad_query" {
-            response = self.send(&put(&plain)).await?;
+        if reply.code() == "bad_query" {
+            (reply, _) = self.send(&put(&plain)).await?;
         }
-        let begun = api::read(&response.0.body);
-        self.body_of(response).map(|_| (path, begun))
+        let begun = api::read(&reply.body);
+        self.require_success(&reply)?;
+        Ok((path, begun))
     }
 
     async fn end(self, path: &str, watchdog: &Watchdog) {
@@ -188,8 +189,8 @@ impl Node<'_> {
 
     async fn receive(self, path: &str, output: &mut Output) -> CommandResult<()> {
         for number in 0_u64.. {
-            let response = self.send(&Request::get(&format!("{path}?part={number}"))).await?;
-            let part = self.body_of(response)?;
+            let (reply, part) = self.send(&Request::get(&format!("{path}?part={number}"))).await?;
+            self.require_success(&reply)?;
             if part.is_empty() {
                 break;
             }
@@ -218,9 +219,8 @@ impl Node<'_> {
         }
     }
 
-    /// The body of a successful response.
-    fn body_of(self, (reply, body): (Reply, Vec<u8>)) -> CommandResult<Vec<u8>> {
-        if reply.status == 200 { Ok(body) } else { Err(self.reply_error(&reply)) }
+    fn require_success(self, reply: &Reply) -> CommandResult<()> {
+        if reply.status == 200 { Ok(()) } else { Err(self.reply_error(reply)) }
     }
 
     fn reply_error(self, reply: &Reply) -> CommandError {

@@ -169,8 +169,10 @@ fn report(options: &BackupOptions, backup: &FinishedBackup, rotation: &Rotation)
     let file = file.display().to_string();
     if options.cluster.json {
         let mut json = summary.to_json();
-        (json["file"], json["from"]) = (json!(file), json!(from));
-        (json["mayLack"], json["deleted"]) = (json!(missing_writes), json!(deleted));
+        json["file"] = json!(file);
+        json["from"] = json!(from);
+        json["mayLack"] = json!(missing_writes);
+        json["deleted"] = json!(deleted);
         json["foreign"] = json!(foreign);
         return if options.is_piped() { eprintln!("{json}") } else { print_json(&json) };
     }

@@ -74,7 +74,7 @@ fn name_of(path: &Path) -> String {
 
 /// The files in `folder` whose names are a result of [`file_name`], followed by `suffix`.
 fn list(folder: &Path, system: System, suffix: &str) -> io::Result<Vec<PathBuf>> {
-    let pattern = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "0");
+    let pattern = |name: &str| name.replace(|character: char| character.is_ascii_digit(), "0");
     let wanted = pattern(&file_name(system, 0)) + suffix;
     let paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
     let mut paths = paths.collect::<io::Result<Vec<_>>>()?;

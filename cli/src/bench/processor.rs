@@ -22,7 +22,8 @@ pub(super) type ProcessorTimes = Vec<(String, u64)>;
 impl Processes {
     /// Adds the node at `address` if it runs on this machine.
     pub(super) fn add(&mut self, address: &str, status: &Value) {
-        let is_local = address.parse::<SocketAddr>().is_ok_and(|it| it.ip().is_loopback());
+        let is_local =
+            address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback());
         let api::node::Process { name, process_id: id, .. } =
             api::read::<api::node::NodeStatus>(status).node;
         if is_local && id != 0 {

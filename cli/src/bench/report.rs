@@ -123,7 +123,8 @@ impl Report {
 
     /// The latency of a put with one client, divided by that of the disk.
     fn put_to_disk(&self) -> Option<f64> {
-        let row = self.rows.iter().find(|it| it.clients == 1 && it.operation == Operation::Put)?;
+        let row =
+            self.rows.iter().find(|row| row.clients == 1 && row.operation == Operation::Put)?;
         let disk = self.disk.value_at_quantile(0.5).max(1);
         Some(row.measured.latencies.value_at_quantile(0.5) as f64 / disk as f64)
     }

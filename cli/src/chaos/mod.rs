@@ -124,7 +124,7 @@ impl FromArgMatches for IsTimeGiven {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|it| *self = it)
+        Self::from_arg_matches(matches).map(|parsed| *self = parsed)
     }
 }
 
@@ -211,9 +211,9 @@ impl Observer for Printer<'_> {
         }
         self.details.extend(text::details(&report));
         let counts = report.scenario != Scenario::Random || self.verdicts.is_empty();
-        self.caveats.extend(
-            report.caveat().filter(|_| counts && report.verdict == ScenarioVerdict::Passed),
-        );
+        if counts && report.verdict == ScenarioVerdict::Passed {
+            self.caveats.extend(report.caveat());
+        }
         self.json.push(json::of_scenario(&report));
         self.test_cases.push(TestCase::of_scenario(&report));
         self.verdicts.push((report.scenario, report.verdict));
@@ -232,9 +232,9 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
-    let is_chosen = |it: &Scenario| {
-        let is_default = *it != Scenario::PowerCut || config.cuts_power();
-        (options.scenario.is_empty() && is_default) || options.scenario.contains(it)
+    let is_chosen = |candidate: &Scenario| {
+        let is_default = *candidate != Scenario::PowerCut || config.cuts_power();
+        (options.scenario.is_empty() && is_default) || options.scenario.contains(candidate)
     };
     let scenarios: Vec<Scenario> = Scenario::ALL.into_iter().filter(is_chosen).collect();
     let seed =
@@ -318,7 +318,7 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
     let has = |is_kind: fn(&ScenarioVerdict) -> bool| {
         verdicts.iter().find(|(_, verdict)| is_kind(verdict))
     };
-    if let Some((scenario, _)) = has(|it| matches!(it, ScenarioVerdict::Violated(_))) {
+    if let Some((scenario, _)) = has(|verdict| matches!(verdict, ScenarioVerdict::Violated(_))) {
         let command = format!(
             "archipel chaos {} --scenario {}",
             quote(&file.to_string_lossy()),
@@ -328,8 +328,8 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
             format!("The server has failed. To try one scenario again: {}", adapt(&command));
         return ("violated", Exit::CHECK_FAILED, sentence);
     }
-    if has(|it| matches!(it, ScenarioVerdict::Undecided(_))).is_some()
-        || has(|it| *it == ScenarioVerdict::Passed).is_none()
+    if has(|verdict| matches!(verdict, ScenarioVerdict::Undecided(_))).is_some()
+        || has(|verdict| *verdict == ScenarioVerdict::Passed).is_none()
     {
         return (
             "undecided",
@@ -343,13 +343,13 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
 fn read_config(file: &Path) -> CommandResult<Config> {
     let name = file.display();
     let mut bytes = Vec::new();
-    File::open(file).and_then(|it| it.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)).map_err(
-        |error| {
+    File::open(file)
+        .and_then(|opened| opened.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
+        .map_err(|error| {
             CommandError::usage(format!(
                 "{name} cannot be read: {error}. `archipel chaos --init` writes an example."
             ))
-        },
-    )?;
+        })?;
     if bytes.len() as u64 > FILE_BYTES_MAX {
         return Err(CommandError::usage(format!(
             "{name} has more than 64 KiB, so it does not describe a cluster."
@@ -363,7 +363,8 @@ fn read_config(file: &Path) -> CommandResult<Config> {
 
 /// Prints the warnings about a file, and returns them.
 fn warn(file: &Path, config: &Config) -> Vec<String> {
-    let warnings: Vec<String> = config.warnings().iter().map(|it| locate(file, it)).collect();
+    let warnings: Vec<String> =
+        config.warnings().iter().map(|warning| locate(file, warning)).collect();
     warnings.iter().for_each(|warning| eprintln!("Warning: {}", escape_line(warning)));
     warnings
 }

@@ -83,7 +83,7 @@ fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
             continue;
         };
         let operation = &report.operations[index];
-        let number = violation.evidence.partition_point(|it| *it <= index);
+        let number = violation.evidence.partition_point(|cited| *cited <= index);
         let ended =
             operation.ended.map(|end| format!(" to {:.3}", end.as_secs_f64())).unwrap_or_default();
         let _ = writeln!(

@@ -33,14 +33,21 @@ pub(super) struct Timeline<'a> {
 impl<'a> Timeline<'a> {
     /// The timeline of a violation has just its story, and fits the page, so that nobody has to search for it.
     pub(super) fn new(report: &'a ScenarioReport, violation: Option<&'a Violation>) -> Self {
-        let (first, last) = violation.map_or((Duration::ZERO, report.time), |it| report.span(it));
+        let (first, last) =
+            violation.map_or((Duration::ZERO, report.time), |violation| report.span(violation));
         let margin = MARGIN_MIN.max((last - first) / 8);
         let to = report.time.min(last + margin);
         let from = first.saturating_sub(margin).max(to.saturating_sub(SHOWN_MAX));
         let fitting_px = WIDTH_MIN_PX / (to - from).as_secs_f64().max(0.1);
         let second_px =
             if violation.is_some() { fitting_px } else { fitting_px.max(SECOND_MIN_PX) };
-        Self { report, evidence: violation.map_or(&[], |it| &it.evidence), from, to, second_px }
+        Self {
+            report,
+            evidence: violation.map_or(&[], |violation| &violation.evidence),
+            from,
+            to,
+            second_px,
+        }
     }
 
     fn x(&self, time: Duration) -> f64 {
@@ -55,11 +62,10 @@ impl<'a> Timeline<'a> {
             "<svg role=\"img\" aria-label=\"Requests and faults over time\" width=\"{size}\" \
              viewBox=\"0 0 {width:.0} {height}\">\n"
         );
-        for fault in self
-            .report
-            .faults
-            .iter()
-            .filter(|it| it.began < self.to && it.ended.is_none_or(|end| end > self.from))
+        for fault in
+            self.report.faults.iter().filter(|fault| {
+                fault.began < self.to && fault.ended.is_none_or(|end| end > self.from)
+            })
         {
             let x = self.x(fault.began);
             let width = (self.x(fault.ended.unwrap_or(self.to)) - x).max(2.0);
@@ -80,8 +86,8 @@ impl<'a> Timeline<'a> {
         let step = Duration::from_millis(step_ms.unwrap_or(60_000).into());
         for time in (0..)
             .map(|count| step * count)
-            .skip_while(|it| *it < self.from)
-            .take_while(|it| *it <= self.to)
+            .skip_while(|tick| *tick < self.from)
+            .take_while(|tick| *tick <= self.to)
         {
             let x = self.x(time);
             let seconds = time.as_millis() as f64 / 1000.0;
@@ -114,7 +120,9 @@ impl<'a> Timeline<'a> {
     fn bars(&self) -> String {
         // For each band, where the last bar of each row ends.
         let mut ends = vec![[0.0_f64; ROWS]; 2 * self.report.nodes.len()];
-        let is_shown = |it: &&Operation| it.began <= self.to && self.end_of(it) >= self.from;
+        let is_shown = |operation: &&Operation| {
+            operation.began <= self.to && self.end_of(operation) >= self.from
+        };
         let mut svg = String::new();
         for operation in self.report.operations.iter().filter(is_shown) {
             let (x, width) = self.extent(operation);

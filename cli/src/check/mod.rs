@@ -156,7 +156,10 @@ fn write_page(
     results: &ConsistencyReport,
 ) -> CommandResult<Option<String>> {
     let is_quiet = options.no_html || options.json && options.html.is_none();
-    let Some(page) = page::draw(recorded, results).filter(|_| !is_quiet) else {
+    if is_quiet {
+        return Ok(None);
+    }
+    let Some(page) = page::draw(recorded, results) else {
         return Ok(None);
     };
     let default_path = options.file.with_extension("html");

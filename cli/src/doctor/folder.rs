@@ -171,8 +171,9 @@ fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Op
 fn removed_node(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Option<Finding> {
     let id = own.node.to_string();
     let cluster = format!("{:032x}", own.cluster.0);
-    let leader =
-        reports.iter().find(|it| it.status.role == "leader" && it.status.cluster == cluster)?;
+    let leader = reports
+        .iter()
+        .find(|report| report.status.role == "leader" && report.status.cluster == cluster)?;
     let is_known = leader.members().iter().any(|member| member.id == *id)
         || reports.iter().any(|report| report.status.node.id == *id);
     (!is_known).then(|| {

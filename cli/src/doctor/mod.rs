@@ -68,7 +68,7 @@ pub(crate) struct DoctorOptions {
 pub(crate) async fn run(options: &DoctorOptions, matches: &ArgMatches) -> CommandResult {
     let own_matches = matches.subcommand_matches("doctor").expect("the command is doctor");
     let is_given = own_matches.value_source("cluster") != Some(ValueSource::DefaultValue);
-    let addresses = options.dir.as_deref().filter(|_| !is_given).map(addresses_file::read);
+    let addresses = if is_given { None } else { options.dir.as_deref().map(addresses_file::read) };
     let is_unknown = addresses.as_ref().is_some_and(Vec::is_empty);
     let cluster = match addresses.filter(|addresses| !addresses.is_empty()) {
         Some(addresses) => options.cluster.cluster_at(&addresses)?,
@@ -118,9 +118,10 @@ async fn check_until_stable(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>
 
 async fn check_once(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>) {
     let reports = node_report::request_all(cluster).await;
-    let system = reference(&reports).and_then(|it| node::system::by_name(&it.status.system).ok());
+    let system =
+        reference(&reports).and_then(|report| node::system::by_name(&report.status.system).ok());
     let findings =
-        check(&reports, system.map_or(check_replicated, |it| it.spec().api.check_cluster));
+        check(&reports, system.map_or(check_replicated, |system| system.spec().api.check_cluster));
     (reports, findings)
 }
 

@@ -111,8 +111,8 @@ async fn partition(
     nodes.cut(true);
     let end = Instant::now() + duration;
     let (one, other) = tokio::join!(
-        use_side(&cluster, &smaller, ("small", "red"), end),
-        use_side(&cluster, &larger, ("large", "blue"), end)
+        use_side(&cluster, &smaller, "small", "red", end),
+        use_side(&cluster, &larger, "large", "blue", end)
     );
     nodes.cut(false);
     let healed = Instant::now();
@@ -168,7 +168,8 @@ async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
 fn is_in_place<Hash: Eq>(partitions: &[Vec<usize>], hashes: &[Vec<Option<Hash>>]) -> bool {
     partitions.iter().enumerate().all(|(partition, replicas)| {
         let hash = |node: &usize| hashes.get(*node)?.get(partition)?.as_ref();
-        let expected = |node| replicas.first().filter(|_| replicas.contains(&node)).and_then(hash);
+        let expected =
+            |node: usize| if replicas.contains(&node) { hash(&replicas[0]) } else { None };
         (0..hashes.len()).all(|node| hash(&node) == expected(node))
     })
 }
@@ -200,7 +201,8 @@ fn merge_error(what: &str) -> CommandError {
 async fn use_side(
     cluster: &Cluster,
     address: &str,
-    (name, color): (&str, &str),
+    name: &str,
+    color: &str,
     end: Instant,
 ) -> SideResult {
     let mut result = SideResult::default();

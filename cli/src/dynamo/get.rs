@@ -58,7 +58,9 @@ pub(super) async fn run(options: &GetOptions) -> CommandResult {
 /// The value as text: siblings and elements have a line each, and a map is JSON.
 fn lines(content: Content) -> Vec<String> {
     match content {
-        Content { siblings: Some(all), .. } => all.into_iter().map(|it| it.value).collect(),
+        Content { siblings: Some(all), .. } => {
+            all.into_iter().map(|sibling| sibling.value).collect()
+        }
         Content { elements: Some(elements), .. } => elements,
         Content { fields: Some(fields), .. } => vec![api::to_json(&fields)],
         Content { value: Some(Value::String(text)), .. } => vec![text],

@@ -102,7 +102,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         let others = (0..NODES).filter(|node| *node != slow).map(|node| nodes.address(node));
         let others = Cluster::new(others.collect());
         // The links and the choice of nodes have a cost of their own, so the rate to compare with is measured here too.
-        let before = load(&others, ("PUT", "before"), &Arc::default(), (u32::MAX, duration)).await;
+        let before = load(&others, "PUT", "before", &Arc::default(), u32::MAX, duration).await;
         nodes.slow_down(slow, DELAY);
         let slow_speeds = measure(&others, duration).await;
         drop(nodes);
@@ -128,10 +128,9 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
 /// Measures writes of new keys, and then reads of these.
 async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
     let written = Arc::new(AtomicU32::new(0));
-    let writes = load(cluster, ("PUT", "key"), &written, (u32::MAX, duration)).await;
+    let writes = load(cluster, "PUT", "key", &written, u32::MAX, duration).await;
     let count = written.load(Ordering::Relaxed);
-    let reads =
-        load(cluster, ("GET", "key"), &Arc::new(AtomicU32::new(0)), (count, duration)).await;
+    let reads = load(cluster, "GET", "key", &Arc::new(AtomicU32::new(0)), count, duration).await;
     [writes, reads]
 }
 
@@ -139,9 +138,11 @@ async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
 /// one.
 async fn load(
     cluster: &Cluster,
-    (method, name): (&'static str, &'static str),
+    method: &'static str,
+    name: &'static str,
     next: &Arc<AtomicU32>,
-    (keys, duration): (u32, Duration),
+    keys: u32,
+    duration: Duration,
 ) -> Measurement {
     let load = ClosedLoop::start(Duration::ZERO, duration);
     let mut clients = JoinSet::new();
@@ -180,7 +181,7 @@ async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()
     while missing > 0 {
         let next = Arc::new(AtomicU32::new(sent));
         sent += missing;
-        let failed = load(&others, ("PUT", "missed"), &next, (sent, Duration::MAX)).await.failed;
+        let failed = load(&others, "PUT", "missed", &next, sent, Duration::MAX).await.failed;
         let failed = u32::try_from(failed).expect("at most all of them have failed");
         if failed < missing {
             last_success = Instant::now();
@@ -221,12 +222,20 @@ fn print(writes: u32, results: &[SystemResult]) {
         table.add_row([name].into_iter().chain(results.iter().map(cell)).collect());
     };
     for (index, name) in SPEED_NAMES.iter().enumerate() {
-        add(format!("{name}: per second"), &|it| format!("{:.0}", it.speeds[index].per_second()));
-        add(format!("{name}: p99"), &|it| format!("{:.1} ms", it.speeds[index].latency_ms(0.99)));
+        add(format!("{name}: per second"), &|result| {
+            format!("{:.0}", result.speeds[index].per_second())
+        });
+        add(format!("{name}: p99"), &|result| {
+            format!("{:.1} ms", result.speeds[index].latency_ms(0.99))
+        });
     }
-    add("writes: slow node / before".to_owned(), &|it| format!("{:.2}", it.slow_write_ratio()));
-    add("repair: time".to_owned(), &|it| format!("{:.1} s", it.repair.time.as_secs_f64()));
-    add("repair: received".to_owned(), &|it| format!("{:.1} MB", it.repair.bytes as f64 / 1e6));
+    add("writes: slow node / before".to_owned(), &|result| {
+        format!("{:.2}", result.slow_write_ratio())
+    });
+    add("repair: time".to_owned(), &|result| format!("{:.1} s", result.repair.time.as_secs_f64()));
+    add("repair: received".to_owned(), &|result| {
+        format!("{:.1} MB", result.repair.bytes as f64 / 1e6)
+    });
     table.print();
     println!(
         "\nMessages to and from the slow node take {} ms longer. In the store, it is the leader.\n\
@@ -234,7 +243,8 @@ fn print(writes: u32, results: &[SystemResult]) {
          The repaired node was away for {writes} writes.",
         DELAY.as_millis()
     );
-    let failed: u64 = results.iter().flat_map(|it| &it.speeds).map(|speed| speed.failed).sum();
+    let failed: u64 =
+        results.iter().flat_map(|result| &result.speeds).map(|speed| speed.failed).sum();
     if failed > 0 {
         println!("{failed} requests failed.");
     }

@@ -54,8 +54,10 @@ pub(super) async fn measure(nodes: &mut OwnNodes) -> CommandResult<Repair> {
     let started = Instant::now();
     nodes.restart(AWAY).map_err(start_error)?;
     let what = "The node that was away has not received everything";
-    poll(TIMEOUT, what, async || goal.is_reached(nodes).await?.then_some(())).await?;
-    let time = started.elapsed();
+    let time = poll(TIMEOUT, what, async || {
+        if goal.is_reached(nodes).await? { Some(started.elapsed()) } else { None }
+    })
+    .await?;
     let what = "The repaired node has not sent its metrics";
     let bytes = poll(RESPONSE_TIMEOUT, what, async || received_bytes(nodes).await).await?;
     Ok(Repair { time, bytes })

@@ -140,7 +140,8 @@ fn moved_percent(new: u64, partitions: &[Vec<usize>]) -> u64 {
 /// The nodes that hold up the ring, and the buckets with settings, a sentence each.
 fn describe_state(body: &RingState) -> Vec<String> {
     let mut lines = Vec::new();
-    let is_silent = |name: &&str| body.members.iter().any(|it| it.name == *name && it.suspected);
+    let is_silent =
+        |name: &&str| body.members.iter().any(|member| member.name == *name && member.suspected);
     let waits_for = body.waits_for.iter().map(String::as_str);
     let (silent, late): (Vec<&str>, Vec<&str>) = waits_for.partition(is_silent);
     if !silent.is_empty() {

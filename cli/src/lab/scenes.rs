@@ -186,13 +186,17 @@ impl ScenesOptions {
             result["failure"] = failure;
         }
         if self.verbose {
-            result["transcript"] = outcome.transcript.iter().filter_map(event_to_json).collect();
+            result["transcript"] = outcome
+                .transcript
+                .iter()
+                .filter_map(|(at_ns, event)| event_to_json(*at_ns, event))
+                .collect();
         }
         result
     }
 }
 
-fn event_to_json((at_ns, event): &(u64, Event)) -> Option<Value> {
+fn event_to_json(at_ns: u64, event: &Event) -> Option<Value> {
     Some(match event {
         Event::Told(sentence) => json!({ "timeNs": at_ns, "story": sentence }),
         Event::Logged(line) => json!({ "timeNs": at_ns, "log": line }),
@@ -226,7 +230,8 @@ fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
 }
 
 fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
-    let all = suite.groups().flat_map(|it| it.scenes.iter().map(|scene| (it.group.1, scene)));
+    let all =
+        suite.groups().flat_map(|part| part.scenes.iter().map(|scene| (part.group.1, scene)));
     let chosen = all.filter(|(_, scene)| scenes.iter().any(|chosen| chosen.name == scene.name));
     if is_json {
         let to_json = |(group, scene): (&str, &Scene)| {

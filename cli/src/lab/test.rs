@@ -20,11 +20,11 @@ const OUTPUT: &str = "Output";
 /// The attempts with which a failure is shrunk. Runs here are longer than those of a lab.
 const ATTEMPTS: usize = 100;
 
-/// Run your program as a cluster, with random requests and faults, and judge it.
+/// Run your program as a cluster, with random requests and faults, and check its behaviour.
 ///
-/// This takes the options of `maelstrom test`. Programs in Python, JavaScript and TypeScript run in virtual time: much
-/// faster than by the clock, and the same way for the same seed. So do Go and Rust, compiled to WebAssembly for WASI. A
-/// failure is shrunk to a few requests, and explained.
+/// This command accepts the options of `maelstrom test`. Programs in Python, JavaScript and TypeScript run in virtual
+/// time, as do Go and Rust programs that are compiled to WebAssembly for WASI. Virtual time is much faster than real
+/// time, and the same seed always gives the same run. A failure is shrunk to a few requests, and explained.
 #[derive(Args, Debug)]
 #[command(
     args_override_self = true,
@@ -48,7 +48,7 @@ pub(crate) struct TestOptions {
     /// Run this many seeds, beginning with --seed, until one fails.
     #[arg(long, visible_alias = "test-count", value_name = "N", default_value = "1")]
     seeds: NonZero<u64>,
-    /// The number of seeds that run at a time. The default is one for each CPU, and one in real time.
+    /// The number of seeds that run in parallel. Default: the number of CPUs, or 1 for runs in real time.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZero<u64>>,
     /// Do not look for a smaller run with the same failure.
@@ -63,7 +63,7 @@ pub(crate) struct TestOptions {
     /// Also print each message when it is sent.
     #[arg(long, help_heading = OUTPUT)]
     log_net_send: bool,
-    /// Also print each message when a node gets it.
+    /// Also print each message when a node receives it.
     #[arg(long, help_heading = OUTPUT)]
     log_net_recv: bool,
 }
@@ -111,18 +111,22 @@ pub(super) fn print_log(report: &Report, logged: Logged, write: fn(&str)) {
             write(&format!("{:>10}  {}", format_time(step.at_ns), escape_line(&line)));
         };
         if let Event::Turn(node, input) = step.event {
-            if let Some(message) =
-                input.filter(|_| logged.received).map(|number| &report.trace.messages[number])
+            if logged.received
+                && let Some(number) = input
             {
+                let message = &report.trace.messages[number];
                 print(format!("n{node} gets from {}: {}", message.from, message.body));
             }
-            step.log
-                .iter()
-                .filter(|_| logged.stderr)
-                .for_each(|line| print(format!("n{node}: {line}")));
+            if logged.stderr {
+                for line in &step.log {
+                    print(format!("n{node}: {line}"));
+                }
+            }
         }
-        for message in report.trace.messages[step.sent.clone()].iter().filter(|_| logged.sent) {
-            print(format!("{} sends to {}: {}", message.from, message.to, message.body));
+        if logged.sent {
+            for message in &report.trace.messages[step.sent.clone()] {
+                print(format!("{} sends to {}: {}", message.from, message.to, message.body));
+            }
         }
     }
 }

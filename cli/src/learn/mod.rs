@@ -165,9 +165,11 @@ fn find(name: &str, find_play_file: fn(&str) -> Option<ServedFile>) -> Option<Se
             .or_else(|| EDITOR_FILES.iter().find(|file| file.name == name).map(Into::into));
     }
     let file = site_file(name)?;
-    let body = match invocation::current().filter(|_| name.ends_with(".html")) {
-        Some(invocation) => adapt_page(&file.text, invocation.clone()).into(),
-        None => file.text.into_owned().into(),
+    let body = match invocation::current() {
+        Some(invocation) if name.ends_with(".html") => {
+            adapt_page(&file.text, invocation.clone()).into()
+        }
+        _ => file.text.into_owned().into(),
     };
     Some(ServedFile { content_type: file.content_type, cache_control: "no-cache", body })
 }

@@ -187,8 +187,11 @@ impl Site {
 pub(crate) fn is_same_origin(headers: &HeaderMap, is_on_loopback: bool) -> bool {
     let header = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let host = header(HOST).unwrap_or_default();
-    let name =
-        host.rsplit_once(':').filter(|_| !host.ends_with(']')).map_or(host, |(name, _)| name);
+    let name = match host.rsplit_once(':') {
+        // The colons in an IPv6 address such as [::1] do not introduce a port.
+        Some((name, _)) if !host.ends_with(']') => name,
+        _ => host,
+    };
     let address = name.trim_matches(['[', ']']).parse::<IpAddr>();
     let is_ours = name == "localhost"
         || address.is_ok_and(|address| address.is_loopback() || !is_on_loopback);

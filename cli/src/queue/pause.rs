@@ -55,18 +55,19 @@ pub(super) async fn pause(options: &PauseOptions) -> CommandResult {
     let for_ms = options.length.map(|length| Integer(duration::to_ms(length)));
     let body = api::to_json(&PauseQueue { for_ms });
     let message = format!("The queue {} is paused.", options.queue);
-    change(&options.cluster, &options.queue, ("pause", &body), &message).await
+    change(&options.cluster, &options.queue, "pause", &body, &message).await
 }
 
 pub(super) async fn resume(options: &ResumeOptions) -> CommandResult {
     let message = format!("The queue {} is no longer paused.", options.queue);
-    change(&options.cluster, &options.queue, ("resume", ""), &message).await
+    change(&options.cluster, &options.queue, "resume", "", &message).await
 }
 
 async fn change(
     cluster: &ClusterOptions,
     queue: &str,
-    (action, body): (&str, &str),
+    action: &str,
+    body: &str,
     message: &str,
 ) -> CommandResult {
     let path = format!("/queues/{}/{action}", encode(queue));

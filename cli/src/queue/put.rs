@@ -302,7 +302,8 @@ fn is_reformatted_json(payload: &str) -> bool {
     let plain = payload.replace(['\u{201c}', '\u{201d}', '\u{201e}'], "\"");
     let plain = plain.replace(['\u{a0}', '\u{202f}'], " ");
     plain != payload
-        && serde_json::from_str::<Value>(&plain).is_ok_and(|it| it.is_object() || it.is_array())
+        && serde_json::from_str::<Value>(&plain)
+            .is_ok_and(|json| json.is_object() || json.is_array())
         && serde_json::from_str::<Value>(payload).is_err()
 }
 

@@ -107,8 +107,9 @@ mod tests {
     fn windows_lists_each_command_of_the_servers_with_its_summary() {
         let root = ServerCommand::augment_subcommands(Command::new("archipel"));
         let visible = root.get_subcommands().filter(|command| !command.is_hide_set());
-        let rows: Vec<_> =
-            visible.map(|it| (it.get_name(), it.get_about().unwrap().to_string())).collect();
+        let rows: Vec<_> = visible
+            .map(|command| (command.get_name(), command.get_about().unwrap().to_string()))
+            .collect();
         assert_eq!(rows, COMMANDS.map(|(name, summary)| (name, summary.to_owned())));
     }
 }

@@ -104,9 +104,11 @@ fn arguments(spec: OptionSpec) -> impl Iterator<Item = Arg> {
     };
     let opposite = opposite_of(name);
     // Clients are only scripted on request, so that opposite changes nothing.
-    let option = match opposite.filter(|_| name != "scripted-clients") {
-        Some(opposite) => option.help(format!("{help}; the opposite is --{opposite}")),
-        None => option.help(help),
+    let option = match opposite {
+        Some(opposite) if name != "scripted-clients" => {
+            option.help(format!("{help}; the opposite is --{opposite}"))
+        }
+        _ => option.help(help),
     };
     let opposite = opposite.map(|opposite| switch(opposite).hide(true).conflicts_with(name));
     let former = former_name.map(|former| named(former).hide(true).conflicts_with(name));

@@ -157,18 +157,18 @@ async fn measure_replication_delay(
 ) -> CommandResult<Duration> {
     let mut writer = connect(cluster, &pair.leader).await?;
     let mut reader = connect(cluster, &pair.follower).await?;
-    probe.write(&mut writer, (cluster, &pair.leader)).await?;
+    probe.write(&mut writer, cluster, &pair.leader).await?;
     // A linearizable read ensures that the other node has the first value.
     let path = format!("/key/{}", encode(&probe.key));
-    exchange(&mut reader, (cluster, &pair.follower), &Request::get(&path), "").await?;
-    probe.write(&mut writer, (cluster, &pair.leader)).await?;
+    exchange(&mut reader, cluster, &pair.follower, &Request::get(&path), "").await?;
+    probe.write(&mut writer, cluster, &pair.leader).await?;
     let written = Instant::now();
     let path = format!("{path}?consistency=eventual");
     let mut replication_delay = Duration::ZERO;
     loop {
         let sent_at = Instant::now();
-        let node = (cluster, &pair.follower);
-        let response = exchange(&mut reader, node, &Request::get(&path), "").await?;
+        let response =
+            exchange(&mut reader, cluster, &pair.follower, &Request::get(&path), "").await?;
         if value_of(&response.body) == 1 {
             return Ok(replication_delay);
         }
@@ -192,8 +192,8 @@ async fn measure_reads(
     let mut last = 0;
     let request = async || {
         let headers = if last > 0 { format!("x-seen: {last}\r\n") } else { String::new() };
-        let node = (cluster, &pair.follower);
-        let response = exchange(&mut reader, node, &Request::get(&path), &headers).await?;
+        let response =
+            exchange(&mut reader, cluster, &pair.follower, &Request::get(&path), &headers).await?;
         last = response.revision.unwrap_or(last);
         Ok(value_of(&response.body))
     };
@@ -211,7 +211,7 @@ async fn measure_writes(
     let path = format!("/key/{}?ack={ack}", encode(&probe.key));
     let write = async || {
         let request = Request { method: "PUT", path: &path, body: "0" };
-        exchange(&mut writer, (cluster, &pair.leader), &request, "").await?;
+        exchange(&mut writer, cluster, &pair.leader, &request, "").await?;
         Ok(Value::Null)
     };
     probe.measure(duration, write).await

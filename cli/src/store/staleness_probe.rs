@@ -100,7 +100,8 @@ pub(super) async fn connect(cluster: &Cluster, node: &NodeAddress) -> CommandRes
 /// Sends a request over a connection. A response without success is an error.
 pub(super) async fn exchange(
     connection: &mut Connection,
-    (cluster, node): (&Cluster, &NodeAddress),
+    cluster: &Cluster,
+    node: &NodeAddress,
     request: &Request<'_>,
     headers: &str,
 ) -> CommandResult<Response> {
@@ -134,7 +135,7 @@ impl StalenessProbe {
     ) -> CommandResult<()> {
         let mut connection = connect(cluster, leader).await?;
         loop {
-            self.write(&mut connection, (cluster, leader)).await?;
+            self.write(&mut connection, cluster, leader).await?;
             sleep(WRITE_PAUSE).await;
         }
     }
@@ -143,12 +144,13 @@ impl StalenessProbe {
     pub(super) async fn write(
         &self,
         connection: &mut Connection,
-        node: (&Cluster, &NodeAddress),
+        cluster: &Cluster,
+        node: &NodeAddress,
     ) -> CommandResult<()> {
         let number = self.written_at.borrow().len().to_string();
         let path = format!("/key/{}", encode(&self.key));
         let request = Request { method: "PUT", path: &path, body: &number };
-        exchange(connection, node, &request, "").await?;
+        exchange(connection, cluster, node, &request, "").await?;
         self.written_at.borrow_mut().push(Instant::now());
         Ok(())
     }

@@ -23,9 +23,9 @@ impl Certificates {
     /// Opens the authority in the cluster's folder, or creates it.
     pub(crate) fn of(folder: &ClusterFolder) -> CommandResult<Self> {
         let authority_folder = AuthorityFolder::open(&folder.path().join("certs"))?;
-        let client_certificate = authority_folder.for_user(NAME, VALID_DAYS)?;
-        let entry = EntryOptions::from_files(authority_folder.authority_file(), client_certificate)
-            .entry()?;
+        let (cert, key) = authority_folder.for_user(NAME, VALID_DAYS)?;
+        let entry =
+            EntryOptions::from_files(authority_folder.authority_file(), cert, key).entry()?;
         Ok(Self { authority_folder, entry })
     }
 

@@ -40,7 +40,8 @@ impl ClusterPorts {
         let peer = peer.unwrap_or_else(|| client.saturating_add(PEER_PORT_OFFSET));
         let default = system.native_port_for(client).filter(|port| *port <= LAST_FIRST_PORT);
         let has_native = system.spec().native_protocol.is_some();
-        Self { client, peer, native: native.or(default).filter(|_| has_native) }
+        let native = if has_native { native.or(default) } else { None };
+        Self { client, peer, native }
     }
 
     /// The ports of a node; the first one has the index 0.

@@ -105,7 +105,7 @@ impl Supervisor {
     /// True if a node serves clients in a new process, never will, or was stopped by somebody.
     fn is_back(&self, node: usize, old: Option<u32>) -> bool {
         let process = &self.processes[node];
-        let health = self.healths[node].as_ref().filter(|_| process.process_id() != old);
+        let health = if process.process_id() == old { None } else { self.healths[node].as_ref() };
         let serves = health.is_some_and(|health| match &*health.role {
             "leader" | LEADERLESS_ROLE => true,
             "follower" => self.leader.is_some(),
@@ -118,7 +118,7 @@ impl Supervisor {
     /// Asks the cluster for another leader. If it has users, this process may not do that, and the leader stays.
     async fn transfer_leadership(&self, to: &str) {
         let addresses = (0..self.processes.len()).map(|node| self.address(node)).collect();
-        let entry = self.certificates.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
+        let entry = self.certificates.as_ref().map(|tls| tls.entry.clone()).unwrap_or_default();
         let cluster =
             Cluster::new(addresses).with_connect_options(entry).with_timeout(TRANSFER_TIMEOUT);
         let body = api::to_json(&Transfer { to: Some(to.to_owned()) });

@@ -151,8 +151,10 @@ impl OwnNodes {
 
     fn describe(&self, system: &str, node: u16, folder: &Path) -> OwnNode {
         let peer = |peer: u16| {
-            let port =
-                self.links.get(&(node, peer)).map_or_else(|| self.peer_port(peer), |it| it.port);
+            let port = self
+                .links
+                .get(&(node, peer))
+                .map_or_else(|| self.peer_port(peer), |link| link.port);
             format!("node{}={}/{port}", peer + 1, self.address(peer))
         };
         let peers: Vec<String> = (0..self.count).filter(|peer| *peer != node).map(peer).collect();

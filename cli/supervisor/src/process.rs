@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use command::exit::ERROR_PREFIX;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 /// The delay before the first restart. It doubles with each further one.
@@ -218,7 +219,7 @@ impl Process {
         file.read_to_end(&mut bytes).ok()?;
         let text = String::from_utf8_lossy(&bytes);
         let last = text.lines().rfind(|line| !line.trim().is_empty())?;
-        last.strip_prefix("archipel: ").map(str::to_owned)
+        last.strip_prefix(ERROR_PREFIX).map(str::to_owned)
     }
 }
 

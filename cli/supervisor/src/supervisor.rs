@@ -135,13 +135,15 @@ impl Supervisor {
                 self.check_process(index)?;
             }
             // A paused node does not respond, so the loop does not wait for the responses.
-            if let Some(finished) = health_check.take_if(|it| it.is_finished()) {
+            if let Some(finished) = health_check.take_if(|check| check.is_finished()) {
                 // The status may be that of a process that has ended since.
                 let healths = finished.await.unwrap_or_else(|_| vec![None; self.processes.len()]);
-                let current = self.processes.iter().map(|it| it.process_id().map(u64::from));
+                let current =
+                    self.processes.iter().map(|process| process.process_id().map(u64::from));
                 let healths = healths.into_iter().zip(current);
-                let healths = healths
-                    .map(|(health, id)| health.filter(|it: &Health| Some(it.process_id) == id));
+                let healths = healths.map(|(health, id)| {
+                    health.filter(|health: &Health| Some(health.process_id) == id)
+                });
                 self.update_health(healths.collect())?;
                 self.advance_links_switch().await;
             }
@@ -157,7 +159,7 @@ impl Supervisor {
     fn query_health(&self) -> JoinHandle<Vec<Option<Health>>> {
         let addresses: Vec<String> =
             (0..self.processes.len()).map(|index| self.address(index)).collect();
-        let entry = self.certificates.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
+        let entry = self.certificates.as_ref().map(|tls| tls.entry.clone()).unwrap_or_default();
         tokio::spawn(async move { health::query_all(&addresses, &entry).await })
     }
 
@@ -306,7 +308,7 @@ impl Supervisor {
         let error = end.error.clone().unwrap_or_default();
         let has_run = self.folder.is_initialized(&name);
         let could_not_start =
-            [Exit::Usage, Exit::TemporaryFailure].iter().any(|it| end.code == Some(*it as i32));
+            [Exit::Usage, Exit::TemporaryFailure].iter().any(|exit| end.code == Some(*exit as i32));
         if could_not_start && !has_run {
             return Err(CommandError::usage(format!("{name} cannot start. {error}")));
         }
@@ -363,7 +365,8 @@ impl Supervisor {
         for (index, health) in healths.iter().enumerate() {
             let process = &self.processes[index];
             let process_id = process.process_id().map(u64::from);
-            let Some(health) = health.as_ref().filter(|it| Some(it.process_id) == process_id)
+            let Some(health) =
+                health.as_ref().filter(|health| Some(health.process_id) == process_id)
             else {
                 continue;
             };
@@ -460,8 +463,8 @@ fn start_controls(
     let names = (1..=folder.nodes()).map(|number| format!("node{number}")).collect();
     let cluster_state =
         ClusterState::new(folder.system().name().to_owned(), names, Arc::clone(links));
-    let ports = (0..folder.nodes()).map(|it| folder.ports().of_node(it).client).collect();
-    let entry = certificates.map(|it| it.entry.clone()).unwrap_or_default();
+    let ports = (0..folder.nodes()).map(|node| folder.ports().of_node(node).client).collect();
+    let entry = certificates.map(|tls| tls.entry.clone()).unwrap_or_default();
     let address = address.unwrap_or(CONTROLS_ADDRESS);
     Controls::start(address, folder.path(), cluster_state, ports, entry).map_err(|error| {
         let message = format!("The controls for faults cannot be started at {address}: {error}.");

@@ -35,7 +35,7 @@ pub(crate) struct NodeRow {
 impl NodeRow {
     /// The status of a node that runs and responds.
     pub(crate) fn running(&self) -> Option<&Health> {
-        self.health.as_ref().filter(|_| self.state() == "running")
+        if self.state() == "running" { self.health.as_ref() } else { None }
     }
 
     /// The state of the process, for people and programs.
@@ -260,7 +260,8 @@ fn program() -> String {
         return invocation.words.clone();
     }
     let path = env::current_exe().unwrap_or_else(|_| "archipel".into());
-    let same = |folder: PathBuf| folder.join("archipel").canonicalize().is_ok_and(|it| it == path);
+    let same =
+        |folder: PathBuf| folder.join("archipel").canonicalize().is_ok_and(|found| found == path);
     if env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(same) {
         return "archipel".to_owned();
     }

@@ -40,8 +40,8 @@ fn controls(browser: &mut Browser) -> Vec<(String, String)> {
     let text = |node: &Value, field: &str| node[field]["value"].as_str().unwrap_or("").to_owned();
     let can_be_reached = |node: &&Value| {
         let properties = node["properties"].as_array().into_iter().flatten();
-        let mut focusable = properties.filter(|it| it["name"] == "focusable");
-        node["ignored"] == false && focusable.any(|it| it["value"]["value"] == true)
+        let mut focusable = properties.filter(|property| property["name"] == "focusable");
+        node["ignored"] == false && focusable.any(|property| property["value"]["value"] == true)
     };
     let nodes = tree["nodes"].as_array().unwrap().iter().filter(can_be_reached);
     nodes.map(|node| (text(node, "role"), text(node, "name"))).collect()
@@ -49,7 +49,7 @@ fn controls(browser: &mut Browser) -> Vec<(String, String)> {
 
 fn announcements(browser: &mut Browser) -> Vec<String> {
     let received = browser.evaluate("heard.splice(0)");
-    received.as_array().unwrap().iter().map(|it| it.as_str().unwrap().to_owned()).collect()
+    received.as_array().unwrap().iter().map(|text| text.as_str().unwrap().to_owned()).collect()
 }
 
 #[test]

@@ -22,7 +22,9 @@ fn kill_leader(cluster: &mut Cluster) -> usize {
         let leader = &cluster.nodes[cluster.wait_for_leader()];
         leader.pause();
         let mut others = cluster.nodes.iter().filter(|node| node.name != leader.name);
-        if !others.all(|node| node.status().is_some_and(|it| it["leader"]["name"] == leader.name)) {
+        if !others
+            .all(|node| node.status().is_some_and(|status| status["leader"]["name"] == leader.name))
+        {
             leader.resume();
             return None;
         }
@@ -91,7 +93,7 @@ fn the_page_of_a_cluster_shows_why_it_has_a_new_leader() {
     let killed = kill_leader(&mut cluster);
     let survivor = &cluster.nodes[(killed + 1) % 3];
     let [killed, elected] =
-        [killed, cluster.wait_for_leader()].map(|it| cluster.nodes[it].name.clone());
+        [killed, cluster.wait_for_leader()].map(|node| cluster.nodes[node].name.clone());
     write(&cluster, "dora");
     open(&mut browser, survivor);
     click(&mut browser, "#what-happened");

@@ -275,7 +275,10 @@ fn a_figure_draws_the_story_of_its_page_and_nothing_else() {
     }
     browser.wait_for("!document.querySelector('#stage .leader')");
     let text = read(&mut browser, "body");
-    assert!(!["would vote", "pre-", "no-op", "entry"].iter().any(|it| text.contains(it)), "{text}");
+    assert!(
+        !["would vote", "pre-", "no-op", "entry"].iter().any(|term| text.contains(term)),
+        "{text}"
+    );
 }
 
 #[test]

@@ -39,7 +39,9 @@ impl Controls {
     }
 
     pub(super) fn wait_for_state(&self, process: usize, state: &str) -> Value {
-        wait_for(state, || Some(self.processes().remove(process)).filter(|it| it["state"] == state))
+        wait_for(state, || {
+            Some(self.processes().remove(process)).filter(|report| report["state"] == state)
+        })
     }
 
     /// Sends a request to a node as soon as it runs, and returns the status and the body.
@@ -49,7 +51,10 @@ impl Controls {
     }
 
     pub(super) fn process_ids(&self) -> Vec<u32> {
-        self.processes().iter().map(|it| it["processId"].as_u64().unwrap() as u32).collect()
+        self.processes()
+            .iter()
+            .map(|process| process["processId"].as_u64().unwrap() as u32)
+            .collect()
     }
 }
 

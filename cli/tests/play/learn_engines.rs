@@ -94,7 +94,8 @@ fn assert_same_as_in_node(title: &str, files: &BTreeMap<&str, &str>, result: &Va
     }
     let real = harness::run(node().arg(folder.join("main.ts")));
     let error = real.stderr.lines().find(|line| line.contains("Error: "));
-    let line = real.stderr.lines().find_map(|it| it.split_once("main.ts:")?.1.parse::<u32>().ok());
+    let line =
+        real.stderr.lines().find_map(|line| line.split_once("main.ts:")?.1.parse::<u32>().ok());
     let in_page = json!([result["output"], result["end"]["error"][0], result["end"]["lines"][0]]);
     assert_eq!(in_page, json!([real.stdout, error, line]), "{title}: {result}");
 }

@@ -51,7 +51,9 @@ fn after_a_rehearsal_the_handout_has_the_whole_starter_and_no_answer() {
 fn each_lesson_plan_fits_on_one_sheet() {
     let course = Course::start();
     let mut browser = Browser::start();
-    for (session, language) in sessions().iter().flat_map(|it| Language::ALL.map(|own| (it, own))) {
+    for (session, language) in
+        sessions().iter().flat_map(|session| Language::ALL.map(|own| (session, own)))
+    {
         let page = format!("{}/sessions/{:02}-plan.html", language.tag(), session.number);
         course.open(&mut browser, &page);
         // As narrow as A4 and as short as Letter, in inches.
@@ -71,7 +73,8 @@ fn the_lesson_plans_quote_what_the_check_says() {
         let files = vec![(file.to_owned(), fs::read(labs.join(lab).join(file)).unwrap())];
         let source = LabFolder { name: lab.clone(), path: lab.clone(), files };
         let mistakes = Lab::named(lab).unwrap().mistakes(&source).unwrap();
-        let mistake = mistakes.iter().find(|it| it.patch.name == *id && it.rule == *rule);
+        let mistake =
+            mistakes.iter().find(|mistake| mistake.patch.name == *id && mistake.rule == *rule);
         let mistake = mistake.unwrap_or_else(|| panic!("{lab} has no \"{id}\" that breaks {rule}"));
         let folder = Folder::new("mistake");
         let command = |line: String| {

@@ -240,7 +240,8 @@ fn no_request_reaches_a_path_outside_the_folders_of_the_labs() {
     let file = outside.join("main.py");
     let check = json!({ "ask": "check", "lab": "echo", "language": "Python", "file": file });
     let mut fields = program("echo", "changed", &Value::Null);
-    (fields["id"], fields["request"]) = ("a".into(), check);
+    fields["id"] = "a".into();
+    fields["request"] = check;
     for action in ["read", "write", "start"] {
         let (status, body) = learn.post(action, &fields);
         assert!(status == 400 && body.contains("Rename one of them"), "{action}: {body}");

@@ -456,7 +456,8 @@ fn firefox_runs_a_lab_in_each_language() {
     let site = Site::start();
     let mut firefox = Firefox::start();
     let lab = named("pay-once");
-    let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| code(lab, it, Version::Solution));
+    let [python, typescript] =
+        CodeLanguage::IN_BOOK.map(|language| code(lab, language, Version::Solution));
     let checks = [
         ("python", "Python", python),
         ("typescript", "TypeScript", format!("{typescript}const word = 'await'; // a new Promise")),

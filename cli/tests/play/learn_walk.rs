@@ -6,7 +6,7 @@
 
 use std::{env, fs};
 
-use harness::wait_for;
+use harness::wait_until;
 use kernel::Rng;
 use labs::CodeLanguage;
 use serde_json::json;
@@ -85,8 +85,10 @@ impl<B: Driver> Walk<B> {
             }
             13 | 14 => {
                 let tab = &mut self.tabs[self.current];
-                tab.language =
-                    CodeLanguage::IN_BOOK.into_iter().find(|it| *it != tab.language).unwrap();
+                tab.language = CodeLanguage::IN_BOOK
+                    .into_iter()
+                    .find(|language| *language != tab.language)
+                    .unwrap();
                 self.choose_language();
                 "other language"
             }
@@ -205,14 +207,16 @@ impl<B: Driver> Walk<B> {
         let script =
             format!("[learner.read(), learner.versions('.unsaved'), localStorage[{key}]].join()");
         let main = format!("main.{}", language.extension());
-        wait_for("all lines of this tab", || {
+        wait_until("all lines of this tab", || {
             let mut texts = self.browser.evaluate(&script).as_str().unwrap().to_owned();
             for folder in ["echo".to_owned(), format!("echo-{}", language.tag())] {
                 texts.extend(fs::read_to_string(self.learn.path(&folder).join(&main)));
             }
-            let mut own =
-                self.lines.iter().filter(|it| it.tab == self.current && it.language == language);
-            own.all(|line| texts.contains(&line.text)).then_some(())
+            let mut own = self
+                .lines
+                .iter()
+                .filter(|line| line.tab == self.current && line.language == language);
+            own.all(|line| texts.contains(&line.text))
         });
     }
 }

@@ -48,7 +48,8 @@ fn the_page_of_a_simulated_run_steps_through_its_events() {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_of_a_history_shows_the_operation_that_no_order_explains() {
     let folder = Folder::new("history-page");
-    let (history, page) = (folder.join("history.jsonl"), folder.join("history.html"));
+    let history = folder.join("history.jsonl");
+    let page = folder.join("history.html");
     fs::write(&history, STALE_READ).unwrap();
     assert_eq!(run(archipel().arg("check").arg(&history)).code, Some(1));
     let mut browser = open_file(&page);

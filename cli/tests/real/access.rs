@@ -313,7 +313,10 @@ fn login_responses_do_not_reveal_which_users_exist() {
 #[ignore = "measures time: `cargo xtask soak` runs it"]
 fn benchmark_login_times_do_not_reveal_which_users_exist() {
     let [known, others @ ..] = fail_logins(5).map(|(time, _)| time);
-    assert!(others.iter().all(|it| *it * 3 > known && known * 3 > *it), "{others:?} and {known:?}");
+    assert!(
+        others.iter().all(|other| *other * 3 > known && known * 3 > *other),
+        "{others:?} and {known:?}"
+    );
 }
 
 #[test]
@@ -400,7 +403,7 @@ fn nodes_without_client_certificates_join_and_restart() {
             nodes
                 .ask_one(&nodes.addresses()[0], &request, TIMEOUT)
                 .await
-                .map_err(|it| it.to_string())
+                .map_err(|error| error.to_string())
         })
     };
     let mut first = node("node1", port, &["--require-client-certs"]);
@@ -426,7 +429,8 @@ fn nodes_without_client_certificates_join_and_restart() {
         ("/v3/cluster/member/remove", r#"{"ID":"7"}"#, 404),
         ("/v3/maintenance/transfer-leadership", r#"{"targetID":"7"}"#, 412),
     ] {
-        let reply = wait_for(path, || curl("node1", path, body).ok().filter(|it| it.status < 500));
+        let reply =
+            wait_for(path, || curl("node1", path, body).ok().filter(|reply| reply.status < 500));
         assert_eq!(reply.status, expected, "{path}: {}", reply.body);
     }
     let refused = run(&["kv", "get", "a", "--cluster", &cluster, "--cacert", &at("ca.crt")]);
@@ -443,7 +447,7 @@ fn a_token_is_valid_until_its_user_changes_and_cannot_create_another() {
     let over_http = format!("authorization: Bearer {}\r\n", login["token"].as_str().unwrap());
     let tokens = [over_http, bearer(port, "ann", PASSWORD)];
     let statuses =
-        |port| tokens.each_ref().map(|it| request(port, it, "GET", "/kv/ann", "").status);
+        |port| tokens.each_ref().map(|token| request(port, token, "GET", "/kv/ann", "").status);
     let root = bearer(port, "root", ROOT_PASSWORD);
     let change = |path: &str, body: &str| {
         let response = request(port, &root, "POST", &format!("/v3/auth/{path}"), body);

@@ -34,7 +34,7 @@ fn wait_until_fenced(node: &Node) {
 /// The doctor's report, once it has this text.
 fn doctor_reports(addresses: &str, text: &str) -> String {
     wait_for(text, || {
-        Some(run(&["doctor", "--cluster", addresses]).stdout).filter(|it| it.contains(text))
+        Some(run(&["doctor", "--cluster", addresses]).stdout).filter(|output| output.contains(text))
     })
 }
 
@@ -119,7 +119,7 @@ fn a_founder_that_serves_gives_way_to_three_of_five_earlier_voters_but_not_to_tw
     let voters = |status: Value| {
         status["members"]
             .as_array()
-            .map(|all| all.iter().filter(|it| it["part"] == "voter").count())
+            .map(|all| all.iter().filter(|member| member["part"] == "voter").count())
     };
     wait_until("all nodes list five voters", || {
         (0..5).all(|index| cluster.status(index).and_then(voters) == Some(5))
@@ -129,7 +129,7 @@ fn a_founder_that_serves_gives_way_to_three_of_five_earlier_voters_but_not_to_tw
     start(&mut cluster, &[0]);
     cluster.nodes[1..3].iter_mut().for_each(Node::start);
     wait_until("both strays are refused", || {
-        let conflicts = |it: Value| it["bootstrap"]["conflicts"].as_array().map(Vec::len);
+        let conflicts = |status: Value| status["bootstrap"]["conflicts"].as_array().map(Vec::len);
         cluster.status(0).and_then(conflicts) == Some(2)
     });
     assert_eq!(cluster.status(0).unwrap()["bootstrap"]["state"], "serving");

@@ -9,7 +9,7 @@ use crate::real::{
 };
 
 /// Sends a request that must succeed, and returns the body of its response.
-fn ask(port: u16, user: &str, (method, path): (&str, &str), body: &Value) -> Value {
+fn ask(port: u16, user: &str, method: &str, path: &str, body: &Value) -> Value {
     let response = request(port, user, method, path, &body.to_string());
     assert_eq!(response.status, 200, "{method} {path}: {}", response.text);
     assert_eq!(response.header("x-context").is_some(), response.body["context"].is_string());
@@ -27,7 +27,7 @@ fn a_user_who_may_only_write_is_shown_nothing() {
     let (_node, port) = start_node("dynamo", &["--users", &file]);
     let [eve, ann] = ["eve", "ann"].map(|user| auth_header(user, PASSWORD));
     let field = |name: &str| json!({ "fields": { name: { "counter": { "add": 1 } } } });
-    for (route, shown, of_ann, of_eve) in [
+    for ((method, path), shown, of_ann, of_eve) in [
         (("PUT", "/key/secret"), "value", json!({ "value": "a" }), json!({ "value": "e" })),
         (
             ("POST", "/set/secret"),
@@ -38,18 +38,18 @@ fn a_user_who_may_only_write_is_shown_nothing() {
         (("POST", "/counter/secret"), "value", json!({ "add": 7 }), json!({ "add": 0 })),
         (("POST", "/map/secret"), "fields", field("a"), field("e")),
     ] {
-        let body = ask(port, &ann, route, &of_ann);
+        let body = ask(port, &ann, method, path, &of_ann);
         assert!(body.get(shown).is_some() && body["context"].is_string(), "{body}");
-        let body = ask(port, &eve, route, &of_eve);
+        let body = ask(port, &eve, method, path, &of_eve);
         assert_eq!(body, json!({ "key": "secret", "context": null, "nodes": body["nodes"] }));
-        assert_eq!(ask(port, &eve, ("DELETE", route.1), &json!({}))["context"], Value::Null);
+        assert_eq!(ask(port, &eve, "DELETE", path, &json!({}))["context"], Value::Null);
     }
 }
 
 #[test]
 fn the_context_of_a_deletion_covers_nothing_that_remains() {
     let (_node, port) = start_node("dynamo", &[]);
-    let send = |method, body| ask(port, "", (method, "/key/color"), &body);
+    let send = |method, body| ask(port, "", method, "/key/color", &body);
     let red = send("PUT", json!({ "value": "red" }));
     send("PUT", json!({ "value": "blue" }));
     let deletion = send("DELETE", json!({ "context": red["context"] }));
@@ -63,7 +63,7 @@ fn a_deletion_removes_exactly_the_additions_that_its_context_has_seen() {
     let (_node, port) = start_node("dynamo", &[]);
     let format = || request(port, "", "GET", "/status", "").body["format"]["writes"].as_u64();
     wait_until("format 10", || format() >= Some(10));
-    let send = |method, body| ask(port, "", (method, "/counter/apples"), &body);
+    let send = |method, body| ask(port, "", method, "/counter/apples", &body);
     let responses: Vec<Value> = (0..50).map(|_| send("POST", json!({ "add": 1 }))).collect();
     for seen in [10, 16, 17, 40] {
         send("DELETE", json!({ "context": responses[seen - 1]["context"] }));

@@ -16,7 +16,7 @@ const SERVICE_LINK: (&str, &str) = ("ARCHIPEL_PORT", "tcp://192.0.2.1:3000");
 fn files(folder: &str, prefix: &str) -> BTreeMap<String, String> {
     let entries =
         folder_listing::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder));
-    let names = entries.unwrap().map(Result::unwrap).map(|it| (it.file_name(), it.path()));
+    let names = entries.unwrap().map(Result::unwrap).map(|entry| (entry.file_name(), entry.path()));
     let names = names.map(|(name, path)| (name.into_string().unwrap(), path));
     let names = names.filter(|(name, _)| name.starts_with(prefix));
     names.map(|(name, path)| (name, fs::read_to_string(path).unwrap())).collect()
@@ -63,7 +63,7 @@ impl Pods {
         let mut command = archipel();
         command.envs([SERVICE_LINK]);
         let variables =
-            nested(document, "env:").iter().map(|it| it.trim()).collect::<Vec<_>>().join(" ");
+            nested(document, "env:").iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ");
         for variable in variables.split("- name: ").skip(1) {
             let (key, value) = variable.trim().split_once(' ').unwrap();
             let value = match value.strip_prefix("value: ") {
@@ -140,7 +140,7 @@ fn nodes_without_a_leader_run_with_the_arguments_and_the_environment_of_their_ma
 #[test]
 fn all_pods_turn_service_links_off() {
     for (name, manifest) in files("deploy", "kubernetes") {
-        let count = |line: &str| manifest.lines().filter(|it| it.trim() == line).count();
+        let count = |line: &str| manifest.lines().filter(|other| other.trim() == line).count();
         assert_eq!(count("enableServiceLinks: false"), count("containers:"), "{name}");
     }
 }
@@ -181,7 +181,7 @@ fn each_compose_file_builds_an_image_once_and_has_services_of_its_own() {
 fn commands_that_read_the_folder_of_the_unit_have_the_permission() {
     for (name, page) in files("docs/deploy", "") {
         let commands = page.lines().flat_map(|line| line.split('`'));
-        for command in commands.filter(|it| it.contains("--dir /var/lib/archipel")) {
+        for command in commands.filter(|command| command.contains("--dir /var/lib/archipel")) {
             assert!(!command.starts_with("archipel "), "{name} lacks sudo: {command}");
         }
     }
@@ -201,7 +201,8 @@ fn ports_are_published_on_loopback_unless_the_variable_says_otherwise() {
         assert_eq!(text.contains("--system, chat"), text.contains("--require-root"), "{name}");
     }
     for (name, manifest) in files("deploy", "kubernetes") {
-        let rules = nested(&manifest, "ingress:").into_iter().filter(|it| it.starts_with("    -"));
+        let rules =
+            nested(&manifest, "ingress:").into_iter().filter(|line| line.starts_with("    -"));
         rules.for_each(|rule| assert_eq!(rule.trim(), "- from:", "{name} admits every pod"));
     }
 }

@@ -19,7 +19,8 @@ fn doctor(args: &[&str]) -> (i32, Vec<String>) {
 }
 
 /// Ignores slow disks, which any busy machine may have.
-fn without_slow((exit, mut codes): (i32, Vec<String>)) -> (i32, Vec<String>) {
+fn doctor_ignoring_slow_disks(args: &[&str]) -> (i32, Vec<String>) {
+    let (exit, mut codes) = doctor(args);
     let is_slow = codes.iter().any(|code| code == "slow-disk");
     codes.retain(|code| code != "slow-disk");
     (if is_slow && codes.is_empty() { 0 } else { exit }, codes)
@@ -31,24 +32,24 @@ fn a_healthy_cluster_a_missing_node_and_a_lost_majority_are_told_apart() {
     let nodes = Cluster::start("doctor", 3, &[]);
     let cluster = nodes.addresses();
     wait_until("nothing is wrong", || {
-        without_slow(doctor(&["--cluster", &cluster])) == (0, vec![])
+        doctor_ignoring_slow_disks(&["--cluster", &cluster]) == (0, vec![])
     });
     nodes.nodes[2].pause();
     let third = wait_for("it is missed", || {
-        let found = without_slow(doctor(&["--cluster", &cluster]));
+        let found = doctor_ignoring_slow_disks(&["--cluster", &cluster]);
         (found.1 == ["unreachable"]).then_some(found.0)
     });
     assert_eq!(third, 7, "the cluster serves");
     nodes.nodes[1].pause();
     wait_until("the majority is missed", || {
-        let found = without_slow(doctor(&["--cluster", &cluster]));
+        let found = doctor_ignoring_slow_disks(&["--cluster", &cluster]);
         found == (3, ["no-majority", "unreachable", "unreachable"].map(str::to_owned).to_vec())
             || found
                 == (3, ["unreachable", "unreachable", "no-majority"].map(str::to_owned).to_vec())
     });
     nodes.nodes[1..].iter().for_each(harness::Node::resume);
     wait_until("nothing is wrong again", || {
-        without_slow(doctor(&["--cluster", &cluster])) == (0, vec![])
+        doctor_ignoring_slow_disks(&["--cluster", &cluster]) == (0, vec![])
     });
 }
 
@@ -60,10 +61,10 @@ fn damaged_tables_that_were_set_aside_are_found_in_the_folder() {
     let cluster = port.to_string();
     let text = dir.display().to_string();
     let args = ["--cluster", &cluster, "--dir", &text];
-    wait_until("nothing is wrong", || without_slow(doctor(&args)) == (0, vec![]));
+    wait_until("nothing is wrong", || doctor_ignoring_slow_disks(&args) == (0, vec![]));
     fs::write(dir.join("tables/7.damaged"), "x").unwrap();
     fs::write(dir.join("last-inputs-3.replay"), "x").unwrap();
-    let found = without_slow(doctor(&args));
+    let found = doctor_ignoring_slow_disks(&args);
     assert_eq!(found, (6, vec!["damaged-data".to_owned(), "broken-assertion".to_owned()]));
     assert_eq!(run(&["doctor", "--dir", "/nowhere"]).code, Some(2));
 }

@@ -73,7 +73,7 @@ pub(super) fn isolate_leader(folder: &Folder, up: &Up) {
     assert_eq!(state["cutLinks"].as_array().map(Vec::len), Some(4), "{state}");
     let new = wait_for("another node leads", || {
         let others = up.ports().filter(|port| *port != old);
-        others.map(|port| (port, status(port))).find(|(_, it)| it["role"] == "leader")
+        others.map(|port| (port, status(port))).find(|(_, status)| status["role"] == "leader")
     });
     assert!(new.1["term"].as_u64() > before["term"].as_u64());
     put_key(new.0, "foo", "x");

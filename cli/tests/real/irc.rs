@@ -1,6 +1,6 @@
 //! Private messages over IRC, including the differences from other servers that `docs/chat.md` lists.
 
-use harness::wait_for;
+use harness::wait_until;
 
 use super::{
     cluster::start_node,
@@ -14,9 +14,9 @@ fn the_echo_and_the_history_of_a_private_message_spell_its_recipient_as_that_use
     let mut ada = IrcClient::connect_as(port, "Ada", "");
     ada.send("CAP REQ :echo-message batch server-time draft/chathistory");
     let mut lines = ada.send("PRIVMSG bob :lunch?");
-    wait_for("the echo", || {
+    wait_until("the echo", || {
         lines += &ada.send("");
-        lines.contains("lunch?").then_some(())
+        lines.contains("lunch?")
     });
     assert!(lines.contains(" PRIVMSG BoB :lunch?"), "{lines}");
     let history = ada.send("CHATHISTORY LATEST bob * 9");
@@ -27,9 +27,9 @@ fn the_echo_and_the_history_of_a_private_message_spell_its_recipient_as_that_use
     assert!(targets.contains(" TARGETS BoB "), "{targets}");
 
     let mut lines = ada.send("PRIVMSG Ada :note\r\nPRIVMSG Ada :last");
-    wait_for("both messages to oneself", || {
+    wait_until("both messages to oneself", || {
         lines += &ada.send("");
-        lines.contains(":last").then_some(())
+        lines.contains(":last")
     });
     assert_eq!(lines.matches(" PRIVMSG Ada :note").count(), 1, "{lines}");
 }

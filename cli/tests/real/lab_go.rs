@@ -105,7 +105,7 @@ fn goroutines_that_sleep_repeat_with_their_seed() {
         1,
         &["picked"],
     );
-    let repeat = told.lines().find_map(|it| it.strip_prefix("See each message:  archipel "));
+    let repeat = told.lines().find_map(|line| line.strip_prefix("See each message:  archipel "));
     assert_eq!(expect(&learner, ".", repeat.unwrap(), 1, &[]), told);
 }
 
@@ -168,10 +168,11 @@ fn hints_have_the_names_of_go() {
         ];
         let of_rules = rules.into_iter().flat_map(|rule| lab.hints_about(rule));
         for hint in lab.hints.iter().chain(of_rules) {
-            for text in Language::ALL.map(|it| CodeLanguage::Go.rename(hint.get(it))) {
+            for text in Language::ALL.map(|language| CodeLanguage::Go.rename(hint.get(language))) {
                 let spans = text.split('`').skip(1).step_by(2);
-                let mut members = spans
-                    .filter_map(|it| it.strip_prefix("node.").or_else(|| it.strip_prefix("disk.")));
+                let mut members = spans.filter_map(|word| {
+                    word.strip_prefix("node.").or_else(|| word.strip_prefix("disk."))
+                });
                 let is_of_go = |member: &str| {
                     let name = member.split('(').next().unwrap();
                     name.starts_with(char::is_uppercase) && library.contains(name)
@@ -191,7 +192,8 @@ fn hints_have_the_names_of_go() {
 #[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn each_starter_compiles_and_fails_where_its_comment_says() {
     let learner = Learner::new();
-    for (lab, expected) in labs::labs().filter_map(|it| Some((it, it.starter_failure.as_ref()?))) {
+    for (lab, expected) in labs::labs().filter_map(|lab| Some((lab, lab.starter_failure.as_ref()?)))
+    {
         let name = &lab.name;
         let line = "lab check --json";
         expect(&learner, ".", &format!("lab new {name} --go --fresh --lang fr"), 0, &[]);
@@ -229,8 +231,8 @@ fn each_solution_passes() {
     let learner = Learner::new();
     let is_due =
         |name: &str| name.starts_with("raft-") || ["echo", "pay-once", "dht"].contains(&name);
-    let solved =
-        labs::labs().filter(|it| is_due(&it.name) || it.outlined_from(CodeLanguage::Go).is_none());
+    let solved = labs::labs()
+        .filter(|lab| is_due(&lab.name) || lab.outlined_from(CodeLanguage::Go).is_none());
     for lab in harness::sweep::sample("go", solved) {
         expect(&learner, ".", &format!("lab solution {0} --go --write {0}", lab.name), 0, &[]);
         expect(&learner, &lab.name, "lab check", 0, &["You have solved"]);
@@ -241,7 +243,7 @@ fn each_solution_passes() {
 #[ignore = "needs Go: `cargo xtask ci --only course` runs it"]
 fn each_project_has_a_starter_that_compiles_and_the_queue_has_a_solution() {
     let learner = Learner::new();
-    for name in projects::projects().iter().map(|it| &it.name) {
+    for name in projects::projects().iter().map(|project| &project.name) {
         expect(&learner, ".", &format!("lab new {name} --go"), 0, &[]);
         assert!(!expect(&learner, name, "lab check", 1, &["Stage 1 is next"]).contains("compile"));
     }

@@ -77,7 +77,7 @@ fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
 #[test]
 fn the_page_is_true_for_another_language() {
     let learner = Learner::new();
-    for name in projects::projects().iter().map(|it| &it.name) {
+    for name in projects::projects().iter().map(|project| &project.name) {
         for language in ["en", "fr"] {
             let line =
                 format!("lab new {name} --lang {language} --dir {language}/{name} --command");
@@ -204,7 +204,7 @@ fn watching_checks_each_save_and_an_interrupt_leaves_no_server() {
     let hangs = "import os, time\nwith open('pid', 'w') as it: it.write(str(os.getpid()))\ntime.sleep(3600)";
     write(&learner, "queue-server/main.py", hangs);
     let pid = wait_for("the server runs", || {
-        fs::read_to_string(learner.0.join("queue-server/pid")).ok().filter(|it| !it.is_empty())
+        fs::read_to_string(learner.0.join("queue-server/pid")).ok().filter(|pid| !pid.is_empty())
     });
     run(command("kill").args(["-INT", &watch.id().to_string()])).success();
     watch.wait();

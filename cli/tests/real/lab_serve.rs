@@ -104,7 +104,7 @@ fn the_error_for_a_damaged_disk_says_what_removing_it_would_lose() {
     assert_eq!(retry(port, "PUT", "/key/a", "", "1234567").status, 200);
     node.kill();
     let mut bytes = fs::read(folder.join("disk")).unwrap();
-    let offset = bytes.windows(7).position(|it| it == b"1234567").unwrap();
+    let offset = bytes.windows(7).position(|window| window == b"1234567").unwrap();
     bytes[offset] ^= 1;
     fs::write(folder.join("disk"), bytes).unwrap();
     let mut command = archipel();

@@ -70,7 +70,7 @@ fn kill_lock_holder() -> Duration {
     assert!(processes.iter().all(|process| is_running(*process)));
     let start = Instant::now();
     first.signal(Signal::KILL);
-    wait_until("nothing runs without the lock", || !processes.iter().any(|it| is_running(*it)));
+    wait_until("nothing runs without the lock", || !processes.iter().any(|id| is_running(*id)));
     start.elapsed()
 }
 

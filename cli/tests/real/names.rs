@@ -67,7 +67,7 @@ fn a_current_variable_wins_over_its_old_name() {
     let printed =
         harness::run(command.env("NODE_ID", "old").env("ARCHIPEL_CLUSTER_TOKEN", "new")).success();
     for line in ["port = 1003", "name = \"old\"", "cluster-token = \"new\""] {
-        assert!(printed.lines().any(|it| it == line), "{line} is not in {printed}");
+        assert!(printed.lines().any(|other| other == line), "{line} is not in {printed}");
     }
 }
 

@@ -147,8 +147,12 @@ fn all_ports_of_a_cluster_can_be_chosen() {
     let options = ["--system", "store", "--peer-port", &peer, "--native-port", &native];
     let _up = Up::start_with(&options, folder.path(), port, 3, &[]);
     let members = status(port)["members"].clone();
-    let addresses: Vec<&str> =
-        members.as_array().unwrap().iter().filter_map(|it| it["peerAddress"].as_str()).collect();
+    let addresses: Vec<&str> = members
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(|member| member["peerAddress"].as_str())
+        .collect();
     for node in 5..8 {
         assert!(addresses.contains(&&*format!("127.0.0.1:{}", port + node)), "{addresses:?}");
     }
@@ -282,7 +286,9 @@ fn doctor(args: &[&str]) -> Vec<(String, String)> {
     let printed: Value = serde_json::from_str(&output.stdout).unwrap();
     let findings = printed["findings"].as_array().cloned().unwrap_or_default();
     let text = |finding: &Value, name: &str| finding[name].as_str().unwrap_or_default().to_owned();
-    let finding = |it: &Value| (text(it, "code"), text(it, "says") + " " + &text(it, "advice"));
+    let finding = |finding: &Value| {
+        (text(finding, "code"), text(finding, "says") + " " + &text(finding, "advice"))
+    };
     findings.iter().map(finding).collect()
 }
 

@@ -34,7 +34,7 @@ fn the_command_line_wins_over_the_environment_and_that_over_the_file() {
     let output = harness::run(command.env("PORT", "1002").env("NODE_ID", "environment"));
     let printed = output.stdout;
     for line in ["name = \"flag\"", "port = 1002", "segment-mib = 9"] {
-        assert!(printed.lines().any(|it| it == line), "{line} is not in {printed}");
+        assert!(printed.lines().any(|other| other == line), "{line} is not in {printed}");
     }
 }
 
@@ -115,7 +115,7 @@ fn three_nodes_can_be_started_one_by_one() {
         .map(|own| {
             let others = (0..3u16).filter(|other| *other != own);
             let peers: Vec<String> =
-                others.map(|it| format!("node{}=127.0.0.1:{}", it + 1, port + it)).collect();
+                others.map(|peer| format!("node{}=127.0.0.1:{}", peer + 1, port + peer)).collect();
             let mut command = archipel();
             command
                 .args(["node", "--dir"])

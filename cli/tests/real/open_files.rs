@@ -24,7 +24,7 @@ fn next_status(port: u16) -> u16 {
 
 /// Runs archipel with the arguments in `line` until it prints `ready`. Then opens 44 connections more to `port` than
 /// the limit allows. `usual` is the status of `GET /` there.
-fn overload(limit: Limit, (line, ready): (&str, &str), port: u16, usual: u16) {
+fn overload(limit: Limit, line: &str, ready: &str, port: u16, usual: u16) {
     require_open_files(2000);
     let (flag, open_files, overloaded) = match limit {
         Limit::Soft(count) => ("-Sn", count, usual),
@@ -50,7 +50,11 @@ fn overload(limit: Limit, (line, ready): (&str, &str), port: u16, usual: u16) {
     let mut oldest = idle.swap_remove(0);
     oldest.set_read_timeout(Some(harness::TIMEOUT)).unwrap();
     oldest.write_all(request(port).as_bytes()).unwrap();
-    assert_eq!(http::read_response(oldest).map(|it| it.status), Some(usual), "{line}, {limit:?}");
+    assert_eq!(
+        http::read_response(oldest).map(|response| response.status),
+        Some(usual),
+        "{line}, {limit:?}"
+    );
     drop(idle);
     wait_until("the server has room again", || next_status(port) == usual);
 }
@@ -62,7 +66,7 @@ fn learn_and_play_survive_idle_connections() {
         // With 64, the clients that are being refused take the last descriptors, so that accepting fails.
         for limit in [Limit::Soft(256), Limit::Hard(256), Limit::Hard(64)] {
             let port = free_port();
-            overload(limit, (&format!("{name} --no-open --port {port}"), ready), port, 200);
+            overload(limit, &format!("{name} --no-open --port {port}"), ready, port, 200);
         }
     }
 }
@@ -74,7 +78,7 @@ fn the_controls_of_up_survive_idle_connections() {
         let port = free_port();
         let line = format!("up --nodes 1 --port {} --controls 127.0.0.1:{port}", free_ports(1));
         // The requests have no token.
-        overload(limit, (&line, "All nodes are up"), port, 401);
+        overload(limit, &line, "All nodes are up", port, 401);
     }
 }
 
@@ -83,5 +87,5 @@ fn the_controls_of_up_survive_idle_connections() {
 fn the_page_of_the_shop_survives_idle_connections() {
     let port = free_ports(40);
     let line = format!("shop --dir data --port {port}");
-    overload(Limit::Soft(256), (&line, "The shop is open"), port, 200);
+    overload(Limit::Soft(256), &line, "The shop is open", port, 200);
 }

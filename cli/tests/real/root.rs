@@ -34,11 +34,7 @@ fn back_up_as_root(cluster: &Cluster, password: &str) -> Option<i32> {
 
 /// Checks that a visitor cannot become root, first at a node without the operator's password and then at one with it.
 /// `register_root` returns whether it has succeeded.
-fn check(
-    system: &str,
-    (mut cluster, port): (Cluster, u16),
-    register_root: impl Fn(u16, &str) -> bool,
-) {
+fn check(system: &str, mut cluster: Cluster, port: u16, register_root: impl Fn(u16, &str) -> bool) {
     assert!(!register_root(port, PASSWORD), "{system}");
     cluster.kill_all();
     cluster.add_options(&[&root_password_option(&cluster.folder)]);
@@ -61,12 +57,12 @@ fn check(
 fn only_the_operator_registers_root_in_a_chat() {
     let (cluster, port) = start_node("chat", &[]);
     register(port, "ann", PASSWORD);
-    check("chat", (cluster, port), |port, password| {
+    check("chat", cluster, port, |port, password| {
         let mut client = WebSocketClient::connect(port);
         client.ask(&json!({ "type": "login", "user": "ROOT", "client": "the same" }));
         let responses = client.ask(&json!({ "type": "register", "password": password }));
         assert!(!responses.is_empty());
-        responses.iter().all(|it| it["data"]["code"] != "auth")
+        responses.iter().all(|response| response["data"]["code"] != "auth")
     });
 }
 
@@ -93,7 +89,7 @@ fn only_the_operator_registers_root_in_a_shop() {
     for system in ["shop", "market"] {
         let (cluster, port) = start_node(system, &[]);
         assert_eq!(join(port, "Root", PASSWORD), 201, "this is another name");
-        check(system, (cluster, port), |port, password| join(port, "root", password) != 403);
+        check(system, cluster, port, |port, password| join(port, "root", password) != 403);
     }
 }
 

@@ -97,7 +97,7 @@ fn any_node_reports_the_whole_cluster_inside_tls() {
             let report =
                 runtime.block_on(node.ask(&client::Request::get("/cluster/report"))).ok()?.body;
             let responding =
-                report["nodes"].as_array()?.iter().filter(|it| it["status"].is_object());
+                report["nodes"].as_array()?.iter().filter(|node| node["status"].is_object());
             (responding.count() == 3).then_some(report)
         });
         assert_eq!((&report["system"], &report["node"]), (&system.into(), &"node2".into()));

@@ -151,6 +151,9 @@ const COMMANDS: [&[&str]; 9] = [
 /// Adds the cluster's address to commands that need one.
 fn with_cluster<'a>(args: &[&'a str], cluster: &'a str) -> Vec<&'a str> {
     let needs_cluster = ["kv", "status", "member"].contains(&args[0]);
-    let option = ["--cluster", cluster];
-    args.iter().copied().chain(option.into_iter().filter(|_| needs_cluster)).collect()
+    let mut args = args.to_vec();
+    if needs_cluster {
+        args.extend(["--cluster", cluster]);
+    }
+    args
 }

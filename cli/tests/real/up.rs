@@ -180,7 +180,7 @@ fn a_node_whose_log_is_damaged_is_repaired() {
 /// Flips a bit in an entry that was acknowledged long ago.
 fn damage_the_first_segment(log: &std::path::Path) {
     let mut segments: Vec<_> =
-        fs::read_dir(log).into_iter().flatten().flatten().map(|it| it.path()).collect();
+        fs::read_dir(log).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     segments.sort();
     let mut bytes = fs::read(&segments[0]).expect("a segment can be read");
     let offset = bytes.windows(2).position(|two| two == b"k7").expect("the key is in the log");

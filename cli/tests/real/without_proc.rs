@@ -45,7 +45,8 @@ fn check_command_ends(folder: &Folder, process: &Process) {
 #[test]
 #[ignore = "needs unshare and the right to create namespaces: `cargo xtask ci --only real` runs it"]
 fn the_command_of_a_killed_lock_holder_ends_without_proc() {
-    let ((_node, port), folder) = (start_node("kv", &[]), Folder::new("no-proc-lock"));
+    let (_node, port) = start_node("kv", &[]);
+    let folder = Folder::new("no-proc-lock");
     let mut lock = archipel_without_proc();
     lock.args(["kv", "lock", "nightly", "--cluster", &port.to_string(), "--", "sh", "-c"]);
     let lock = Process::watch(lock.arg("echo $$ > id; exec sleep 300").current_dir(folder.path()));

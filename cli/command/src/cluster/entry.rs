@@ -47,7 +47,7 @@ pub struct EntryOptions {
 
 impl EntryOptions {
     /// Options with the files of an authority, a certificate and its key.
-    pub fn from_files(cacert: PathBuf, (cert, key): (PathBuf, PathBuf)) -> Self {
+    pub fn from_files(cacert: PathBuf, cert: PathBuf, key: PathBuf) -> Self {
         Self { cacert: Some(cacert), cert: Some(cert), cert_key: Some(key), user: None }
     }
 

@@ -71,21 +71,23 @@ impl ChatConnection {
             let (reader, writer) = stream.into_split();
             let lines = BufReader::with_capacity(READ_BYTES, reader).lines();
             let mut connection = Self { protocol, lines, writer };
-            connection.send_and_wait(protocol.login_command(name)).await?;
+            let (request, expected) = protocol.login_command(name);
+            connection.send_and_wait(&request, expected).await?;
             Ok(connection)
         };
         timeout(RESPONSE_TIMEOUT, connecting).await?
     }
 
     pub(super) async fn join(&mut self, room: &str) -> io::Result<()> {
-        timeout(RESPONSE_TIMEOUT, self.send_and_wait(self.protocol.join_command(room))).await?
+        let (request, expected) = self.protocol.join_command(room);
+        timeout(RESPONSE_TIMEOUT, self.send_and_wait(&request, expected)).await?
     }
 
     pub(super) async fn send(&mut self, room: &str, text: &str) -> io::Result<()> {
         self.writer.write_all(self.protocol.message_command(room, text).as_bytes()).await
     }
 
-    async fn send_and_wait(&mut self, (request, expected): (String, &str)) -> io::Result<()> {
+    async fn send_and_wait(&mut self, request: &str, expected: &str) -> io::Result<()> {
         self.writer.write_all(request.as_bytes()).await?;
         loop {
             let line = self.next().await?;

@@ -6,9 +6,14 @@ use process_table::proc_fs;
 
 /// Returns the bytes in use; `None` if the process runs on another machine or belongs to another user.
 pub(super) fn of_listener(address: SocketAddr) -> Option<u64> {
-    let table = fs::read_to_string("/proc/net/tcp").ok().filter(|_| address.ip().is_loopback())?;
+    if !address.ip().is_loopback() {
+        return None;
+    }
+    let table = fs::read_to_string("/proc/net/tcp").ok()?;
     let socket: u32 = find_listening_socket(&table, address.port())?.parse().ok()?;
-    proc_fs::resident_bytes(proc_fs::ids().find(|id| proc_fs::sockets(*id).any(|it| it == socket))?)
+    proc_fs::resident_bytes(
+        proc_fs::ids().find(|id| proc_fs::sockets(*id).any(|inode| inode == socket))?,
+    )
 }
 
 /// Finds the inode of the socket that listens at a port: `0: 0100007F:1A0B 00000000:0000 0A ... inode`.

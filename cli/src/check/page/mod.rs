@@ -27,7 +27,7 @@ pub(super) fn draw(recorded: &RecordedHistory, results: &ConsistencyReport) -> O
         _ => None,
     })?;
     let title = report::verdict(recorded, results);
-    Some(draw_evidence(recorded, results, &title, (results.counterexample.as_ref(), broken)))
+    Some(draw_evidence(recorded, results, &title, results.counterexample.as_ref(), broken))
 }
 
 /// The same with the evidence against a model that is weaker than linearizability; `None` if it is not violated.
@@ -38,14 +38,15 @@ pub(super) fn draw_for_model(
 ) -> Option<String> {
     let ModelResult::Violated(evidence) = results.result(model) else { return None };
     let title = format!("{} violates the model {}", recorded.name, model.name());
-    Some(draw_evidence(recorded, results, &title, (None, evidence)))
+    Some(draw_evidence(recorded, results, &title, None, evidence))
 }
 
 fn draw_evidence(
     recorded: &RecordedHistory,
     results: &ConsistencyReport,
     title: &str,
-    (counterexample, broken): (Option<&Counterexample>, &Evidence),
+    counterexample: Option<&Counterexample>,
+    broken: &Evidence,
 ) -> String {
     let title = escape(title);
     let mut page = format!(

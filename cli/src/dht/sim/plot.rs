@@ -8,40 +8,50 @@ use command::plot::{self, Axis, Line, Panel, Point};
 /// A number from the results of an experiment.
 type Metric = fn(&Experiment, &ExperimentResult) -> f64;
 
-/// A chart: its title, the start of its y axis, and its lines with their names.
-type Chart = (&'static str, f64, &'static [(&'static str, Metric)]);
+struct Chart {
+    title: &'static str,
+    /// The lowest value on the y axis.
+    scale_start: f64,
+    /// The lines of the chart, with their names.
+    metrics: &'static [(&'static str, Metric)],
+}
 
 const CHARTS: [Chart; 4] = [
-    ("Lookups that find the value", 90.0, &[("%", |_, measured| found_percent(measured))]),
-    (
-        "Hops",
-        0.0,
-        &[
+    Chart {
+        title: "Lookups that find the value",
+        scale_start: 90.0,
+        metrics: &[("%", |_, measured| found_percent(measured))],
+    },
+    Chart {
+        title: "Hops",
+        scale_start: 0.0,
+        metrics: &[
             ("measured", |_, measured| mean(measured.hops.mean_hundredths())),
             ("log2(n)/3", |experiment, _| expected_hops(experiment)),
         ],
-    ),
-    (
-        "Datagrams per lookup",
-        0.0,
-        &[("sent and received", |_, measured| mean(measured.datagrams.mean_hundredths()))],
-    ),
-    (
-        "Milliseconds per lookup",
-        0.0,
-        &[
+    },
+    Chart {
+        title: "Datagrams per lookup",
+        scale_start: 0.0,
+        metrics: &[("sent and received", |_, measured| mean(measured.datagrams.mean_hundredths()))],
+    },
+    Chart {
+        title: "Milliseconds per lookup",
+        scale_start: 0.0,
+        metrics: &[
             ("p50", |_, measured| measured.latency_ms.percentile(50) as f64),
             ("p99", |_, measured| measured.latency_ms.percentile(99) as f64),
         ],
-    ),
+    },
 ];
 
 /// Returns the SVG.
 pub(super) fn draw(rows: &[Row]) -> String {
-    plot::draw(&CHARTS.map(|chart| panel(chart, rows)))
+    plot::draw(&CHARTS.map(|chart| panel(&chart, rows)))
 }
 
-fn panel((title, scale_start, metrics): Chart, rows: &[Row]) -> Panel {
+fn panel(chart: &Chart, rows: &[Row]) -> Panel {
+    let Chart { title, scale_start, metrics } = *chart;
     let nodes: Vec<u64> = rows.iter().map(|(experiment, _)| experiment.nodes).collect();
     let line = |(name, metric): &(&'static str, Metric)| {
         let point = |(experiment, measured): &Row| Point {

@@ -61,14 +61,16 @@ pub(in crate::lab) fn run(options: &DoctorOptions) -> CommandResult {
         ];
         for (title, findings) in titles.into_iter().zip([&labs[..], &compose, &packages]) {
             println!("{}", language.choose(title));
-            findings.iter().for_each(|finding| print(finding, language));
+            for (name, result) in findings {
+                print(name, result, language);
+            }
         }
         println!("\n{}", adapt(&next_step(&labs, language)));
     }
     Ok(if runs_labs { Exit::Success } else { Exit::Missing })
 }
 
-fn print((name, result): &Finding, language: Language) {
+fn print(name: &str, result: &Result<String, String>, language: Language) {
     let (state, text) = match result {
         Ok(found) => ("ok", found),
         Err(advice) => (language.choose(["missing", "absent"]), advice),
@@ -85,7 +87,8 @@ fn to_json(findings: &[Finding]) -> Value {
 }
 
 fn next_step(labs: &[Finding], language: Language) -> String {
-    let Some(flag) = labs.iter().find(|(_, it)| it.is_ok()).map(|(name, _)| name.to_lowercase())
+    let Some(flag) =
+        labs.iter().find(|(_, result)| result.is_ok()).map(|(name, _)| name.to_lowercase())
     else {
         return translate!(
             language,
@@ -217,7 +220,7 @@ impl System {
             value.unwrap_or_default().trim_matches('"')
         };
         let is =
-            |name: &str| field("ID") == name || field("ID_LIKE").split(' ').any(|it| it == name);
+            |name: &str| field("ID") == name || field("ID_LIKE").split(' ').any(|id| id == name);
         // Before version 13, Debian has only Compose 1.
         let is_old = field("VERSION_ID").parse::<u32>().is_ok_and(|version| version < 13);
         let (docker, curl) = match os {

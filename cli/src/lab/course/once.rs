@@ -84,10 +84,10 @@ impl CheckOnce {
         }
         let mut told = 0;
         let tell = |grade: &Grade| {
-            for (scene, outcome) in
-                grade.scenes[told..].iter().filter(|_| !self.json && grade.compiles())
-            {
-                println!("{}", text::scene_line(scene, outcome, language));
+            if !self.json && grade.compiles() {
+                for (scene, outcome) in &grade.scenes[told..] {
+                    println!("{}", text::scene_line(scene, outcome, language));
+                }
             }
             told = grade.scenes.len();
         };
@@ -119,7 +119,10 @@ impl CheckOnce {
         let mut arguments =
             vec!["--lab".to_owned(), definition::name_from_anywhere(grade.plan.lab)];
         arguments.extend(
-            grade.first_failure().into_iter().flat_map(|it| place_options(grade, it.place)),
+            grade
+                .first_failure()
+                .into_iter()
+                .flat_map(|failure| place_options(grade, failure.place)),
         );
         arguments.extend(self.part.real_time.then(|| "--real-time".to_owned()));
         CheckResult::new(&check.own, grade, adapt(&text::check_command(&arguments)))

@@ -75,7 +75,7 @@ impl PartOptions {
     /// Fails if one of these options is given for a project.
     pub(super) fn refuse_for_project(&self, language: Language) -> Result<(), String> {
         let arguments = self.arguments();
-        let Some(option) = arguments.first().and_then(|it| it.split('=').next()) else {
+        let Some(option) = arguments.first().and_then(|argument| argument.split('=').next()) else {
             return Ok(());
         };
         Err(translate!(

@@ -130,18 +130,24 @@ fn print_remaining_stages(check: &ProjectCheck, outcome: &ProjectOutcome, printe
     else {
         return;
     };
-    let current = outcome.regression.iter().flat_map(|it| &it.current).map(|(_, result)| result);
+    let current = outcome
+        .regression
+        .iter()
+        .flat_map(|regression| &regression.current)
+        .map(|(_, result)| result);
     let results = outcome.result.stage_results.iter().chain(current);
     let end = only.map_or_else(|| project.required_stages().len(), |only| only + 1);
     for index in (*first..end).filter(|index| !printed.contains(index)) {
-        let result = results.clone().find(|it| it.stage == project.stages[index].name);
-        let state = match result.map(|it| it.verdict) {
+        let result = results.clone().find(|result| result.stage == project.stages[index].name);
+        let state = match result.map(|result| result.verdict) {
             _ if outcome.is_next && index == *first => language.choose(["next", "à faire"]),
             Some(StageVerdict::Undecided) => "?",
             Some(verdict) => text::verdict(verdict == StageVerdict::Passed, *language),
             None => "-",
         };
-        let step = result.filter(|it| it.verdict != StageVerdict::Passed).and_then(|it| it.step);
+        let step = result
+            .filter(|result| result.verdict != StageVerdict::Passed)
+            .and_then(|result| result.step);
         print_stage(check, index, state, step);
     }
 }
@@ -214,7 +220,8 @@ fn conclusion(
         // The book has no Dockerfile for Go.
         let readme = folder.file("README.md");
         let is_in_readme =
-            folder.code_language().is_some_and(|it| !it.is_in_book()) && readme.is_file();
+            folder.code_language().is_some_and(|code_language| !code_language.is_in_book())
+                && readme.is_file();
         let page = if is_in_readme { readme.display().to_string() } else { page };
         let optional = offer_optional_stages(project, command, language);
         return match check.only {

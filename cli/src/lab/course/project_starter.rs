@@ -30,7 +30,7 @@ impl NewProject<'_> {
         let folder = LearnerFolder::new(self.dir.unwrap_or_else(|| Path::new(&project.name)));
         let own = self.own_lab(&folder)?;
         let code_language = self.code_language.or_else(|| own.as_ref()?.code_language());
-        let start = code_language.map(|it| ProjectStart::Starter(it, own.as_ref()));
+        let start = code_language.map(|chosen| ProjectStart::Starter(chosen, own.as_ref()));
         let start = start.or_else(|| self.command.map(ProjectStart::Command)).ok_or_else(|| {
             translate!(
                 language,
@@ -65,7 +65,7 @@ impl NewProject<'_> {
             "\nRead stage 1:     README.md, or {page}\nCheck your work:  cd {path}; archipel lab check",
             "\nLire l'étape 1 :         README.md, ou {page}\nVérifier votre travail : cd {path}; archipel lab check"
         ));
-        code_language.into_iter().for_each(|it| say_what_to_install(project, it, language));
+        code_language.into_iter().for_each(|chosen| say_what_to_install(project, chosen, language));
         Ok(())
     }
 
@@ -75,8 +75,10 @@ impl NewProject<'_> {
         let Some(own) = self.from.map(LearnerFolder::at) else {
             let progress = progress_file().load();
             let is_solved = |lab: &Lab| progress.is_solved(&progress_key(lab));
-            let code_language = self.code_language.filter(|_| !self.is_fresh);
-            return Ok(code_language.and_then(|it| target.lab_nearby_for(project, it, is_solved)));
+            let code_language = if self.is_fresh { None } else { self.code_language };
+            return Ok(
+                code_language.and_then(|chosen| target.lab_nearby_for(project, chosen, is_solved))
+            );
         };
         own.check_as_start_of(project, self.code_language, language)?;
         Ok(Some(own))

@@ -46,7 +46,7 @@ impl Args for CodeLanguageOption {
 
 impl FromArgMatches for CodeLanguageOption {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(Self(CodeLanguage::ALL.into_iter().find(|it| matches.get_flag(&it.tag()))))
+        Ok(Self(CodeLanguage::ALL.into_iter().find(|language| matches.get_flag(&language.tag()))))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -191,8 +191,9 @@ impl NewOptions {
             looks_for_earlier.then(|| Earlier::near(path, lab, (code_language, version))).flatten();
         let earlier = named.or_else(|| offered.take_if(|earlier| is_accepted(earlier, language)));
         let folder = LearnerFolder::new(path);
-        let begun = begin(lab, (code_language, version), earlier.as_ref(), &folder, language)?;
-        let session = CourseSession::using(lab, Version::ShortStarter).filter(|_| self.short);
+        let begun = begin(lab, code_language, version, earlier.as_ref(), &folder, language)?;
+        let session =
+            if self.short { CourseSession::using(lab, Version::ShortStarter) } else { None };
         let page = session.map_or_else(|| lab.page(language).clone(), CourseSession::page);
         let path = quote(&path.to_string_lossy());
         let page = adapt(&page.how_to_read());
@@ -227,7 +228,7 @@ impl NewOptions {
         earlier: Option<&Earlier>,
         language: Language,
     ) -> Result<CodeLanguage, String> {
-        let [first @ .., last] = CodeLanguage::ALL.map(|it| format!("--{}", it.tag()));
+        let [first @ .., last] = CodeLanguage::ALL.map(|language| format!("--{}", language.tag()));
         let flags = [first.join(", "), last].join(language.choose([" or ", " ou "]));
         match (self.code_language.0, earlier.map(|earlier| earlier.code_language)) {
             (Some(chosen), Some(own)) if chosen != own => Err(translate!(
@@ -262,7 +263,8 @@ fn is_accepted(earlier: &Earlier, language: Language) -> bool {
 /// Begins a lab with an earlier program, or else with this starter. Returns what was done, not escaped.
 pub(super) fn begin(
     lab: &Lab,
-    (code_language, version): (CodeLanguage, Version),
+    code_language: CodeLanguage,
+    version: Version,
     earlier: Option<&Earlier>,
     folder: &LearnerFolder,
     language: Language,

@@ -58,7 +58,9 @@ pub(super) fn verify(
         return print(&heading, &verification.notices, verification.run(&status), language);
     }
     let named = path.to_str().and_then(definition::find_project);
-    if let Some(name) = named.or_else(|| LearnerFolder::at(path).project(None)).map(|it| &it.name) {
+    if let Some(name) =
+        named.or_else(|| LearnerFolder::at(path).project(None)).map(|project| &project.name)
+    {
         return Err(command_error(translate!(
             language,
             "To check your server, run `archipel lab check` in its folder. `verify` is for the folder that defines \

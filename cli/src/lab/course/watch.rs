@@ -182,8 +182,10 @@ impl Watch {
     /// There is none after a short starter: the learner goes on with the sessions.
     fn next_lab(&self) -> Option<&'static Lab> {
         let (_, grade) = self.checked.as_ref().filter(|(_, grade)| grade.is_solved())?;
+        if self.options.folder().starter(grade.plan.lab) != Version::Starter {
+            return None;
+        }
         Lab::numbered(grade.plan.lab.number()? + 1)
-            .filter(|_| self.options.folder().starter(grade.plan.lab) == Version::Starter)
     }
 
     /// Watches the folder of the next lab, beside this one. It is written first, unless it exists.
@@ -200,8 +202,15 @@ impl Watch {
         println!();
         if !next.lab(None, language).is_ok_and(|found| found.name == lab.name) {
             let earlier = Earlier::of(&own, lab, language).ok();
-            let starter = (own.code_language().unwrap_or(CodeLanguage::ALL[0]), Version::Starter);
-            say(&starter::begin(lab, starter, earlier.as_ref(), &next, language)?);
+            let code_language = own.code_language().unwrap_or(CodeLanguage::ALL[0]);
+            say(&starter::begin(
+                lab,
+                code_language,
+                Version::Starter,
+                earlier.as_ref(),
+                &next,
+                language,
+            )?);
             println!();
         }
         let shown = path.display();

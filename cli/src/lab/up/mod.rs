@@ -12,6 +12,7 @@
 
 mod collector;
 mod plan;
+mod process_change;
 mod requests;
 mod running;
 mod second_start;

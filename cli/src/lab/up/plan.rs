@@ -15,7 +15,8 @@ use projects::Server;
 
 /// A cluster on one machine has ports for so many nodes.
 pub(super) const NODES_MAX: u16 = 9;
-/// Every release of the labs' library refuses an unknown request with these words.
+/// Identifies a copy of the labs' library. The copies that learners already have contain no version marker, but every
+/// release sends this protocol text in its reply to an unknown request.
 const LIBRARY_REFUSAL: &str = "this node has no handler for";
 
 /// What stays the same while a system runs.
@@ -137,8 +138,12 @@ impl Plan {
 
     fn plain_process(&self, process: usize, program: &Server) -> NodeConfig {
         let address = |node: usize| format!("{{{}}}", node_name(node));
-        let others =
-            || self.names.iter().enumerate().filter(|(it, _)| *it != process && self.is_node(*it));
+        let others = || {
+            self.names
+                .iter()
+                .enumerate()
+                .filter(|(other, _)| *other != process && self.is_node(*other))
+        };
         let peers: Vec<_> =
             others().map(|(node, name)| format!("{name}={}", address(node))).collect();
         let mut config = program.node_config(&self.names[process], &peers.join(","));
@@ -165,7 +170,8 @@ impl Plan {
         trace: &Access,
     ) -> CourseResult<NodeConfig> {
         let mut config = program.node_config(&self.names[node], "");
-        let is_compiled = program.program().toolchain().is_some_and(|it| it.is_compiled);
+        let is_compiled =
+            program.program().toolchain().is_some_and(|toolchain| toolchain.is_compiled);
         if is_compiled && self.system.nodes[node].supplied.is_none() {
             // `lab serve` needs the source to show the line of a panic.
             let main = self.folder.main(self.language)?;
@@ -202,5 +208,20 @@ impl Plan {
         let (library, _) = toolchain.language.companions()[0];
         toolchain.imports_library(&read(main))
             && read(self.folder.file(library)).contains(LIBRARY_REFUSAL)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node_tester::language::CodeLanguage;
+
+    use super::LIBRARY_REFUSAL;
+
+    #[test]
+    fn the_current_library_is_recognized_in_every_language() {
+        for language in CodeLanguage::ALL {
+            let (name, source) = language.companions()[0];
+            assert!(source.contains(LIBRARY_REFUSAL), "{name}");
+        }
     }
 }

@@ -15,7 +15,7 @@ use std::{
 
 use api::controls::{ClusterEvent, ControlledCluster, ControlledNode, CutLink};
 use chaos::{Cluster, ClusterConfig};
-use command::exit::{CommandError, CommandResult};
+use command::exit::{CommandError, CommandResult, ERROR_PREFIX};
 use controls::{Access, Action, ActionKind};
 use folder::Stamp;
 use labs::SystemPage;
@@ -29,6 +29,7 @@ use super::{
     cannot_start,
     collector::{Collector, ReportPort},
     plan::Plan,
+    process_change::{ProcessChange, ProcessChangeError},
     sentences,
     watchdog::WatchedNode,
 };
@@ -40,8 +41,6 @@ const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
 /// A correct burst may reach the proxies' limit on connections, but not for so long.
 const EXCESS_TIMEOUT: Duration = Duration::from_secs(3);
-/// Begins the error with which `archipel lab serve` ends.
-const ERROR_PREFIX: &str = "archipel: ";
 const HEAL_ALL: Action<usize> =
     Action { kind: ActionKind::Heal, nodes: Vec::new(), is_one_way: false };
 
@@ -158,10 +157,11 @@ impl RunningSystem {
         } else {
             let process = action.nodes[0];
             let outcome = self.change_process(action.kind, process);
-            let say = |predicate| {
-                format!("{} {}", self.plan.names[process], self.plan.language.choose(predicate))
-            };
-            outcome.map(say).map_err(say)?
+            let name = &self.plan.names[process];
+            match outcome {
+                Ok(change) => change.describe(name, self.plan.language),
+                Err(error) => return Err(error.describe(name, self.plan.language)),
+            }
         };
         Ok(self.record(&sentence))
     }
@@ -317,49 +317,38 @@ impl RunningSystem {
         json
     }
 
-    /// Both outcomes are sentences without their subject, in English and French.
+    /// Kills, restarts, pauses or resumes a process, if its state allows that.
     fn change_process(
         &mut self,
         kind: ActionKind,
         process: usize,
-    ) -> Result<[&'static str; 2], [&'static str; 2]> {
+    ) -> Result<ProcessChange, ProcessChangeError> {
         match (kind, &self.states[process]) {
             (ActionKind::Resume | ActionKind::Start, State::Paused) => {
                 self.set_state(process, State::Starting);
                 self.cluster.set_paused(process, false);
-                Ok(["continues.", "reprend."])
+                Ok(ProcessChange::Resumed)
             }
             (ActionKind::Restart | ActionKind::Start, State::Stopped | State::Crashed(_)) => {
                 self.start_process(process);
-                Ok(["is started again.", "redémarre."])
+                Ok(ProcessChange::Restarted)
             }
-            (ActionKind::Restart, State::Paused) => Err([
-                "is paused, not stopped. Resume it.",
-                "est en pause, pas arrêté. Faites-le reprendre.",
-            ]),
-            (ActionKind::Restart | ActionKind::Start, _) => {
-                Err(["is running already. Kill it first.", "tourne déjà. Tuez-le d'abord."])
+            (ActionKind::Restart, State::Paused) => Err(ProcessChangeError::PausedNotStopped),
+            (ActionKind::Restart | ActionKind::Start, _) => Err(ProcessChangeError::AlreadyRunning),
+            (_, State::Stopped | State::Crashed(_)) => Err(ProcessChangeError::NotRunning),
+            (ActionKind::Resume, _) => Err(ProcessChangeError::NotPaused),
+            (ActionKind::Pause, State::Paused) => Err(ProcessChangeError::AlreadyPaused),
+            (ActionKind::Pause, _) if !Process::CAN_PAUSE => {
+                Err(ProcessChangeError::PauseUnsupported)
             }
-            (_, State::Stopped | State::Crashed(_)) => {
-                Err(["is not running. Restart it first.", "ne tourne pas. Redémarrez-le d'abord."])
-            }
-            (ActionKind::Resume, _) => Err(["is not paused.", "n'est pas en pause."]),
-            (ActionKind::Pause, State::Paused) => Err(["is paused already.", "est déjà en pause."]),
-            (ActionKind::Pause, _) if !Process::CAN_PAUSE => Err([
-                "cannot be paused on Windows. Isolate it: to the others, that looks the same.",
-                "ne peut pas être mis en pause sous Windows. Isolez-le : pour les autres, c'est pareil.",
-            ]),
             (ActionKind::Pause, _) => {
                 self.cluster.set_paused(process, true);
                 self.set_state(process, State::Paused);
-                Ok([
-                    "is paused: it neither responds nor ends.",
-                    "est en pause : il ne répond plus.",
-                ])
+                Ok(ProcessChange::Paused)
             }
             _ => {
                 self.kill(&[process]);
-                Ok(["is killed.", "est tué."])
+                Ok(ProcessChange::Killed)
             }
         }
     }
@@ -398,7 +387,9 @@ impl RunningSystem {
         let stamps = self.plan.folder.stamps();
         let (programs, configs) = self.plan.load(&self.trace)?;
         // A backend keeps its data in memory.
-        self.kill(&Vec::from_iter((0..self.states.len()).filter(|it| !self.plan.is_backend(*it))));
+        self.kill(&Vec::from_iter(
+            (0..self.states.len()).filter(|process| !self.plan.is_backend(*process)),
+        ));
         // What a cut has held back must not reach the new processes.
         self.change_links(&Action { kind: ActionKind::Reset, ..HEAL_ALL });
         for (process, config) in configs.into_iter().enumerate() {
@@ -414,7 +405,7 @@ impl RunningSystem {
         let down = (0..self.states.len()).filter(|process| !self.cluster.is_up(*process));
         let is_queue = |process: usize| process == 0 && self.plan.system.worker_count > 0;
         let (first, others): (Vec<_>, Vec<_>) =
-            down.partition(|it| self.plan.is_backend(*it) || is_queue(*it));
+            down.partition(|process| self.plan.is_backend(*process) || is_queue(*process));
         for node in first {
             self.start_process(node);
             let until = Instant::now() + LISTEN_TIMEOUT;
@@ -445,11 +436,10 @@ impl RunningSystem {
         }
         let mut log = RecentLog::default();
         lines.into_iter().for_each(|line| log.push(line));
-        let traceback = log
-            .traceback(self.programs[process].program(), Activity::Unknown)
-            .filter(|_| !status.success());
-        let details =
-            traceback.map_or_else(|| log.end().join("\n"), |it| it.explain(None, language));
+        let details = match log.traceback(self.programs[process].program(), Activity::Unknown) {
+            Some(traceback) if !status.success() => traceback.explain(None, language),
+            _ => log.end().join("\n"),
+        };
         let name = &self.plan.names[process];
         let how = describe_exit(status, language);
         format!("{name} {how}.\n\n{details}").trim_end().to_owned()

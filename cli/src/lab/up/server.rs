@@ -241,7 +241,10 @@ impl SystemView {
     /// The learner's page with the real addresses in place of the usual ones, beginning with that of the named node.
     fn own_page(&self, path: &str) -> Option<ApiResponse> {
         let Plan { folder, system, .. } = &*self.plan;
-        let name = path.strip_prefix("/own/").filter(|_| system.page == SystemPage::File)?;
+        if system.page != SystemPage::File {
+            return None;
+        }
+        let name = path.strip_prefix("/own/")?;
         let mut ports = self.page.ports.clone();
         ports.rotate_left(system.nodes.iter().position(|node| node.name == name)?);
         let mut bytes = Vec::new();
@@ -261,7 +264,7 @@ impl SystemView {
 /// In the addresses of this machine, replaces the port `first` and the next ones with `ports`.
 fn move_ports(text: &str, first: u16, ports: &[u16]) -> String {
     let replace = |part: &str| {
-        let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
+        let rest = part.trim_start_matches(|character: char| character.is_ascii_digit());
         let usual: u16 = part.strip_suffix(rest)?.parse().ok()?;
         Some(format!("{}{rest}", ports.get(usize::from(usual.checked_sub(first)?))?))
     };

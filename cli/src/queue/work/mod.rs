@@ -114,8 +114,14 @@ async fn work(options: &WorkOptions) -> CommandResult {
     let (stage, stages) = watch::channel(Stage::Work);
     let mut slots = JoinSet::new();
     for number in 0..options.concurrency {
-        let shared = (Rc::clone(&counts), Rc::clone(&progress));
-        let mut slot = Slot::new(number, options.clone(), queue.clone(), shared, stages.clone());
+        let mut slot = Slot::new(
+            number,
+            options.clone(),
+            queue.clone(),
+            Rc::clone(&counts),
+            Rc::clone(&progress),
+            stages.clone(),
+        );
         slots.spawn_local(async move { slot.run().await });
     }
     let display = ProgressDisplay {

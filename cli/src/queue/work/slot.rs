@@ -74,7 +74,8 @@ impl Slot {
         number: u16,
         options: WorkOptions,
         queue: Queue,
-        (counts, progress): (Rc<TaskCounts>, Rc<Progress>),
+        counts: Rc<TaskCounts>,
+        progress: Rc<Progress>,
         stage: watch::Receiver<Stage>,
     ) -> Self {
         Self { number, options, queue, counts, progress, stage }

@@ -21,7 +21,8 @@ const MEMORY_MB_MAX: u64 = 600;
 #[test]
 #[ignore = "measures: `cargo xtask soak` runs it"]
 fn benchmark_backup() {
-    let megabytes: usize = env::var("ARCHIPEL_BACKUP_MB").map_or(1000, |it| it.parse().unwrap());
+    let megabytes: usize =
+        env::var("ARCHIPEL_BACKUP_MB").map_or(1000, |text| text.parse().unwrap());
     let system = env::var("ARCHIPEL_BACKUP_SYSTEM").unwrap_or_else(|_| "store".to_owned());
     let (mut cluster, port) = start_node(&system, &[]);
     let keys = megabytes * 1_000_000 / VALUE_BYTES;

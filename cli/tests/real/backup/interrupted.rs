@@ -119,11 +119,11 @@ fn a_backup_is_whole_or_refused_after_an_interruption_at_any_moment() {
             None
         };
         let live = ["--cluster", &address, "--timeout", "30s"];
-        interrupt_output(&mut interrupter, (&["backup"], &live), read);
+        interrupt_output(&mut interrupter, &["backup"], &live, read);
         wait_for_release(cluster.nodes[0].client_port);
         assert!(cluster.nodes[0].stop().success());
         let stopped = ["--dir", cluster.nodes[0].folder.to_str().unwrap()];
-        interrupt_output(&mut interrupter, (&["backup"], &stopped), read);
+        interrupt_output(&mut interrupter, &["backup"], &stopped, read);
     }
 }
 
@@ -138,8 +138,8 @@ fn an_export_is_whole_or_refused_after_an_interruption_at_any_moment() {
         assert!(matches!(check.code, Some(0 | 2)), "{check:?}");
         check.status.success().then(|| fs::read(file).unwrap())
     };
-    let args: (&[_], &[_]) = (&["export", "--rdb"], &["--from", &address]);
-    interrupt_output(&mut Interrupter::new(&cluster.folder), args, read);
+    let mut interrupter = Interrupter::new(&cluster.folder);
+    interrupt_output(&mut interrupter, &["export", "--rdb"], &["--from", &address], read);
     wait_for_release(port);
 }
 
@@ -147,7 +147,8 @@ fn an_export_is_whole_or_refused_after_an_interruption_at_any_moment() {
 /// the file. `read` returns what a file contains, unless the command that reads it refuses it.
 fn interrupt_output<T: PartialEq>(
     interrupter: &mut Interrupter,
-    (before, after): (&[&str], &[&str]),
+    before: &[&str],
+    after: &[&str],
     read: impl Fn(&Path) -> Option<T>,
 ) {
     let file = interrupter.disk.path.join("output");

@@ -88,7 +88,10 @@ fn task_ids_and_fencing_tokens_rise_and_sessions_continue() {
         assert_eq!(complete(port, ready, lease), 200);
         leases.push(lease);
     }
-    assert!([&ids, &leases].iter().all(|it| it.is_sorted_by(|a, b| a < b)), "{ids:?} {leases:?}");
+    assert!(
+        [&ids, &leases].iter().all(|numbers| numbers.is_sorted_by(|a, b| a < b)),
+        "{ids:?} {leases:?}"
+    );
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::real::cluster::{run, start_node};
 /// The arguments of the systemd service and of the CronJob, changed to keep two backups in `folder`.
 fn scheduled_commands(folder: &str) -> [String; 2] {
     let line = |text: &'static str, start| {
-        text.lines().find_map(|it| it.trim().strip_prefix(start)).unwrap()
+        text.lines().find_map(|line| line.trim().strip_prefix(start)).unwrap()
     };
     let unit =
         line(include_str!("../../../../deploy/archipel-backup.service"), "ExecStart=archipel ");

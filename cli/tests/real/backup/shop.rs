@@ -26,8 +26,8 @@ fn order(shop: u16, root: &str) -> u64 {
 
 /// The payment numbers and the amounts of the paid ones among orders or payments.
 fn paid(list: &Value, number: &str) -> BTreeSet<String> {
-    let paid = list.as_array().unwrap().iter().filter(|it| it["state"] == "paid");
-    paid.map(|it| format!("{} {}", it[number], it["amount"])).collect()
+    let paid = list.as_array().unwrap().iter().filter(|item| item["state"] == "paid");
+    paid.map(|item| format!("{} {}", item[number], item["amount"])).collect()
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn the_accounts_of_a_restored_shop_and_its_bank_agree() {
     assert!(order(shop, &root) > lost, "the basket has a new number");
     let orders = || call_with(shop, &root, "GET /orders")["orders"].take();
     wait_until("no order is open", || {
-        orders().as_array().unwrap().iter().all(|it| it["state"] == "paid")
+        orders().as_array().unwrap().iter().all(|order| order["state"] == "paid")
     });
     let debits = paid(&call(bank, "GET /payments")["payments"], "number");
     assert!(debits.len() >= 2);

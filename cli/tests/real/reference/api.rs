@@ -32,7 +32,9 @@ impl Route {
         let segments = example.path.split('/');
         self.method == example.method
             && patterns.clone().count() == segments.clone().count()
-            && patterns.zip(segments).all(|(pattern, it)| pattern == it || pattern.starts_with('{'))
+            && patterns
+                .zip(segments)
+                .all(|(pattern, segment)| pattern == segment || pattern.starts_with('{'))
     }
 }
 
@@ -133,7 +135,9 @@ fn section(route: &Route, types: &mut Types, described: &mut Described) -> Strin
     let body = &operation["requestBody"]["content"]["application/json"]["schema"];
     rows.extend(types.fields("", body));
     section.push_str(&described.table(route, "request", &rows));
-    for (status, response) in entries(&operation["responses"]).filter(|it| it.0.starts_with('2')) {
+    for (status, response) in
+        entries(&operation["responses"]).filter(|entry| entry.0.starts_with('2'))
+    {
         let (media_type, content) = entries(&response["content"]).next().unzip();
         let schema = content.map_or(&Value::Null, |content| &content["schema"]);
         let body = match media_type.map(String::as_str) {
@@ -206,14 +210,15 @@ impl Types {
             self.linked.insert(name.to_owned());
             return format!("[{name}](#{})", name.to_lowercase());
         }
-        let mut variants: Vec<String> = items(&schema["anyOf"]).map(|it| self.name(it)).collect();
+        let mut variants: Vec<String> =
+            items(&schema["anyOf"]).map(|variant| self.name(variant)).collect();
         variants.extend(items(&schema["enum"]).map(|value| format!("`{value}`")));
         variants.dedup();
         if !variants.is_empty() {
             return variants.join(" or ");
         }
         // Larger limits are those of the number types.
-        let limit = |name: &str| schema[name].as_u64().filter(|it| *it < u64::from(u32::MAX));
+        let limit = |name: &str| schema[name].as_u64().filter(|limit| *limit < u64::from(u32::MAX));
         let values = &schema["additionalProperties"];
         match (text(&schema["type"]), limit("maximum"), limit("maxLength")) {
             ("", ..) => "any JSON".to_owned(),

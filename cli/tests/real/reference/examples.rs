@@ -129,7 +129,10 @@ pub(super) fn comparable(page: &str) -> Vec<String> {
     let reduce = |line: &str| {
         let (head, json) = line.split_once(' ')?;
         let is_response = head == "<" || head.parse::<u16>().is_ok();
-        let json: Value = serde_json::from_str(json).ok().filter(|_| is_response)?;
+        if !is_response {
+            return None;
+        }
+        let json: Value = serde_json::from_str(json).ok()?;
         Some(format!("{head} {}", shape(&json)))
     };
     let page = page.replace("\n ", " ");

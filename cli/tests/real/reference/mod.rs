@@ -51,7 +51,8 @@ fn sources(folder: &Path) -> Vec<String> {
 fn literals_after(code: &str, prefix: &str) -> Vec<String> {
     let code: String = code.split_whitespace().collect();
     let is_name = |name: &&str| {
-        !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
+        !name.is_empty()
+            && name.chars().all(|character| character.is_ascii_alphanumeric() || character == '_')
     };
     let prefix = format!("{prefix}\"");
     let literals = code.split(&prefix).skip(1).filter_map(|rest| rest.split('"').next());

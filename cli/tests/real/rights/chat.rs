@@ -112,15 +112,19 @@ impl WebSocketClient {
     pub(crate) fn ask(&mut self, message: &Value) -> Vec<Value> {
         self.send(message);
         self.send(&json!({ "type": "ping", "ref": "end" }));
-        let is_last = |it: &Value| it["type"] == "pong" && it["data"]["ref"] == "end";
-        std::iter::repeat_with(|| self.next()).take_while(|it| !is_last(it)).collect()
+        let is_last =
+            |message: &Value| message["type"] == "pong" && message["data"]["ref"] == "end";
+        std::iter::repeat_with(|| self.next()).take_while(|message| !is_last(message)).collect()
     }
 
     /// Sends a message, and returns the outcome as a letter of the table.
     fn outcome_of(&mut self, message: &Value) -> char {
         let mut outcome = 'y';
         for response in self.ask(message) {
-            match response["data"]["code"].as_str().filter(|_| response["type"] == "error") {
+            if response["type"] != "error" {
+                continue;
+            }
+            match response["data"]["code"].as_str() {
                 Some("who") => outcome = 'w',
                 Some("auth" | "private" | "banned") => outcome = 'n',
                 _ => {}
@@ -172,7 +176,7 @@ pub(super) fn check(port: u16) {
     let known = OF_SOCKET.iter().map(|(message, _)| kind(message));
     assert_eq!(
         known.collect::<BTreeSet<_>>(),
-        MESSAGE_TYPES.iter().map(|it| (*it).to_owned()).collect()
+        MESSAGE_TYPES.iter().map(|name| (*name).to_owned()).collect()
     );
     for (message, expected) in OF_SOCKET {
         let outcomes = callers.map(|(name, password)| {

@@ -28,7 +28,7 @@ pub(crate) use table::{ENTRY_POINTS, SYSTEMS};
 use table::{EntryPoint, OF_BEANSTALKD, OF_ETCD, OF_NODES, Row};
 
 /// The outcome of a request as a letter of the table.
-fn outcome_of((status, text): (u16, String)) -> char {
+fn outcome_of(status: u16, text: &str) -> char {
     // etcd has no separate status for requests without a user.
     if status == 401 || text.contains("user name is empty") {
         'w'
@@ -52,7 +52,8 @@ fn check(port: u16, system: &str, callers: &[String; 4], task: impl Fn() -> Stri
         let outcomes = callers.iter().map(|caller| {
             let path =
                 if path.contains("{id}") { path.replace("{id}", &task()) } else { (*path).into() };
-            outcome_of(begin(port, &method.to_uppercase(), &path, caller, body))
+            let (status, text) = begin(port, &method.to_uppercase(), &path, caller, body);
+            outcome_of(status, &text)
         });
         assert_eq!(outcomes.collect::<String>(), **expected, "{system}: {method} {path}");
     }
@@ -65,7 +66,9 @@ fn each_route_has_a_row() {
         let paths = document["paths"].as_object().unwrap().iter();
         let described = paths.flat_map(|(path, routes)| {
             let methods = routes.as_object().unwrap().keys();
-            methods.filter(|it| *it != "parameters").map(move |it| (it.clone(), path.clone()))
+            methods
+                .filter(|method| *method != "parameters")
+                .map(move |method| (method.clone(), path.clone()))
         });
         let described: BTreeSet<(String, String)> = described.collect();
         let known = rows_of(system).map(|row| (row.0.to_owned(), row.1.to_owned())).collect();
@@ -88,7 +91,7 @@ fn each_system_each_server_and_each_port_has_a_row() {
         folder_listing::read_dir(folder).unwrap().map(|server| server.unwrap().file_name());
     let servers = servers
         .map(|server| server.into_string().unwrap())
-        .filter(|it| it != "framework" && it != "system-access")
+        .filter(|name| name != "framework" && name != "system-access")
         // The server of a learner's program is `course/serve`.
         .chain(["lab".to_owned()]);
     assert_eq!(
@@ -97,8 +100,9 @@ fn each_system_each_server_and_each_port_has_a_row() {
     );
 
     let help = run(&["node", "--help"]).stdout;
-    let args = help.split_whitespace().filter(|it| it.starts_with("--"));
-    let ports: BTreeSet<&str> = args.filter_map(|it| it[2..].strip_suffix("-address")).collect();
+    let args = help.split_whitespace().filter(|word| word.starts_with("--"));
+    let ports: BTreeSet<&str> =
+        args.filter_map(|option| option[2..].strip_suffix("-address")).collect();
     let own = ENTRY_POINTS.iter().filter(|entry| entry.offset > 0).map(|entry| entry.server);
     assert_eq!(ports, own.collect());
 }
@@ -224,7 +228,8 @@ fn the_key_value_store_enforces_the_access_table() {
     ];
     for (path, body, expected) in OF_ETCD {
         let outcomes = tokens.iter().zip(["A", "Q", "g", "w"]).map(|(caller, number)| {
-            outcome_of(begin(port, "POST", path, caller, &body.replace("{n}", number)))
+            let (status, text) = begin(port, "POST", path, caller, &body.replace("{n}", number));
+            outcome_of(status, &text)
         });
         assert_eq!(outcomes.collect::<String>(), *expected, "{path}");
     }
@@ -256,7 +261,10 @@ fn the_work_queue_enforces_the_access_table() {
     // beanstalkd clients cannot log in: without a certificate of root, none of their commands is executed.
     let verb = |command: &str| command.split(' ').next().unwrap().to_owned();
     let known = COMMAND_NAMES.iter().map(|(name, _)| verb(name)).filter(|name| !name.is_empty());
-    assert_eq!(known.collect::<BTreeSet<_>>(), OF_BEANSTALKD.iter().map(|it| verb(it)).collect());
+    assert_eq!(
+        known.collect::<BTreeSet<_>>(),
+        OF_BEANSTALKD.iter().map(|command| verb(command)).collect()
+    );
     let beanstalkd = ENTRY_POINTS.iter().find(|entry| entry.server == "beanstalkd").unwrap();
     for command in OF_BEANSTALKD {
         let mut stream = TcpStream::connect(("127.0.0.1", port + beanstalkd.offset)).unwrap();
@@ -294,7 +302,7 @@ fn only_users_who_may_run_dbsize_learn_the_number_of_keys() {
     for (user, password, total) in [("ann", PASSWORD, 1), ("root", ROOT_PASSWORD, 3)] {
         let page = request(port, &auth_header(user, password), "GET", "/entries", "").body;
         assert_eq!(page["total"], total, "{user}");
-        let replies = redis::replies(port, (user, password), "INFO keyspace\r\nMEMORY STATS");
+        let replies = redis::replies(port, user, password, "INFO keyspace\r\nMEMORY STATS");
         for count in ["keys=3", "keys.count\r\n:3"] {
             assert_eq!(replies.contains(count), user == "root", "{user}: {replies}");
         }

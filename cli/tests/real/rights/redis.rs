@@ -49,7 +49,7 @@ const SPECIAL: &[(&str, &str)] = &[
 ];
 
 /// Logs in, runs commands and returns all replies.
-pub(super) fn replies(port: u16, (name, password): (&str, &str), commands: &str) -> String {
+pub(super) fn replies(port: u16, name: &str, password: &str, commands: &str) -> String {
     let entry = ENTRY_POINTS.iter().find(|entry| entry.server == "redis").unwrap();
     let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -61,7 +61,7 @@ pub(super) fn replies(port: u16, (name, password): (&str, &str), commands: &str)
 }
 
 /// The outcome of a command as a letter of the table.
-fn outcome_of(port: u16, (name, password): (&str, &str), command: &str) -> char {
+fn outcome_of(port: u16, name: &str, password: &str, command: &str) -> char {
     let entry = ENTRY_POINTS.iter().find(|entry| entry.server == "redis").unwrap();
     let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -95,8 +95,9 @@ pub(super) fn check(port: u16) {
         let words = usize::try_from(word.arity.unsigned_abs()).unwrap() - 1;
         let words =
             special.map_or_else(|| vec!["mail1"; words].join(" "), |(_, words)| (*words).into());
-        let outcomes =
-            callers.map(|caller| outcome_of(port, caller, &format!("{} {words}", word.name)));
+        let outcomes = callers.map(|(name, password)| {
+            outcome_of(port, name, password, &format!("{} {words}", word.name))
+        });
         found.entry(String::from_iter(outcomes)).or_default().push(word.name);
     }
     let known = OF_REDIS.iter().map(|(outcomes, names)| {

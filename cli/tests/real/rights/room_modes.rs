@@ -37,9 +37,12 @@ fn over_http(port: u16, login: &str, room: &str) -> String {
 
 fn over_websocket(client: &mut WebSocketClient, room: &str) -> String {
     let mut shows = |mut message: Value, kind: &str, text: &str| {
-        (message["room"], message["ref"]) = (room.into(), 1.into());
+        message["room"] = room.into();
+        message["ref"] = 1.into();
         let responses = client.ask(&message);
-        responses.iter().any(|it| it["type"] == kind && it.to_string().contains(text))
+        responses
+            .iter()
+            .any(|response| response["type"] == kind && response.to_string().contains(text))
     };
     let post = json!({ "type": "message", "content": "x" });
     let is_found = shows(json!({ "type": "search", "text": "conf" }), "found", SAID);
@@ -155,7 +158,8 @@ fn a_secret_room_is_visible_only_from_inside() {
     let mut look = |room: &str| {
         let topic = outsider.send(&format!("TOPIC #{room}\r\nTOPIC #{room} x"));
         let presence = browser.ask(&json!({ "type": "presence", "room": room, "ref": 1 }));
-        let errors: Vec<&Value> = presence.iter().filter(|it| it["type"] == "error").collect();
+        let errors: Vec<&Value> =
+            presence.iter().filter(|message| message["type"] == "error").collect();
         let replies: Vec<&str> = topic.lines().filter(|line| line.contains(room)).collect();
         format!("{replies:?} {errors:?}").replace(room, "")
     };

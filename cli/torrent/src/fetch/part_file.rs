@@ -82,7 +82,10 @@ impl PartFile {
             return Err(self.foreign_file_error());
         }
         let mut pieces = BTreeSet::new();
-        for piece in (0..info.pieces()).filter(|_| self.origin != Origin::New) {
+        if self.origin == Origin::New {
+            return Ok(pieces);
+        }
+        for piece in 0..info.pieces() {
             progress.show_count(piece as usize, info.pieces() as usize, "pieces checked");
             let blocks = hashing::block_hashes(&self.file, info, piece);
             if fetch.is_piece(piece, blocks.map_err(|error| write_error(&self.path, &error))?) {

@@ -208,8 +208,8 @@ impl GradeOptions {
         let refuse = |error: &str| command_error(format!("{}: {error}", path.display()));
         let worksheet = Worksheet::read(&bytes, self.column.as_deref(), assignment, language);
         let worksheet = worksheet
-            .and_then(|it| it.check_class(class).map(|()| it))
-            .map_err(|it| refuse(&it))?;
+            .and_then(|worksheet| worksheet.check_class(class).map(|()| worksheet))
+            .map_err(|error| refuse(&error))?;
         let name = format!("{}-filled.csv", path.file_stem().unwrap_or_default().display());
         let copy = self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name));
         let place =

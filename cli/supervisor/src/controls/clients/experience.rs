@@ -77,7 +77,7 @@ impl Experience {
         request.outcome = outcome;
         let is_done = request.outcome == Outcome::Done;
         let sent_at = request.sent_at;
-        match self.interruptions.back_mut().filter(|it| it.lasted.is_none()) {
+        match self.interruptions.back_mut().filter(|last| last.lasted.is_none()) {
             Some(interruption) if is_done => {
                 interruption.lasted = Some(interruption.started_at.elapsed());
             }
@@ -88,10 +88,10 @@ impl Experience {
 
     /// Begins an interruption if the last request has been waiting for too long.
     fn note_interruption(&mut self, now: Instant) {
-        let waiting = self.requests.back().filter(|it| it.outcome == Outcome::Waiting);
-        let waiting = waiting.filter(|it| now.duration_since(it.sent_at) > DELAY_MAX);
-        let is_interrupted = self.interruptions.back().is_some_and(|it| it.lasted.is_none());
-        if let Some(sent_at) = waiting.map(|it| it.sent_at)
+        let waiting = self.requests.back().filter(|request| request.outcome == Outcome::Waiting);
+        let waiting = waiting.filter(|request| now.duration_since(request.sent_at) > DELAY_MAX);
+        let is_interrupted = self.interruptions.back().is_some_and(|last| last.lasted.is_none());
+        if let Some(sent_at) = waiting.map(|request| request.sent_at)
             && !is_interrupted
         {
             self.interrupt(sent_at);
@@ -127,10 +127,12 @@ impl Experience {
                 lasted_ms: millis(lasted),
             }
         });
-        let interruptions = self.interruptions.iter().map(|it| controls::Interruption {
-            started_at_ms: it.started_ms,
-            lasted_ms: millis(it.lasted.unwrap_or_else(|| it.started_at.elapsed())),
-            is_over: it.lasted.is_some(),
+        let interruptions = self.interruptions.iter().map(|interruption| controls::Interruption {
+            started_at_ms: interruption.started_ms,
+            lasted_ms: millis(
+                interruption.lasted.unwrap_or_else(|| interruption.started_at.elapsed()),
+            ),
+            is_over: interruption.lasted.is_some(),
         });
         controls::Experience {
             requests: requests.collect(),

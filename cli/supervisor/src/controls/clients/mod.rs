@@ -122,9 +122,9 @@ impl Clients {
         let running = running.as_mut()?;
         running.asked_at = Instant::now();
         let all = self.nodes.iter().zip(&running.experiences);
-        let all = all.map(|((name, _), it)| controls::SteadyClient {
+        let all = all.map(|((name, _), experience)| controls::SteadyClient {
             node: name.clone(),
-            experience: lock(it).report(),
+            experience: lock(experience).report(),
         });
         Some(all.collect())
     }
