@@ -12,7 +12,7 @@ use serde_json::json;
 
 /// Create TLS certificates for nodes and clients.
 ///
-/// The first call also creates a certificate authority (CA) of your own, which signs them.
+/// The first call also creates a certificate authority (CA) of your own, which signs all certificates.
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
@@ -32,7 +32,7 @@ pub(crate) enum CertsCommand {
 
 /// Create a certificate for a node.
 ///
-/// Writes NAME.crt and NAME.key. If they exist, they are replaced; a running node reads the new ones by itself.
+/// Writes NAME.crt and NAME.key. Existing files are replaced, and a running node reloads them automatically.
 #[derive(Args, Debug)]
 pub(crate) struct NodeCertOptions {
     /// The node's name.
@@ -46,7 +46,8 @@ pub(crate) struct NodeCertOptions {
 
 /// Create a certificate for a client.
 ///
-/// Writes NAME.crt and NAME.key. If the cluster uses authentication, a client with this certificate is the user NAME.
+/// Writes NAME.crt and NAME.key. If the cluster uses authentication, a client with this certificate is authenticated as
+/// the user NAME.
 #[derive(Args, Debug)]
 pub(crate) struct UserCertOptions {
     /// The user's name.

@@ -36,10 +36,10 @@ pub(crate) struct ClassOptions {
     /// The address to listen on. With 0.0.0.0, other machines can join.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     listen: IpAddr,
-    /// The port on this machine; 0 chooses a free one.
+    /// The port on this machine; 0 chooses a free port.
     #[arg(long, value_name = "PORT", default_value_t = 7600)]
     port: u16,
-    /// The folder in which the class is stored. Use the same one for the whole term.
+    /// The folder in which the class is stored. Use the same folder for the whole term.
     #[arg(long, value_name = "FOLDER", default_value = "archipel-class")]
     dir: PathBuf,
     /// Only print the address of the board.
@@ -48,7 +48,7 @@ pub(crate) struct ClassOptions {
     /// Deliver a learner's reports for `archipel lab check`.
     #[arg(long, hide = true, exclusive = true)]
     send_reports: bool,
-    /// The language: en or fr. Without it, that of this terminal.
+    /// The language: en or fr. Default: the terminal's language.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
 }
@@ -69,9 +69,10 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
     let listener = framework::server::listen(&wanted.to_string()).map_err(|error| {
         CommandError::usage(translate!(
             language,
-            "The class cannot listen on {wanted}: {error}. Unless it is already running, change --port or --listen.",
-            "La classe ne peut pas écouter sur {wanted} : {error}. Si elle n'est pas déjà lancée, changez --port ou \
-             --listen."
+            "The class server cannot listen on {wanted}: {error}. If it is not already running, change --port or \
+             --listen.",
+            "Le serveur de la classe ne peut pas écouter sur {wanted} : {error}. S'il n'est pas déjà lancé, changez \
+             --port ou --listen."
         ))
     })?;
     let port = listener.local_addr().unwrap_or(wanted).port();
@@ -84,8 +85,10 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
     let room =
         Room::open(&options.dir, public.to_string(), language).map_err(CommandError::usage)?;
     if let Err(error) = link().teach(local.to_string(), room.teacher_token().to_owned()) {
-        let effect = language
-            .choose(["The slides will show no votes.", "Les diapositives n'auront pas de votes."]);
+        let effect = language.choose([
+            "The slides will show no votes.",
+            "Les diapositives n'afficheront pas les votes.",
+        ]);
         eprintln!("{effect} {}", error.explain(language));
     }
     // Many terminals are in English whatever their user speaks, so the browser's language is the better guess.
@@ -102,8 +105,10 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
     classroom::serve(listener, room).await.map_err(|error| {
         let message = translate!(
             language,
-            "The class has stopped, because its folder cannot be written: {error}. Repair that, and start it again.",
-            "La classe s'est arrêtée, faute de pouvoir écrire dans son dossier : {error}. Réparez, puis relancez-la."
+            "The class has stopped, because its folder cannot be written: {error}. Fix the problem, and start the \
+             class again.",
+            "La classe s'est arrêtée, faute de pouvoir écrire dans son dossier : {error}. Corrigez le problème, \
+             puis relancez-la."
         );
         CommandError::from_io_error(&error, message)
     })?;
@@ -123,8 +128,8 @@ fn public_address(listen: IpAddr, language: Language) -> CommandResult<IpAddr> {
     };
     find().map_err(|_| {
         CommandError::usage(language.choose([
-            "This machine's address was not found. Connect to the network, or give --listen the IP address in your \
-             network settings.",
+            "This machine's address was not found. Connect to the network, or pass the IP address from your network \
+             settings to --listen.",
             "L'adresse de cette machine est introuvable. Connectez-vous au réseau, ou donnez à --listen l'adresse IP \
              de vos réglages réseau.",
         ]))
@@ -137,22 +142,22 @@ fn announce(options: &ClassOptions, address: &str, board: &str, language: Langua
     let advice = language.choose(if options.listen.is_loopback() {
         [
             "Only this machine can join. For a class, add --listen 0.0.0.0.",
-            "Seule cette machine a accès. Pour une classe, ajoutez --listen 0.0.0.0.",
+            "Seule cette machine peut se connecter. Pour une classe, ajoutez --listen 0.0.0.0.",
         ]
     } else {
         [
             "If nobody can join, the Wi-Fi may isolate its clients: see `archipel learn teachers`.",
-            "Si personne n'y arrive, le Wi-Fi isole peut-être ses clients : voir `archipel learn teachers`.",
+            "Si personne n'arrive à se connecter, le Wi-Fi isole peut-être ses clients : voir `archipel learn \
+             teachers`.",
         ]
     });
     let text = translate!(
         language,
-        "Learners join with {address}\n{advice}\n\nYour board is at {board}\n\
-         That address is secret: project the board's projector view, not this terminal.\n\
-         The class is saved in {folder}. Stop with Ctrl-C.",
+        "Learners join with {address}\n{advice}\n\nYour board is at {board}\nThat address is secret: show the \
+         board's projector view, not this terminal.\nThe class is saved in {folder}. Stop with Ctrl-C.",
         "Les étudiants rejoignent la classe avec {address}\n{advice}\n\nVotre tableau est à l'adresse {board}\n\
-         Elle est secrète : montrez la vue à projeter du tableau, pas ce terminal.\n\
-         La classe est enregistrée dans {folder}. Ctrl-C arrête."
+         Cette adresse est secrète : montrez la vue à projeter du tableau, pas ce terminal.\nLa classe est \
+         enregistrée dans {folder}. Ctrl-C pour arrêter."
     );
     println!("{}", escape_lines(&adapt(&text)));
 }

@@ -15,7 +15,7 @@ use crate::{lab::progress_file, learn};
 
 /// Do the exercises of the course: predict what a cluster does, break one that has a bug, or build one.
 ///
-/// `archipel learn` has the same exercises, next to the pages that explain them.
+/// `archipel learn` offers the same exercises, next to the pages that explain them.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -27,15 +27,16 @@ Examples:
 The first command lists labs and exercises, the second shows one, and the third checks your answer. The last checks \
 whether these faults break anything.")]
 pub(crate) struct ExerciseOptions {
-    /// The exercise; without it, all are listed.
+    /// The name of the exercise. If it is omitted, all exercises are listed.
     name: Option<String>,
     /// The number of your answer.
     #[arg(conflicts_with = "actions")]
     answer: Option<usize>,
-    /// Your faults and requests, as in `archipel sim --actions`. The exercise's web page has them in its URL.
+    /// Your faults and requests, as in `archipel sim --actions`. You can copy them from the URL of the exercise's web
+    /// page.
     #[arg(long, alias = "deeds", value_name = "MS:ACTION:TARGET,...")]
     actions: Option<String>,
-    /// The language: en or fr. Without it, that of this terminal.
+    /// The language: en or fr. Default: the terminal's language.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
     /// Print JSON.
@@ -79,12 +80,12 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
         }
         (Task::Predict(_), None, _) => {
             return Err(CommandError::usage(
-                "This exercise wants the number of an answer, not faults.",
+                "This exercise expects the number of an answer, not faults.",
             ));
         }
         (Task::Break { .. }, ..) => {
             return Err(CommandError::usage(
-                "This exercise wants faults: give them with --actions.",
+                "This exercise expects faults: give them with --actions.",
             ));
         }
     };
@@ -139,7 +140,7 @@ fn list(language: Language, wants_json: bool) {
     let labs = labs().count();
     let summary = translate!(
         language,
-        "You have solved {solved} of {count}, among them {labs_solved} of {labs} labs.",
+        "You have solved {solved} of {count}, including {labs_solved} of {labs} labs.",
         "Vous en avez réussi {solved} sur {count}, dont {labs_solved} TP sur {labs}."
     );
     println!("\n{summary}");
@@ -208,8 +209,8 @@ fn how_to_answer(exercise: &Exercise, language: Language) -> String {
         }
         Task::Break { .. } => {
             let text = language.choose([
-                "Cause faults there, and pass on the `actions` from the address of the page:",
-                "Provoquez-y des pannes, et transmettez les `actions` de l'adresse de la page :",
+                "Inject faults on that page, and then copy the `actions` from its address:",
+                "Provoquez-y des pannes, puis recopiez les `actions` de l'adresse de la page :",
             ]);
             format!("{text}\n  archipel exercise {id} --actions 1000:write:0@1,1100:power-cut:1")
         }
@@ -261,14 +262,14 @@ fn break_mutant(
 ) -> CommandResult<Attempt> {
     let grade = Task::grade(scenario, actions, language).map_err(CommandError::usage)?;
     let [broken, kept, differs, same] = [
-        ["You have broken it:", "Vous avez réussi à violer la garantie :"],
+        ["You have broken the guarantee:", "Vous avez réussi à violer la garantie :"],
         ["The guarantee still holds.", "La garantie tient toujours."],
         [
             "Here the code with the bug first differs from the correct code:",
             "C'est ici que le code fautif s'écarte pour la première fois du code correct :",
         ],
         [
-            "So far, the code with the bug has done the same as the correct code.",
+            "So far, the code with the bug has behaved like the correct code.",
             "Jusqu'ici, le code fautif a fait la même chose que le code correct.",
         ],
     ]

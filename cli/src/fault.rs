@@ -22,11 +22,12 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Inject faults into `archipel up` or `archipel lab up`: kill or pause nodes, and partition the network.
 ///
-/// The page of the cluster, whose address `archipel up` shows, can do the same. A restart of `archipel up` ends all
-/// faults. Before the first link is cut, the nodes restart one after the other, unless the cluster was started with
+/// The page of the cluster, whose address `archipel up` shows, offers the same faults. A restart of `archipel up` ends
+/// all faults. Before the first link is cut, the nodes restart one after the other, unless the cluster was started with
 /// `archipel up --forward-links`.
 ///
-/// For `archipel lab up`, run this in the folder of the lab or project. Its workers count as nodes, and `stop` kills.
+/// For `archipel lab up`, run this command in the folder of the lab or project. Its workers count as nodes, and `stop`
+/// acts like `kill`.
 ///
 /// `archipel docs faults` compares the faults of all commands.
 #[derive(Debug, Subcommand)]
@@ -55,7 +56,7 @@ Examples:
   archipel fault pause node1
   archipel fault resume node1")]
     Pause(OneNode),
-    /// Let a paused node continue.
+    /// Resume a paused node.
     #[command(after_help = "\
 Examples:
   archipel fault resume node1")]
@@ -91,7 +92,7 @@ Examples:
   archipel fault isolate node3
   archipel fault heal node3")]
     Isolate(OneNode),
-    /// Close the connections between two nodes. They connect again at once, unless the link is cut.
+    /// Close the connections between two nodes. The nodes reconnect immediately, unless the link is cut.
     #[command(after_help = "\
 Examples:
   archipel fault reset node1 node2")]
@@ -108,7 +109,7 @@ Examples:
 /// Which cluster, and how to print the result.
 #[derive(Args, Debug)]
 pub(crate) struct Target {
-    /// The folder of the cluster, as for `archipel up`, or that of a lab or project.
+    /// The folder of the cluster, as for `archipel up`, or the folder of a lab or project.
     #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER)]
     dir: PathBuf,
     /// Print the state of the cluster as JSON.
@@ -228,7 +229,8 @@ async fn partition(options: &PartitionOptions) -> CommandResult {
         None => nodes_outside(&side),
     };
     if other_side.is_empty() || side.iter().any(|node| other_side.contains(node)) {
-        let message = "A partition needs a node on each side, and no node can be on both sides.";
+        let message = "One side of the partition is empty, or a node is on both sides. Name two separate groups of \
+             nodes.";
         return Err(CommandError::new(Exit::Refused, message));
     }
 

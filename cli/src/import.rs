@@ -16,12 +16,13 @@ use crate::restore::NodeOptionsParser;
 /// Import the data of Redis, Valkey or etcd.
 ///
 /// With --from, all databases, types, expiry times and functions of a Redis server are copied into a running cluster
-/// of the system redis. The server stays in use: changes are copied as they happen, until you press Ctrl-C. Then both
-/// sides are compared. A dump.rdb is copied into such a cluster too. What cannot be copied is named first.
+/// that was started with --system redis. The server stays in use: changes are copied as they happen, until you press
+/// Ctrl-C. Then both sides are compared. A dump.rdb is copied into such a cluster too. Anything that cannot be copied
+/// is listed before the import begins.
 ///
-/// From a snapshot of etcd, a node's data folder is created. The node is a member of a new cluster, which
-/// begins with the data in the snapshot. Keys keep their revisions and history, leases their remaining time, and users
-/// their passwords. Without --keep-auth, authentication is off until `etcdctl auth enable`.
+/// Importing a snapshot of etcd creates a node's data folder. The node is a member of a new cluster, which begins with
+/// the data in the snapshot. Keys keep their revisions and history, leases their remaining time, and users their
+/// passwords. Without --keep-auth, authentication is off until `etcdctl auth enable`.
 ///
 /// Run this for every initial member, with the same file and with the options with which the node will be started. For
 /// a whole cluster on this machine, use `archipel up -- --import FILE`.

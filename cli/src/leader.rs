@@ -40,7 +40,7 @@ pub(crate) async fn run(command: &LeaderCommand) -> CommandResult {
         print_json(&reply.body);
     } else {
         let NewLeader { leader, term } = api::read(&reply.body);
-        println!("{} leads now, in term {term}.", escape_line(&leader));
+        println!("{} is now the leader, in term {term}.", escape_line(&leader));
     }
     Ok(Exit::Success)
 }

@@ -15,7 +15,7 @@ Examples:
   archipel man | man -l -
   sudo archipel man /usr/local/share/man/man1 && man archipel-kv-put")]
 pub(crate) struct ManOptions {
-    /// The folder for the pages. Without it, the page of `archipel` itself is printed.
+    /// The folder for the pages. If it is omitted, the page of `archipel` itself is printed.
     folder: Option<PathBuf>,
 }
 

@@ -25,7 +25,8 @@ const BUMP_WARNING: &str = "The revisions after this backup will be used again. 
 /// Create a node's data folder from a backup.
 ///
 /// The node is a member of a new cluster of any size, which begins with the data in the backup. A file that is damaged
-/// or truncated is refused. If the command is interrupted, the node does not start until you have repeated it.
+/// or truncated is refused. If the command is interrupted, the node does not start until you have run the command
+/// again.
 ///
 /// Run this for every initial member, with the same file and with the options with which the node will be started.
 /// Before you start them, make sure that the old cluster is stopped, or at least that no client can reach it. A backup
@@ -50,8 +51,8 @@ pub(crate) struct RestoreOptions {
 
     /// How many revisions, task ids, fencing tokens and order numbers to skip, because the old cluster may have used
     /// them after the backup. The key/value store also compacts its history, so that watchers read their keys again; 0
-    /// keeps it. All members need the same. Default: a billion, or 2 to 1000 billion, chosen by --cluster-token; 0
-    /// for a snapshot of etcd, which is what the key/value store writes to a file.
+    /// keeps the history. All members need the same value. Default: one billion, or a value from 2 to 1000 billion that
+    /// is derived from --cluster-token; 0 for a snapshot of etcd, which is what the key/value store writes to a file.
     #[arg(long, value_name = "COUNT", value_parser = bump_parser())]
     bump: Option<u64>,
 
@@ -78,7 +79,7 @@ pub(crate) fn run(
         if options.json {
             print_json(&summary.to_json());
         } else {
-            println!("The backup is whole: {summary}.");
+            println!("The backup is intact: {summary}.");
         }
         return Ok(Exit::Success);
     }
@@ -112,16 +113,17 @@ pub(crate) fn run(
         print_json(&json);
         return Ok(Exit::Success);
     }
-    println!("The backup is whole: {summary}.");
+    println!("The backup is intact: {summary}.");
     let next_steps = format!(
-        "The data of {} is in {folder}. Restore the other first members from the same file. Then start all of them \
-         with {start_options}.",
+        "The data of {} is in {folder}. Restore the other initial members from the same file. Then start all of \
+         them with {start_options}.",
         node.name
     );
     println!("{}", escape_line(&next_steps));
     if bump > 0 && node.system.has_leader() {
         println!(
-            "The new cluster skips {bump} numbers. If you restore this file again later, use a higher --bump."
+            "The new cluster skips {bump} revisions and ids. If you restore this file again later, use a higher \
+             --bump."
         );
     }
     if let Some(warning) = warning {

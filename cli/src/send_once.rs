@@ -19,8 +19,8 @@ pub(crate) async fn send(cluster: &Cluster, request: &Request<'_>) -> CommandRes
             Ok(reply) => return Ok(reply),
             Err(SendError::Lost(reason)) if request.method != "GET" => {
                 let message = format!(
-                    "{address} did not respond: {}. It may have made the change, which can still become visible. If \
-                     you repeat it, an addition to a counter may count twice.",
+                    "{address} did not respond: {}. The node may have applied the change, which can still become \
+                     visible. If you retry, a counter may be incremented twice.",
                     escape_line(&reason)
                 );
                 return Err(CommandError::new(Exit::Unknown, message));

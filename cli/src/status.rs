@@ -30,14 +30,14 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 const OPTIONAL_COLUMNS: [&str; 4] = ["applied", "log", "commit", "term"];
 const NO_LEADER: &str = "There is no leader. Check that a majority of the nodes is running, and try `archipel \
  doctor`.";
-const NO_REPLICA: &str = "No node serves requests. `archipel doctor` says why.";
+const NO_REPLICA: &str = "No node serves requests. Run `archipel doctor` to find the cause.";
 const NO_RESPONSE: &str =
     "No node responds. Start the cluster, or give the addresses of its nodes with --cluster.";
 
 /// Show the state of the cluster's nodes.
 ///
-/// Shows the role, term and log position of the nodes in --cluster and of all members that they know. The exit code is
-/// 3 if there is no leader or, with --ready, if the node is not ready.
+/// Shows the role, term and log position of the nodes in --cluster and of all members that these nodes list. The exit
+/// code is 3 if there is no leader or, with --ready, if the node is not ready.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

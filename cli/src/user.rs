@@ -40,7 +40,7 @@ pub(crate) enum UserCommand {
     Remove(RemoveOptions),
 }
 
-/// Add a user, or change its password and roles.
+/// Add a user, or change the user's password and roles.
 ///
 /// The password is read from the environment variable ARCHIPEL_PASSWORD.
 #[derive(Args, Debug)]
@@ -58,13 +58,13 @@ pub(crate) struct AddOptions {
 
 /// Set the permissions of a role.
 ///
-/// They replace all earlier ones.
+/// The new permissions replace all earlier permissions of the role.
 #[derive(Args, Debug)]
 pub(crate) struct RoleOptions {
     /// The role's name.
     name: String,
-    /// Permissions for queues or keys. With redis, level:LEVEL also sets the consistency level for requests that name
-    /// none, for example level:eventual.
+    /// Permissions for queues or keys. With redis, level:LEVEL also sets the consistency level for requests that do not
+    /// specify a level, for example level:eventual.
     #[arg(value_name = "read:NAME|write:NAME")]
     rights: Vec<String>,
     #[command(flatten)]
@@ -73,7 +73,7 @@ pub(crate) struct RoleOptions {
 
 /// Remove a user.
 ///
-/// Its tokens become invalid.
+/// The user's tokens become invalid.
 #[derive(Args, Debug)]
 pub(crate) struct RemoveOptions {
     /// The user's name.
@@ -124,7 +124,7 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
         lines.insert(position.unwrap_or(lines.len()), line);
     }
     write(file, &lines)?;
-    println!("{} has been updated. Running nodes read it by themselves.", file.display());
+    println!("{} has been updated. Running nodes reload it automatically.", file.display());
     Ok(Exit::Success)
 }
 
@@ -141,7 +141,9 @@ fn check_word(name: &str) -> CommandResult<()> {
 /// Checks the name of the entry that is edited.
 fn check_name(kind: &str, name: &str) -> CommandResult<()> {
     let reason = match (kind, name.split_once(':')) {
-        ("user", Some(_)) => "in a login, the : ends the user's name",
+        ("user", Some(_)) => {
+            "it contains a colon, which separates the name from the password in a login"
+        }
         (_, Some(("read" | "write" | "level", _))) => {
             "it is a permission. Give the role's name first"
         }
@@ -183,7 +185,7 @@ fn credential(options: &AddOptions) -> CommandResult<String> {
     let password = std::env::var("ARCHIPEL_PASSWORD").ok().filter(|password| !password.is_empty());
     let password = password.ok_or_else(|| {
         CommandError::usage(
-            "Put the password into the environment variable ARCHIPEL_PASSWORD, or use --certificate.",
+            "Put the password in the environment variable ARCHIPEL_PASSWORD, or use --certificate.",
         )
     })?;
     let hash = framework::access::hash_password(&password)

@@ -51,7 +51,8 @@ pub fn parse(text: &str, bare_unit: Option<u64>) -> Result<Duration, String> {
 /// # Errors
 /// What to write instead.
 pub fn parse_ns(text: &str, bare_unit: Option<u64>) -> Result<u64, String> {
-    u64::try_from(parse(text, bare_unit)?.as_nanos()).map_err(|_| "that is too long".to_owned())
+    u64::try_from(parse(text, bare_unit)?.as_nanos())
+        .map_err(|_| "the duration is too long".to_owned())
 }
 
 /// The whole milliseconds of a duration.
@@ -109,7 +110,7 @@ mod tests {
         assert_eq!(error("99999999999999999999999999999999w"), "the maximum is 2h");
         assert!(error("2 moons").contains("500ms"));
         assert!(parse("10", None).is_err());
-        assert_eq!(super::parse_ns("99999999w", None).unwrap_err(), "that is too long");
+        assert_eq!(super::parse_ns("99999999w", None).unwrap_err(), "the duration is too long");
     }
 
     #[test]

@@ -26,14 +26,14 @@ Exit codes:
   4  unknown: a write or a fault may or may not have happened, or the check of
      a lab, a server or a history could not decide
   5  not done: the cluster refused the request
-  6  the data of this node is damaged; the other nodes still have it
+  6  the data of this node is damaged; other nodes still hold a copy
   7  `archipel doctor` found a problem, but the cluster serves clients
   10 the simulator found a broken guarantee or a failed assertion
   11 the simulator found a cluster that makes no progress
   12 the simulator itself is wrong, or a run did not end
   70 a node stopped itself, because continuing could have broken a guarantee
   74 the output could not be written; the request itself may have succeeded
-  75 a node could not start for a reason that may pass: a full disk, a port or
+  75 a node could not start for a temporary reason: a full disk, a port or
      data folder in use, or an address that this machine does not have yet";
 
 /// The exit code of a command.
@@ -145,8 +145,8 @@ impl From<Error> for CommandError {
             Error::Refused { status, code, .. } => match status {
                 404 if code == "no_such_route" => {
                     let message = format!(
-                        "{} This cluster runs another system, or an older version: `archipel kv` is for the key/value \
-                         store, `archipel queue` for the work queue, `archipel chat` for the chat.",
+                        "{} This cluster runs a different system, or an older version: `archipel kv` is for the \
+                         key/value store, `archipel queue` for the work queue, `archipel chat` for the chat.",
                         escape_line(&error.to_string())
                     );
                     return Self::usage(message);
@@ -163,7 +163,7 @@ impl From<Error> for CommandError {
                 let advice = if error.is_unreachable() {
                     "Start a cluster with `archipel up`, or give the addresses of its nodes with --cluster."
                 } else {
-                    "`archipel doctor` finds out why."
+                    "Run `archipel doctor` to find the cause."
                 };
                 let message = format!("{} {advice}", escape_line(&error.to_string()));
                 return Self::new(Exit::Unavailable, message);

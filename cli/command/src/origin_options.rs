@@ -6,9 +6,9 @@ use framework::origin::{AllowedOrigin, Origins};
 /// The host names and origins that a server accepts besides its own.
 #[derive(Args, Clone, Debug, Default)]
 pub struct OriginOptions {
-    /// More host names by which nodes are reached (chat.example.org), and origins of other websites whose pages may
-    /// send requests (`https://app.example.org`). IP addresses, names of a local network and the members' own names are
-    /// always allowed.
+    /// Additional host names under which the nodes can be reached (chat.example.org), and origins of other websites
+    /// whose pages may send requests (`https://app.example.org`). IP addresses, names of a local network and the
+    /// members' own names are always allowed.
     #[arg(
         long,
         env = "ARCHIPEL_ALLOW_ORIGINS",

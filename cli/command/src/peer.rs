@@ -40,9 +40,9 @@ impl FromStr for Peer {
             Some((client, peer)) => (port(client)?, port(peer)?),
             None => {
                 let client = port(ports)?;
-                let peer = client.checked_add(PEER_PORT_OFFSET).ok_or_else(|| {
-                    error("the port for other nodes would be above 65535: add /peer-port")
-                })?;
+                let peer = client
+                    .checked_add(PEER_PORT_OFFSET)
+                    .ok_or_else(|| error("the peer port would be above 65535: add /peer-port"))?;
                 (client, peer)
             }
         };

@@ -78,8 +78,8 @@ impl Action<usize> {
     /// # Errors
     /// A sentence that says what is wrong.
     pub fn parse(body: &[u8], names: &[String]) -> Result<Self, String> {
-        let NamedAction { action: name, nodes, one_way } =
-            serde_json::from_slice(body).map_err(|error| format!("This is no action: {error}."))?;
+        let NamedAction { action: name, nodes, one_way } = serde_json::from_slice(body)
+            .map_err(|error| format!("The request is not a valid action: {error}."))?;
         let known = KINDS.iter().find(|(_, known, ..)| *known == name);
         let &(kind, _, min, max) = known.ok_or_else(|| {
             let current = KINDS.iter().filter(|(kind, ..)| *kind != ActionKind::Start);
@@ -97,7 +97,7 @@ impl Action<usize> {
             && one == two
         {
             return Err(format!(
-                "A link is between two nodes. Name another one than {}.",
+                "Both ends of the link are {}. Name two different nodes.",
                 names[one]
             ));
         }
@@ -170,7 +170,7 @@ mod tests {
         assert!(error(json!([])).contains("Choose one of stop, kill"));
         assert!(cut(json!(["node1"])).contains("two nodes, not 1"));
         assert!(cut(json!(["node1", "node9"])).contains("no node \"node9\""));
-        assert!(cut(json!(["node1", "node1"])).contains("between two nodes"));
+        assert!(cut(json!(["node1", "node1"])).contains("two different nodes"));
         assert!(cut(json!("node1")).contains("expected a sequence"));
         let heal = br#"{ "action": "heal" }"#;
         let all = Action { kind: ActionKind::Heal, nodes: vec![], is_one_way: false };

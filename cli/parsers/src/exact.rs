@@ -45,8 +45,8 @@ impl Numbers {
         }
         match &known.strings {
             [Some(one), Some(other)] if known.has_number => Err(format!(
-                "the history has the strings {one:?} and {other:?}, and a number that could be either; write all of \
-                 them as strings, or all as numbers"
+                "the history contains the strings {one:?} and {other:?}, and a number that could stand for either \
+                 string; write all of them as strings, or all as numbers"
             )),
             _ => {
                 Ok(if known.has_number { known.first.as_bytes() } else { text.as_bytes() }.to_vec())

@@ -70,25 +70,29 @@ impl Lines {
     /// A message that says what is wrong with the line.
     pub fn read(&mut self, text: &str) -> Result<ParsedEvent, String> {
         if count_parts(text) > JSON_PARTS_MAX {
-            return Err(format!("it has more than {JSON_PARTS_MAX} values, which no event has"));
+            return Err(format!(
+                "the line contains more than {JSON_PARTS_MAX} values, which is too many for an event"
+            ));
         }
         let mut value: Value = serde_json::from_str(text)
             .map_err(|error| format!("this is not JSON: {}", describe_json_error(&error)))?;
         exact::restore(&mut value, text);
         let Value::Object(fields) = value else {
-            return Err(String::from("a line must be a JSON object, like {\"process\":1, ...}"));
+            return Err(String::from(
+                "the line is not a JSON object; write each event like {\"process\":1, ...}",
+            ));
         };
         let process = fields.get("process").and_then(Value::as_u64).map(Process);
         let process = process.ok_or_else(|| {
             format!(
-                "\"process\" must be a whole number, and is {}",
+                "\"process\" must be a whole number, but is {}",
                 describe_field(&fields, "process")
             )
         })?;
         let time_ns = match fields.get("time") {
             None => None,
             Some(time) => Some(time.as_u64().ok_or_else(|| {
-                format!("\"time\" must be a whole number of nanoseconds, and is {time}")
+                format!("\"time\" must be a whole number of nanoseconds, but is {time}")
             })?),
         };
         let kind = self.parse_kind(process, &fields)?;
@@ -110,7 +114,7 @@ impl Lines {
         }
         if !matches!(kind, Some("ok" | "fail" | "info")) {
             return Err(format!(
-                "\"type\" must be \"invoke\", \"ok\", \"fail\" or \"info\", and is {}",
+                "\"type\" must be \"invoke\", \"ok\", \"fail\" or \"info\", but is {}",
                 describe_field(fields, "type")
             ));
         }
@@ -143,13 +147,13 @@ impl Lines {
         match (key, *self.has_keys.get_or_insert(has_key)) {
             (None, false) => Ok(Vec::new()),
             (Some(key), true) => parse_bytes(key, &mut self.keys, || {
-                format!("\"key\" must be a string or a number, and is {key}")
+                format!("\"key\" must be a string or a number, but is {key}")
             }),
             (None, true) => {
-                Err("it has no \"key\", but earlier invocations have one; add it".to_owned())
+                Err("this invocation has no \"key\", but earlier invocations have one; add the key".to_owned())
             }
             (Some(_), false) => Err(
-                "it has a \"key\", but the first invocation has none; give each invocation its key"
+                "this invocation has a \"key\", but the first invocation does not; give each invocation a key"
                     .to_owned(),
             ),
         }
@@ -222,7 +226,7 @@ fn parse_function(fields: &Map<String, Value>) -> Result<Function, String> {
     let function = Function::ALL.into_iter().find(|function| Some(function.name()) == name);
     function.ok_or_else(|| {
         format!(
-            "\"f\" must be \"read\", \"write\", \"cas\" or \"delete\", and is {}",
+            "\"f\" must be \"read\", \"write\", \"cas\" or \"delete\", but is {}",
             describe_field(fields, "f")
         )
     })
@@ -246,7 +250,7 @@ fn parse_input(
     fields: &Map<String, Value>,
     numbers: &mut Numbers,
 ) -> Result<OpInput, String> {
-    let error = |expected: &str| format!("{expected}, and is {}", describe_field(fields, "value"));
+    let error = |expected: &str| format!("{expected}, but is {}", describe_field(fields, "value"));
     let value = fields.get("value").unwrap_or(&Value::Null);
     match function {
         Function::Read => Ok(OpInput::Read),
@@ -272,7 +276,7 @@ fn parse_output(
     numbers: &mut Numbers,
 ) -> Result<OpOutput, String> {
     let value = fields.get("value");
-    let error = |expected: &str| format!("{expected}, and is {}", describe_field(fields, "value"));
+    let error = |expected: &str| format!("{expected}, but is {}", describe_field(fields, "value"));
     match (function, value) {
         (Function::Read, _) => {
             let error = || {
@@ -424,7 +428,7 @@ mod tests {
             assert!(!is_same(one, other), "{one}, {other}");
         }
         for values in [["1", r#""1""#, r#""1.0""#], [r#""1""#, r#""1.0""#, "1"]] {
-            assert!(written(&values).unwrap_err().contains("could be either"));
+            assert!(written(&values).unwrap_err().contains("could stand for either"));
         }
     }
 
@@ -436,7 +440,7 @@ mod tests {
             (read(r#""key""#), read(r#""Key""#), r#"the field "Key" must be written "key""#),
             (read(r#""note""#), read(r#""key ""#), r#"the field "key " must be written "key""#),
             (read(r#""key""#), read(r#""kye""#), "earlier invocations have one"),
-            (read(r#""kye""#), read(r#""key""#), "the first invocation has none"),
+            (read(r#""kye""#), read(r#""key""#), "the first invocation does not"),
             (
                 swap,
                 r#"{"process":1,"type":"ok","Value":false}"#.to_owned(),
@@ -488,23 +492,23 @@ mod tests {
     fn an_invalid_line_gets_a_message() {
         let cases = [
             ("{", "this is not JSON: EOF while parsing an object at column 1"),
-            ("[]", "a line must be a JSON object, like {\"process\":1, ...}"),
-            ("{}", "\"process\" must be a whole number, and is missing"),
+            ("[]", "the line is not a JSON object; write each event like {\"process\":1, ...}"),
+            ("{}", "\"process\" must be a whole number, but is missing"),
             (
                 r#"{"process":1,"type":"invoked"}"#,
-                "\"type\" must be \"invoke\", \"ok\", \"fail\" or \"info\", and is \"invoked\"",
+                "\"type\" must be \"invoke\", \"ok\", \"fail\" or \"info\", but is \"invoked\"",
             ),
             (
                 r#"{"process":1,"type":"invoke","f":"get"}"#,
-                "\"f\" must be \"read\", \"write\", \"cas\" or \"delete\", and is \"get\"",
+                "\"f\" must be \"read\", \"write\", \"cas\" or \"delete\", but is \"get\"",
             ),
             (
                 r#"{"process":1,"type":"invoke","f":"cas","value":"1"}"#,
-                "the \"value\" of a cas must be [expected, new], and is \"1\"",
+                "the \"value\" of a cas must be [expected, new], but is \"1\"",
             ),
             (
                 r#"{"process":1,"type":"invoke","f":"write","key":{"hex":"0g"},"value":1}"#,
-                "\"key\" must be a string or a number, and is {\"hex\":\"0g\"}",
+                "\"key\" must be a string or a number, but is {\"hex\":\"0g\"}",
             ),
             (
                 r#"{"process":1,"type":"info"}"#,
@@ -512,7 +516,7 @@ mod tests {
             ),
             (
                 r#"{"process":1,"type":"ok","time":-1}"#,
-                "\"time\" must be a whole number of nanoseconds, and is -1",
+                "\"time\" must be a whole number of nanoseconds, but is -1",
             ),
         ];
         for (text, message) in cases {
@@ -521,7 +525,8 @@ mod tests {
         let many = format!("[{}]", "0,".repeat(2_000));
         assert_eq!(
             Lines::default().read(&many),
-            Err("it has more than 1000 values, which no event has".to_owned())
+            Err("the line contains more than 1000 values, which is too many for an event"
+                .to_owned())
         );
     }
 
@@ -531,17 +536,17 @@ mod tests {
             (
                 "read",
                 "{}",
-                "the \"value\" of the response to a read must be a string, a number or null, and is missing",
+                "the \"value\" of the response to a read must be a string, a number or null, but is missing",
             ),
             (
                 "cas",
                 r#"{"value":7}"#,
-                "the \"value\" of the response to a cas must be true, false or missing, and is 7",
+                "the \"value\" of the response to a cas must be true, false or missing, but is 7",
             ),
             (
                 "delete",
                 r#"{"value":null}"#,
-                "the \"value\" of the response to a delete must be true or false, and is null",
+                "the \"value\" of the response to a delete must be true or false, but is null",
             ),
             (
                 "read",

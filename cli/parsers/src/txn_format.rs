@@ -35,14 +35,19 @@ pub fn transaction(text: &str) -> Result<TxnRequest, String> {
             0 => condition(line).map(|parsed| compare.push(parsed)),
             1 => operation(line).map(|parsed| success.push(parsed)),
             2 => operation(line).map(|parsed| failure.push(parsed)),
-            _ => return Err("There are more than three parts.".to_owned()),
+            _ => {
+                return Err(
+                    "The transaction has more than three parts. Remove the extra empty lines."
+                        .to_owned(),
+                );
+            }
         };
         parsed.map_err(|what| format!("Line {}: {what}.", number + 1))?;
     }
     let lines = compare.len().max(success.len()).max(failure.len());
     if lines > OPERATIONS_MAX {
         return Err(format!(
-            "A part of the transaction has {lines} lines, and the limit is {OPERATIONS_MAX}. Split the transaction."
+            "A part of the transaction has {lines} lines, but the limit is {OPERATIONS_MAX}. Split the transaction."
         ));
     }
     Ok(TxnRequest { compare, success, failure })
@@ -50,7 +55,7 @@ pub fn transaction(text: &str) -> Result<TxnRequest, String> {
 
 /// Parses a condition such as `value("greeting") = "hello"`.
 fn condition(line: &str) -> Result<Compare, String> {
-    let syntax = || r#"a condition is written as value("KEY") = "TEXT""#.to_owned();
+    let syntax = || r#"the condition is not valid; write value("KEY") = "TEXT""#.to_owned();
     let (target, rest) = line.split_once('(').ok_or_else(syntax)?;
     let (key, rest) = token(rest, Some(')'))?;
     let rest = rest.trim_start().strip_prefix(')').ok_or_else(syntax)?.trim_start();
@@ -75,7 +80,7 @@ fn condition(line: &str) -> Result<Compare, String> {
         "lease" => (CompareTarget::Lease, TargetUnion::Lease(number()?)),
         other => {
             return Err(format!(
-                "{other:?} cannot be compared, only value, version, create, mod and lease"
+                "{other:?} cannot be compared; use value, version, create, mod or lease"
             ));
         }
     };
@@ -105,7 +110,11 @@ fn operation(line: &str) -> Result<RequestOp, String> {
         }),
         ["get", _] => Request::RequestRange(RangeRequest { key, ..Default::default() }),
         ["del", _] => Request::RequestDeleteRange(DeleteRangeRequest { key, ..Default::default() }),
-        _ => return Err("an operation is written as put KEY VALUE, get KEY or del KEY".to_owned()),
+        _ => {
+            return Err(
+                "the operation is not valid; write put KEY VALUE, get KEY or del KEY".to_owned()
+            );
+        }
     };
     Ok(RequestOp { request: Some(request) })
 }
@@ -116,13 +125,14 @@ fn token(text: &str, delimiter: Option<char>) -> Result<(String, &str), String> 
     let text = text.trim_start();
     if let Some(quote) = text.chars().next().filter(|first| TYPOGRAPHIC_QUOTES.contains(first)) {
         return Err(format!(
-            "it has the typographic quote {quote}, so it is unclear where the text ends; use straight quotes, as in \
-             \"KEY\""
+            "the line contains the typographic quote {quote}, so it is unclear where the text ends; use straight \
+             quotes, as in \"KEY\""
         ));
     }
     if text.starts_with('\'') {
         return Err(
-            "single quotes do not delimit a text; use double quotes, as in \"KEY\", or \"'KEY'\" if they belong to it"
+            "single quotes do not delimit a string; use double quotes, as in \"KEY\", or \"'KEY'\" if the single \
+             quotes are part of the string"
                 .to_owned(),
         );
     }
@@ -194,7 +204,7 @@ mod tests {
         let puts = |count| format!("\n{}", "get k\n".repeat(count));
         assert!(transaction(&puts(128)).is_ok());
         let message = transaction(&puts(200)).unwrap_err();
-        assert!(message.contains("200 lines, and the limit is 128"), "{message}");
+        assert!(message.contains("200 lines, but the limit is 128"), "{message}");
         assert!(transaction("\n\n\nget k").unwrap_err().contains("three parts"));
         assert!(transaction("\nfly k").unwrap_err().contains("Line 2"));
     }

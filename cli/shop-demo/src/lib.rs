@@ -44,7 +44,7 @@ const STORE_PORT_OFFSET: u16 = 31;
 
 /// Start a demo shop and its bank on this machine, with a page to inject faults.
 ///
-/// The page sells animals and shows the bank's accounts. On it you can kill processes and lose responses during a
+/// The page sells animals and shows the bank's accounts. It also lets you kill processes and drop responses during a
 /// checkout.
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -68,11 +68,11 @@ pub struct ShopOptions {
     #[arg(long, value_name = "FOLDER", default_value = "./archipel-shop")]
     dir: PathBuf,
 
-    /// The port of the page. The clusters use ports up to 31 above it for clients.
+    /// The port of the page. The clusters use the next 31 ports for their clients.
     #[arg(long, value_name = "PORT", default_value_t = 3600, value_parser = clap::value_parser!(u16).range(1..=64_000))]
     port: u16,
 
-    /// The address of the page: 0.0.0.0 for all addresses of this machine. The clusters are reached only from this
+    /// The address of the page: 0.0.0.0 for all addresses of this machine. The clusters can be reached only from this
     /// machine.
     #[arg(long, value_name = "ADDRESS", default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     listen: IpAddr,
@@ -82,24 +82,23 @@ pub struct ShopOptions {
     #[arg(long, env = "ARCHIPEL_TRUST_NETWORK")]
     trust_network: bool,
 
-    /// The first port on which the nodes reach each other; they use ports up to 20 above it. Default: 1011 above
-    /// --port.
+    /// The first peer port of the nodes, which also use the next 20 ports. Default: --port plus 1011.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_000))]
     peer_port: Option<u16>,
 
-    /// A file with the password with which the customer root may be registered at the shop's nodes, as for `archipel
-    /// node`. A backup of the shop needs that customer.
+    /// A file that contains the password for registering the customer root at the shop's nodes, as for `archipel node`.
+    /// A backup of the shop requires the customer root.
     #[arg(long, value_name = "FILE")]
     root_password_file: Option<PathBuf>,
 
     /// Create the customer root, and let nobody else sell animals, open accounts, inject faults or administer the
-    /// clusters. The password is in --root-password-file or ARCHIPEL_ROOT_PASSWORD. Default: a random one, which is
-    /// written to the file root-password in --dir.
+    /// clusters. The password is read from --root-password-file or ARCHIPEL_ROOT_PASSWORD. Default: a random password,
+    /// which is written to the file root-password in --dir.
     #[arg(long)]
     require_root: bool,
 
-    /// In a container: the address of the host on which the page is published. Any but a loopback address implies
-    /// --require-root.
+    /// In a container: the address of the host on which the page is published. Any address other than a loopback
+    /// address implies --require-root.
     #[arg(long, value_name = "ADDRESS", value_parser = |text: &str| text.trim_matches(['[', ']']).parse::<IpAddr>())]
     published: Option<IpAddr>,
 
@@ -119,7 +118,7 @@ pub(crate) enum Mode {
     /// Three nodes each. The shop sends messages from its outbox until the bank responds.
     #[value(alias = "raft")]
     Saga,
-    /// Both services share the log of three nodes: one entry orders and pays.
+    /// Both services share one log on three nodes: a single entry records both the order and the payment.
     #[value(alias = "one-log")]
     SingleLog,
 }
@@ -283,8 +282,8 @@ async fn set_up(demo: Arc<ShopDemo>, port: u16) {
             Some(200) => break,
             Some(401) => {
                 println!(
-                    "This shop has a customer root, who alone can sell animals and see all orders. The bank's address \
-                     is that of the last start."
+                    "This shop has a customer root, who alone can sell animals and see all orders. The bank's \
+                     address is unchanged since the last start."
                 );
                 break;
             }

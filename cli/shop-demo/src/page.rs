@@ -105,12 +105,11 @@ async fn read(
     let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
     let headers = header(AUTHORIZATION)
         .map_or_else(String::new, |value| format!("authorization: {value}\r\n"));
-    let body = Limited::new(body, BODY_BYTES_MAX)
-        .collect()
-        .await
-        .map_err(|_| (413, format!("A request can have at most {BODY_BYTES_MAX} bytes.")))?;
+    let body = Limited::new(body, BODY_BYTES_MAX).collect().await.map_err(|_| {
+        (413, format!("The request is too long. The limit is {BODY_BYTES_MAX} bytes."))
+    })?;
     let body = String::from_utf8(body.to_bytes().to_vec())
-        .map_err(|_| (400, "A request must be text.".to_owned()))?;
+        .map_err(|_| (400, "The request is not valid UTF-8 text.".to_owned()))?;
     let path = head.uri.path_and_query().map_or("/", |path| path.as_str()).to_owned();
     Ok(ForwardedRequest { method: head.method.to_string(), path, headers, body })
 }
@@ -159,7 +158,7 @@ pub(super) async fn respond(
         _ => return Some(ServiceResponse::of(404, r#"{"error": "There is no such page."}"#)),
     };
     if first == "shop" && rest == "customers" && is_named_root(&request.body) {
-        let error = "The name root is reserved for the shopkeeper. Choose another one.";
+        let error = "The name root is reserved for the shopkeeper. Choose another name.";
         let body = PageError { error: error.into(), code: Some("reserved".into()) };
         return Some(ServiceResponse::of(409, &api::to_json(&body)));
     }

@@ -30,7 +30,10 @@ impl Shopkeeper {
                 let message = format!("{} cannot be written: {error}.", path.display());
                 CommandError::from_io_error(&error, message)
             })?;
-            println!("Unless root exists already, its password is in {}.", path.display());
+            println!(
+                "The password of root is in {}, unless root was registered earlier.",
+                path.display()
+            );
         }
         let password = node::root_password(file.as_deref(), true)?.expect("there is one now");
         let login = ConnectOptions::default().with_login("root", &password);

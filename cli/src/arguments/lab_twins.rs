@@ -37,7 +37,7 @@ pub(super) fn print_note(args: &[OsString]) {
     };
     let note = translate!(
         learn::language(None),
-        "For your lab or project, type `{command}`. Without `lab`, `{name}` is another command.",
+        "For your lab or project, type `{command}`. Without `lab`, `{name}` is a different command.",
         "Pour votre TP ou votre projet, tapez `{command}`. Sans `lab`, `{name}` est une autre commande."
     );
     eprintln!("archipel: {}", escape_line(&adapt(&note)));

@@ -22,12 +22,13 @@ pub(super) fn explain(error: &clap::Error, args: &[OsString]) -> Option<clap::Er
 fn advice(command: &str, name: &str) -> Option<&'static str> {
     Some(match (command, name) {
         ("fault", "power-cut" | "crash") => {
-            "A running cluster cannot lose power. The nearest fault is `kill`, which keeps unflushed data. \
-             `archipel chaos --scenario power-cut` and `archipel play` can cut the power."
+            "A power cut cannot be injected into a running cluster. The nearest fault is `kill`, which keeps \
+             unflushed data. `archipel chaos --scenario power-cut` and `archipel play` can cut the power."
         }
         ("fault", "split") => "This fault is called `partition`.",
         ("chaos", "pause" | "resume" | "cut" | "one-way" | "delay" | "lose-response") => {
-            "No scenario has only this fault. The nearest is `random`: choose its faults with `faults` in the file."
+            "No scenario injects only this fault. The nearest is `random`: choose its faults with `faults` in the \
+             file."
         }
         ("chaos", "restart") => {
             "Every scenario restarts the nodes that it kills. The nearest is `restart-all`."
@@ -36,8 +37,8 @@ fn advice(command: &str, name: &str) -> Option<&'static str> {
             "Every scenario heals its partitions. The nearest is `leader-cut-off`."
         }
         ("redis", "redis") => {
-            "The Redis-compatible store has no client of its own. Start it with `archipel up --system redis`, and use \
-             `redis-cli` or any other client of Redis."
+            "The Redis-compatible store has no client of its own. Start it with `archipel up --system redis`, and \
+             use `redis-cli` or any other Redis client."
         }
         ("bank", "bank") | ("shop+bank", "shop+bank") => {
             "The bank has no command of its own. The nearest is `archipel shop`, which starts the shop and the bank."

@@ -98,7 +98,7 @@ fn entries_for_aliases(option: &Arg) -> Vec<Arg> {
         let value = values.iter().find(|value| default == value.get_name())?;
         value.get_name_and_aliases().nth(1)
     });
-    let help = format!("Another name of --{}", option.get_long().unwrap_or_default());
+    let help = format!("An alias of --{}", option.get_long().unwrap_or_default());
     let entry = |old: &str| {
         let entry = unhide(option.clone()).id(format!("old {old}")).long(old.to_owned());
         let entry = entry.short(None).required(false).help(&help).long_help(None);

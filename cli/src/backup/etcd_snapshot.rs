@@ -38,7 +38,7 @@ pub(super) async fn receive(
     if !is_stale {
         let mut kv = KvClient::new(channel.clone());
         let read = timeout(wait, kv.range(with_token(&token, cheap_read()))).await;
-        read.map_err(|_| node.unavailable("it took too long"))?.map_err(to_error)?;
+        read.map_err(|_| node.unavailable("the request timed out"))?.map_err(to_error)?;
     }
     let mut maintenance = MaintenanceClient::new(channel);
     let response = maintenance.snapshot(with_token(&token, SnapshotRequest::default())).await;
@@ -53,7 +53,7 @@ pub(super) async fn receive(
                 output.write_all(&chunk.blob).map_err(|error| output.error(&error))?;
             }
             Err(_) if extra_time >= wait && node.probe(wait).await.is_some() => extra_time -= wait,
-            Err(_) => return Err(node.unavailable("the snapshot stopped arriving")),
+            Err(_) => return Err(node.unavailable("the transfer of the snapshot stalled")),
         }
     }
 }

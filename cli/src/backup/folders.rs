@@ -87,8 +87,8 @@ fn join_replicas(
     let partitions = joined.partitions_without_quorum(replicas.into());
     let missing_writes = (partitions > 0).then(|| {
         format!(
-            "The backup may lack writes that were acknowledged: {partitions} of the 256 partitions have no majority of \
-             their replicas in these folders. If those of other nodes can still be read, add each with --dir."
+            "The backup may lack acknowledged writes: {partitions} of the 256 partitions have no majority of their \
+             replicas in these folders. If the folders of other nodes can still be read, add each with --dir."
         )
     });
     let folders: Vec<_> =
@@ -123,7 +123,7 @@ fn read_identity(folder: &Path) -> CommandResult<FolderIdentity> {
     let identity = host_io::read_identity(folder).map_err(|error| folder_error(&error))?;
     identity.ok_or_else(|| {
         CommandError::usage(format!(
-            "There is no node's data in {path}. Give the data folder of a node with --dir."
+            "{path} contains no node's data. Give the data folder of a node with --dir."
         ))
     })
 }
@@ -144,7 +144,7 @@ fn check_same_cluster(folders: &[PathBuf], identities: &[FolderIdentity]) -> Com
             others.find(|(_, other)| host_io::are_of_two_bootstraps(other, folder))
         {
             return Err(CommandError::usage(format!(
-                "{} and {} belong to different clusters with the same options: one of them began after a data \
+                "{} and {} belong to different clusters with the same options: one cluster was created after a data \
                  folder was lost. Give only folders of one cluster.",
                 other.display(),
                 folder.display()
@@ -152,7 +152,7 @@ fn check_same_cluster(folders: &[PathBuf], identities: &[FolderIdentity]) -> Com
         }
         if let Some(other) = folder_of.insert(identity.node, folder) {
             return Err(CommandError::usage(format!(
-                "{} and {} are both of the node {}. Give only the one that it used last.",
+                "{} and {} both belong to the node {}. Give only the folder that the node used last.",
                 other.display(),
                 folder.display(),
                 identity.name
@@ -171,8 +171,9 @@ fn missing_writes(stopped: &StoppedNode) -> Option<String> {
     let missing = names(membership, |node| !electors.contains(node));
     let (is, has) = if missing.contains(' ') { ("are", "have") } else { ("is", "has") };
     Some(format!(
-        "The backup may lack writes that were acknowledged: only a majority of the voters has them all, and {missing} \
-         {is} missing here or {has} a damaged log. If their data folders can still be read, add each with --dir."
+        "The backup may lack acknowledged writes: only a majority of the voters is sure to hold all writes, and \
+         {missing} {is} missing here or {has} a damaged log. If their data folders can still be read, add each with \
+         --dir."
     ))
 }
 

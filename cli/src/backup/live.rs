@@ -31,8 +31,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const LEASE_SECONDS_MIN: u64 = 5;
 
 /// The warning for a backup that was read without asking a majority.
-const STALE_WARNING: &str =
-    "No majority was asked, so the backup may lack writes that were acknowledged.";
+const STALE_WARNING: &str = "The backup was read from one node without consulting a majority, so it may lack \
+     acknowledged writes.";
 
 /// Tries one node after the other until one delivers a complete backup.
 pub(super) async fn back_up(
@@ -227,7 +227,8 @@ impl Node<'_> {
         match reply.status {
             401 | 403 => self.refused(reply.error()),
             404 if reply.code() != "not_found" => CommandError::usage(format!(
-                "{} runs a version without such backups. Upgrade it, or stop it and read its data folder with --dir.",
+                "{} runs a version that does not support live backups. Upgrade it, or stop it and read its data \
+                 folder with --dir.",
                 self.address
             )),
             _ => self.unavailable(reply.error()),

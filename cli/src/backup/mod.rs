@@ -39,14 +39,15 @@ use rotation::Rotation;
 use watchdog::Watchdog;
 
 /// What a backup of the leaderless store guarantees.
-const QUORUM_NOTE: &str = "Each key has every change that a majority of its replicas had stored before the backup \
-                           began. Different keys may be from different moments.";
+const QUORUM_NOTE: &str = "For each key, the backup contains every change that a majority of its replicas had \
+     stored before the backup began. Different keys may have been read at different times.";
 
 /// Back up a cluster to a file.
 ///
-/// The file has all data as it was at one moment, while clients keep working. Every write that was acknowledged before
-/// the backup began is in it. The leaderless store has no such moment: each key is read from a quorum. The file
-/// gets its name only after it has been checked. If the cluster has users, only root may make a backup.
+/// The backup is a point-in-time copy of all data, taken while clients keep working. It contains every write that was
+/// acknowledged before the backup began. A backup of the leaderless store is not a point-in-time copy: each key is read
+/// from a quorum. The file gets its final name only after it has been verified. If the cluster has users, only root may
+/// make a backup.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -61,12 +62,12 @@ Examples:
 pub(crate) struct BackupOptions {
     /// The file to write, which must not exist yet, or - for standard output. With --keep, a folder.
     file: PathBuf,
-    /// Write SYSTEM-TIME.backup into the folder FILE. Then delete all but this many of the cluster's backups there,
-    /// the oldest first. Backups of other clusters are never deleted.
+    /// Write SYSTEM-TIME.backup into the folder FILE. Then keep only this many of the cluster's newest backups in that
+    /// folder. Backups of other clusters are never deleted.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..))]
     keep: Option<u16>,
     /// Read one node's own copy, without asking a majority. The last acknowledged writes may be missing. A node that
-    /// has found no majority since its start has no copy to give: stop it and use --dir.
+    /// has not reached a majority since it started cannot serve a backup: stop it and use --dir.
     #[arg(long)]
     stale: bool,
     /// Read the data folder of a stopped node, without changing it. Repeat the option for several nodes. The folders of
@@ -107,12 +108,13 @@ impl BackupOptions {
                 )
             }
             None if self.is_piped() && stdout().is_terminal() => {
-                "A backup is not text. Redirect standard output, or give the name of a file."
+                "A backup is binary data, so it is not written to a terminal. Redirect standard output, or give the \
+                 name of a file."
                     .to_owned()
             }
             None if !self.is_piped() && self.file.exists() => {
                 format!(
-                    "{file} exists already, and a backup never replaces a file. Choose another name."
+                    "{file} already exists, and a backup never replaces a file. Choose another name."
                 )
             }
             _ => return Ok(()),
@@ -159,8 +161,9 @@ fn report(options: &BackupOptions, backup: &FinishedBackup, rotation: &Rotation)
     let Rotation { deleted, foreign } = rotation;
     if let Some(example) = foreign.first() {
         eprintln!(
-            "archipel: The folder has backups of another cluster or of unknown origin ({} in all), such as {}. They \
-             are kept. Check that {} has the data that you expect, and delete them when you no longer need them.",
+            "archipel: The folder contains backups of another cluster or of unknown origin ({} in all), such as {}. \
+             They are kept. Check that {} contains the data that you expect, and delete the other backups when you \
+             no longer need them.",
             foreign.len(),
             escape_line(example),
             escape_line(from)
@@ -178,12 +181,12 @@ fn report(options: &BackupOptions, backup: &FinishedBackup, rotation: &Rotation)
     }
     let name = if options.is_piped() { "The backup" } else { &file };
     let mut lines =
-        vec![format!("{name} is written and whole: {summary}. It was read from {from}.")];
+        vec![format!("{name} was written and verified: {summary}. It was read from {from}.")];
     if !summary.system().has_leader() && missing_writes.is_none() {
         lines.push(QUORUM_NOTE.to_owned());
     }
     lines.extend(missing_writes.clone());
-    lines.extend(deleted.iter().map(|old| format!("{old} is deleted.")));
+    lines.extend(deleted.iter().map(|old| format!("{old} was deleted.")));
     for line in lines.iter().map(|line| escape_line(line)) {
         if options.is_piped() { eprintln!("{line}") } else { println!("{line}") }
     }

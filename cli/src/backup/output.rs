@@ -72,12 +72,13 @@ impl Write for Output {
 }
 
 fn invalid(reason: &str) -> CommandError {
-    CommandError::new(Exit::Unavailable, format!("The backup that arrived {reason}"))
+    CommandError::new(Exit::Unavailable, format!("The backup that was received {reason}"))
 }
 
 fn write_error(path: &Path, error: &io::Error) -> CommandError {
     if path == STANDARD_STREAM {
-        let message = format!("The backup is incomplete: its output failed: {error}.");
+        let message =
+            format!("The backup is incomplete, because writing the output failed: {error}.");
         return CommandError::new(Exit::OutputError, message);
     }
     CommandError::usage(format!("{} cannot be written: {error}.", path.display()))

@@ -90,7 +90,7 @@ pub(super) fn delete_abandoned(folder: &Path, system: System) {
             && fs::remove_file(&path).is_ok()
         {
             eprintln!(
-                "archipel: {} was left by an interrupted backup, and is deleted.",
+                "archipel: {} was left by an interrupted backup, and has been deleted.",
                 path.display()
             );
         }
@@ -106,7 +106,7 @@ pub(super) fn rotate(
 ) -> CommandResult<Rotation> {
     try_rotate(newest, system, origin, keep).map_err(|error| {
         CommandError::usage(format!(
-            "{} is written, but older backups cannot be deleted: {error}.",
+            "{} was written, but older backups cannot be deleted: {error}.",
             newest.display()
         ))
     })

@@ -24,12 +24,12 @@ use super::{
 
 /// Measure the throughput and latency of a running key/value store.
 ///
-/// There is one step for each operation and number of clients. Each client sends its next request when it has the
-/// response to the previous one (a closed loop).
+/// There is one step for each operation and number of clients. Each client sends its next request when it has received
+/// the response to the previous one (a closed loop).
 ///
-/// It writes keys that begin with bench- and a random number, and deletes them at the end. Latencies are in
+/// The benchmark writes keys that begin with bench- and a random number, and deletes them at the end. Latencies are in
 /// microseconds, from the first byte of a request to the last byte of its response. The benchmark needs CPU time too,
-/// so results are lower if it runs on the machine of the nodes.
+/// so results are lower if it runs on the same machine as the nodes.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -38,7 +38,7 @@ Examples:
   archipel bench kv --clients 1,4,16,64,256 --svg bench.svg
   archipel bench kv --cluster 192.0.2.1:3000,192.0.2.2:3000 --to any")]
 pub(crate) struct KvBenchOptions {
-    /// How many clients at the same time; one step for each number.
+    /// The number of concurrent clients. Each number in the list is measured in a separate step.
     #[arg(long, value_name = "COUNT,...", value_delimiter = ',', default_value = "1,16,64,256",
         value_parser = clap::value_parser!(u32).range(1..=10_000))]
     clients: Vec<u32>,
@@ -63,7 +63,7 @@ pub(crate) struct KvBenchOptions {
     /// Which nodes the clients connect to.
     #[arg(long, value_enum, value_name = "NODES", default_value_t = Target::Leader)]
     to: Target,
-    /// How many different keys.
+    /// The number of distinct keys.
     #[arg(long, value_name = "COUNT", default_value_t = 10_000,
         value_parser = clap::value_parser!(u32).range(1..=100_000_000))]
     keys: u32,
@@ -71,7 +71,7 @@ pub(crate) struct KvBenchOptions {
     #[arg(long, value_name = "BYTES", default_value_t = 256,
         value_parser = clap::value_parser!(u32).range(0..=1 << 20))]
     value_bytes: u32,
-    /// The folder in which to measure fdatasync. Choose one on the disk of the nodes' data.
+    /// The folder in which to measure fdatasync. Choose a folder on the disk that holds the nodes' data.
     #[arg(long, value_name = "FOLDER", default_value = ".")]
     dir: PathBuf,
     /// Write a plot of the latency at each request rate to this file, as SVG.

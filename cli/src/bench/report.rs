@@ -86,7 +86,7 @@ impl Report {
             "p99.9",
             "max",
             "failed",
-            "processor per request",
+            "CPU per request",
         ]);
         for row in &self.rows {
             table.add_row(row.cells());
@@ -99,8 +99,8 @@ impl Report {
             );
             if !is_steady(&self.disk_medians) {
                 println!(
-                    "But the disk was not steady (p50 before and after: {:?}): repeat the measurement while nothing \
-                     else uses it.",
+                    "However, the disk's latency varied (p50 before and after: {:?}): repeat the measurement while \
+                     nothing else uses the disk.",
                     self.disk_medians
                 );
             }

@@ -39,8 +39,8 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 /// Test any server under kills, partitions and power cuts.
 ///
 /// Starts the nodes that a short file describes, sends them requests over real sockets, and kills, pauses and isolates
-/// nodes meanwhile. Then it checks whether the responses can all be true, and shows those that cannot. The server may
-/// be written in any language. `archipel docs chaos` explains the file.
+/// nodes meanwhile. Then it checks whether the responses are consistent, and shows the responses that contradict each
+/// other. The server may be written in any language. `archipel docs chaos` explains the file.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -54,7 +54,7 @@ Exit codes:
   0  no violation
   1  a violation, or a node has crashed
   2  the file is wrong, or a node does not start
-  4  undecided: a fault has missed, or the cluster has not served in time")]
+  4  undecided: a fault missed its target, or the cluster did not serve in time")]
 pub(crate) struct ChaosOptions {
     /// The file that describes the server.
     #[arg(value_name = "FILE", default_value = "cluster.toml")]
@@ -74,8 +74,8 @@ pub(crate) struct ChaosOptions {
     // It comes first, because clap takes `time` out of the matches when it fills that field.
     #[command(flatten)]
     is_time_given: IsTimeGiven,
-    /// The most time for all scenarios together. `power-cut` and `random` take what the others leave. Without this
-    /// option, a cluster that elects slowly gets longer.
+    /// The time limit for all scenarios together. `power-cut` and `random` use the time that the other scenarios leave.
+    /// Without this option, a cluster with slow elections is given more time.
     #[arg(
         long,
         value_name = "DURATION",
@@ -83,7 +83,7 @@ pub(crate) struct ChaosOptions {
         value_parser = duration::parser(SECOND, 5 * SECOND..=HOUR)
     )]
     time: Duration,
-    /// Chooses the requests and the faults. A run with the same seed is similar, but not the same.
+    /// The seed that chooses the requests and the faults. A run with the same seed is similar, but not identical.
     #[arg(long, value_name = "NUMBER")]
     seed: Option<u64>,
     /// The folder for logs, histories and timelines. By default it is beside the file, as `cluster-results`.
@@ -334,7 +334,7 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
         return (
             "undecided",
             Exit::Unknown,
-            "Undecided: there is no violation, but too little was tested.".to_owned(),
+            "Undecided: no violation was found, but too little was tested.".to_owned(),
         );
     }
     ("passed", Exit::Success, "No violation was found.".to_owned())
@@ -352,7 +352,7 @@ fn read_config(file: &Path) -> CommandResult<Config> {
         })?;
     if bytes.len() as u64 > FILE_BYTES_MAX {
         return Err(CommandError::usage(format!(
-            "{name} has more than 64 KiB, so it does not describe a cluster."
+            "{name} is larger than 64 KiB, the limit for a cluster's description."
         )));
     }
     let whole =

@@ -29,8 +29,8 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     page.extend(violation.map(|violation| story_table(report, violation)));
     let _ = writeln!(
         page,
-        "<h2>Timeline</h2>\n<p>Each node has its writes above its reads. A bar lasts from a request to its response; \
-         point at it for its details. In all, {}.</p>\n\
+        "<h2>Timeline</h2>\n<p>A node's writes are drawn above its reads. A bar runs from a request to its response; \
+         hover over a bar for details. In all, {}.</p>\n\
          <ul class=\"legend\"><li><i class=\"done\"></i>done</li><li><i class=\"not-done\"></i>not done</li>\
          <li><i class=\"unknown\"></i>outcome unknown</li><li><i class=\"fault\"></i>fault</li>\
          <li><i class=\"evidence\"></i>in the story</li></ul>\n<div class=\"wide\">{}</div>",

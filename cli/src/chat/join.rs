@@ -30,11 +30,12 @@ Examples:
   archipel chat join general --json | jq -r .content
 
 Each line that is typed or piped is sent as a message. At the end of the input the command leaves the room. If a node \
-fails, it continues with the next one, and no message is lost or duplicated. A nickname with a password needs --user.")]
+fails, the command switches to the next node, and no message is lost or duplicated. A nickname with a password \
+needs --user.")]
 pub(crate) struct JoinOptions {
     /// The room. It is created if it does not exist.
     room: String,
-    /// The nickname. Default: the name in --user, or else the user of this machine.
+    /// The nickname. Default: the name in --user, or else your user name on this machine.
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     #[command(flatten)]
@@ -99,7 +100,7 @@ fn print_line(options: &JoinOptions, line: &ChatLine) {
         return;
     }
     if line.is_after_gap {
-        println!("(Some messages are missing here: the room no longer has them.)");
+        println!("(Some messages are missing here: the room no longer stores them.)");
     }
     // Each line of a message is escaped, so that none can pass for the message of somebody else.
     let lines: Vec<String> = content.split('\n').map(escape_line).collect();

@@ -61,16 +61,19 @@ fn read_from(
             CommandError::usage(format!("{name}, line {number}: {}.", reason.trim_end_matches('.')))
         };
         let read_bytes = source.by_ref().take(LINE_BYTES_MAX + 1).read_until(b'\n', &mut text);
-        if read_bytes.map_err(|error| error_at_line(&format!("it cannot be read: {error}")))? == 0 {
+        if read_bytes
+            .map_err(|error| error_at_line(&format!("the line cannot be read: {error}")))?
+            == 0
+        {
             if recorded.lines.is_empty() {
                 return Err(CommandError::usage(format!(
-                    "{name} has no events. A history has one JSON object a line: see `archipel check --help`."
+                    "{name} contains no events. Write one JSON object per line: see `archipel check --help`."
                 )));
             }
             return Ok(recorded);
         }
         if text.len() as u64 > LINE_BYTES_MAX {
-            return Err(error_at_line("it is longer than 16 MiB, the limit for an event"));
+            return Err(error_at_line("the line is longer than 16 MiB, the limit for an event"));
         }
         if number == 1 && !text.ends_with(b"\n") && text.contains(&b'\r') {
             // The file has only carriage returns, so this is all of it.
@@ -81,7 +84,7 @@ fn read_from(
         }
         let text = str::from_utf8(&text)
             .map_err(|_| {
-                error_at_line("it is not UTF-8 text; write other bytes as {\"hex\":\"00ff\"}")
+                error_at_line("the line is not UTF-8 text; write other bytes as {\"hex\":\"00ff\"}")
             })?
             .trim();
         // Some programs write a JSON array with one event a line: ignore its brackets and commas.
@@ -98,7 +101,8 @@ fn read_from(
         let now_ns = line.time_ns.unwrap_or(time_ns);
         if now_ns < time_ns {
             return Err(error_at_line(&format!(
-                "time goes back, from {time_ns} to {now_ns}; write the events in the order in which they happened"
+                "time goes backwards, from {time_ns} to {now_ns}; write the events in the order in which they \
+                 happened"
             )));
         }
         time_ns = now_ns;
@@ -128,8 +132,8 @@ fn too_large_error(name: &str, events: usize, memory_bytes_max: u64) -> CommandE
     CommandError::new(
         Exit::Unknown,
         format!(
-            "Unknown: the first {events} events of {name} need more than the {mib} MiB that are allowed. Give more \
-             with --max-memory-mib, or check a part of the history."
+            "Unknown: the first {events} events of {name} need more than the {mib} MiB that are allowed. Raise the \
+             limit with --max-memory-mib, or check a part of the history."
         ),
     )
 }
@@ -187,14 +191,14 @@ mod tests {
         let earlier = READ.replace("\"time\":5", "\"time\":4").replace(":1,", ":2,");
         assert_eq!(
             message(&format!("{READ}{earlier}")),
-            "h.jsonl, line 2: time goes back, from 5 to 4; write the events in the order in which they happened."
+            "h.jsonl, line 2: time goes backwards, from 5 to 4; write the events in the order in which they happened."
         );
         let invalid = read(b"\xff\n").unwrap_err();
         assert_eq!(
             invalid.message,
-            "h.jsonl, line 1: it is not UTF-8 text; write other bytes as {\"hex\":\"00ff\"}."
+            "h.jsonl, line 1: the line is not UTF-8 text; write other bytes as {\"hex\":\"00ff\"}."
         );
-        assert!(message("\n\n").starts_with("h.jsonl has no events."));
+        assert!(message("\n\n").starts_with("h.jsonl contains no events."));
     }
 
     #[test]

@@ -21,14 +21,14 @@ use history_file::RecordedHistory;
 
 /// Check how consistent a recorded history of client operations is.
 ///
-/// Tells whether the history is linearizable and, if not, which operation cannot be explained. Then it checks weaker
+/// Reports whether the history is linearizable and, if not, which operation cannot be explained. Then it checks weaker
 /// models: sequential, causal, read-your-writes, monotonic-reads and eventual. For each violated model it names
-/// operations that violate it on their own. A page next to the history, with the extension .html, shows them on a
-/// timeline, with the longest linearizable prefix and the operation that cannot follow it.
+/// operations that violate it on their own. A page next to the history, with the extension .html, shows these
+/// operations on a timeline, with the longest linearizable prefix and the operation that cannot follow it.
 #[derive(Args, Debug)]
 #[command(after_help = HELP)]
 pub(crate) struct CheckOptions {
-    /// The history, one JSON object a line; `-` reads standard input.
+    /// The history, one JSON object per line; `-` reads standard input.
     file: PathBuf,
     /// The consistency model that decides the exit code.
     #[arg(long, default_value = "linearizable", value_parser = parse_model)]
@@ -39,10 +39,10 @@ pub(crate) struct CheckOptions {
     /// If a model is violated, write the page with the timeline to this file instead of next to the history.
     #[arg(long, value_name = "OUT")]
     html: Option<PathBuf>,
-    /// Write no page.
+    /// Do not write the HTML page.
     #[arg(long, conflicts_with = "html")]
     no_html: bool,
-    /// The memory limit in MiB, once for the history and once more for the search.
+    /// The memory limit in MiB. It applies separately to the history and to the search.
     #[arg(
         long = "max-memory-mib",
         alias = "memory-mib-max",
@@ -51,7 +51,7 @@ pub(crate) struct CheckOptions {
         value_parser = command::number::mib_parser(0..=u64::MAX)
     )]
     memory_mib_max: u64,
-    /// The most steps of a search, after which the result is unknown.
+    /// The maximum number of steps in a search. If the limit is reached, the result is unknown.
     #[arg(
         long = "max-steps",
         alias = "steps-max",
@@ -62,8 +62,8 @@ pub(crate) struct CheckOptions {
 }
 
 const HELP: &str = "\
-The history has one event a line, in the order in which the events happened:
-  process  the number of a client; a process has one operation at a time
+The history contains one event per line, in the order in which the events happened:
+  process  the number of a client; a process runs one operation at a time
   type     invoke: the process sends a request; ok: it receives the response;
            fail: the operation had no effect and will have none; info: the
            outcome is unknown, and the process ends
@@ -71,8 +71,8 @@ The history has one event a line, in the order in which the events happened:
   key      a string or a number; optional if there is only one key
   value    invoke:   write: the value; cas: [expected, new], null for no value
            ok:       read: the value that was found, or null; delete: true if
-                     there was a value; cas: false if there was another one
-  time     nanoseconds of any clock that does not go back; optional
+                     there was a value; cas: false if the value did not match
+  time     nanoseconds of any clock that does not go backwards; optional
 Keys and values are strings, numbers (1 and \"1\" are the same), or bytes that are not text, as in \
 {\"hex\":\"00ff\"}. Other fields are ignored. `archipel docs histories` describes the models and \
 their limits, and has more examples.
@@ -167,13 +167,13 @@ fn write_page(
         Some(path) => path,
         None if options.file.as_os_str() == "-" || !may_replace(&default_path) => {
             return Ok(Some(String::from(
-                "Give --html OUT for a page that shows it on a timeline.",
+                "Add --html OUT to write a page that shows the violation on a timeline.",
             )));
         }
         None => &default_path,
     };
     match fs::write(path, page) {
-        Ok(()) => Ok(Some(format!("{} shows it on a timeline.", path.display()))),
+        Ok(()) => Ok(Some(format!("{} shows the violation on a timeline.", path.display()))),
         Err(error) => {
             let sentence = format!("The page cannot be written to {}: {error}.", path.display());
             // Without `--html`, a page that cannot be written is no reason to fail.

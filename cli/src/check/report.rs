@@ -70,7 +70,7 @@ pub(super) fn warning(
     } else if reads + writes == 0 {
         Some("no operation has succeeded, so this says nothing about the store.")
     } else if !compares {
-        Some("no read has succeeded, so a lost write would not show.")
+        Some("no read has succeeded, so a lost write would go unnoticed.")
     } else if failed + unknown > 9 * (reads + writes) {
         Some(
             "fewer than one in ten operations have succeeded, so this says little about the store.",
@@ -159,7 +159,7 @@ pub(super) fn describe_reason(recorded: &RecordedHistory, reason: &UndecidedReas
         UndecidedReason::Ambiguous { operation: place } => {
             let operation = &recorded.history.operations()[*place];
             let line = recorded.lines[operation.invoked];
-            format!("{reason} (line {line}); this needs unique values")
+            format!("{reason} (line {line}); this check needs unique values")
         }
         _ => reason.to_string(),
     }
@@ -167,7 +167,7 @@ pub(super) fn describe_reason(recorded: &RecordedHistory, reason: &UndecidedReas
 
 /// Tells whether the evidence is proven to be minimal.
 pub(super) const fn minimality_note(evidence: &Evidence) -> &'static str {
-    if evidence.is_shortest { " (proven to be the fewest)" } else { "" }
+    if evidence.is_shortest { " (proven to be minimal)" } else { "" }
 }
 
 /// A number with its noun.

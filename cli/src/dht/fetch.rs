@@ -18,7 +18,7 @@ Examples:
 pub(crate) struct FetchOptions {
     /// The id that `share` printed, sixty-four hexadecimal digits, or a magnet link.
     id: String,
-    /// The path for the file. Until it is complete, it is stored next to it as OUT.part.
+    /// The path for the file. Until the download is complete, the data is stored in OUT.part.
     #[arg(value_name = "OUT")]
     output: PathBuf,
     /// Print the result as JSON.

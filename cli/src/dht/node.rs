@@ -22,7 +22,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Run one node until it is stopped.
 ///
-/// It then hands its values over to other nodes.
+/// When it is stopped, the node hands its values over to other nodes.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -32,7 +32,7 @@ pub(crate) struct NodeOptions {
     /// The IP address to listen on; 0.0.0.0 for all addresses of this machine.
     #[arg(long, alias = "bind", value_name = "ADDRESS", default_value_t = Ipv4Addr::LOCALHOST)]
     listen: Ipv4Addr,
-    /// The port; 0 chooses a free one.
+    /// The port; 0 chooses a free port.
     #[arg(long, default_value_t = DEFAULT_PORT)]
     port: u16,
     #[command(flatten)]
@@ -63,8 +63,8 @@ fn report_limits(status: &Status, reported: &mut Vec<&str>) {
     for (name, used, max) in limits {
         if used >= max && !reported.contains(&name) {
             eprintln!(
-                "The node has reached its limit of {max} {name}, and evicts those farthest from its id. More nodes \
-                 would share the load."
+                "The node has reached its limit of {max} {name}, and evicts the entries farthest from its id. More \
+                 nodes would share the load."
             );
             reported.push(name);
         }
@@ -75,7 +75,9 @@ fn report_limits(status: &Status, reported: &mut Vec<&str>) {
 pub(super) fn leave(host: &DatagramHost<Dht>) -> String {
     let response = host.request(Request::Leave, LEAVE_TIMEOUT).and_then(Result::ok);
     match response.and_then(|bytes| Outcome::from_bytes(bytes).ok()) {
-        Some(Outcome::Left { items: 0, .. }) => "The node has left. It had no values.".to_owned(),
+        Some(Outcome::Left { items: 0, .. }) => {
+            "The node has left. It had no values to hand over.".to_owned()
+        }
         Some(Outcome::Left { items, handed_over }) if handed_over == items => {
             format!("The node has left, and has handed over {}.", count_noun(items, "value"))
         }

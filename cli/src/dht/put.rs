@@ -20,7 +20,7 @@ Examples:
   archipel dht put hello --sign new --node 127.0.0.1:6881
   archipel dht put hi --sign SECRET --seq 2 --if-seq 1 --node 127.0.0.1:6881")]
 pub(crate) struct PutOptions {
-    /// The value, a text of at most 996 bytes.
+    /// The value, a string of at most 996 bytes.
     value: String,
     /// Store a mutable item, signed with this secret key of 64 hexadecimal digits; `new` generates one.
     #[arg(long, value_name = "SECRET")]
@@ -34,11 +34,11 @@ pub(crate) struct PutOptions {
         hide_default_value = true
     )]
     salt: String,
-    /// The sequence number of the value. A higher one replaces a lower one.
+    /// The sequence number of the value. A value with a higher number replaces a value with a lower number.
     #[arg(long, value_name = "NUMBER", requires = "sign", default_value_t = 1,
         value_parser = clap::value_parser!(i64).range(0..))]
     seq: i64,
-    /// Only replace the value with this sequence number (compare-and-set).
+    /// Replace the stored value only if it has this sequence number (compare-and-set).
     #[arg(long, value_name = "NUMBER", requires = "sign",
         value_parser = clap::value_parser!(i64).range(0..))]
     if_seq: Option<i64>,

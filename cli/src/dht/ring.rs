@@ -34,7 +34,7 @@ pub(crate) struct RingOptions {
     /// The number of nodes before another one joins.
     #[arg(long, alias = "node-count", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]
     nodes: u32,
-    /// How many positions each node has on the ring with virtual nodes.
+    /// The number of virtual nodes (positions on the ring) per node.
     #[arg(long, default_value_t = 128, value_parser = clap::value_parser!(u32).range(1..=1000))]
     virtual_nodes: u32,
     /// Draw the ring of 256 positions into this file, as SVG.
@@ -70,7 +70,7 @@ fn draw_line(ring: &SmallRing, keys: &[String]) -> String {
 }
 
 const fn legend() -> &'static str {
-    "    N: a node   k: a key. It belongs to the next N to the right, and after 255 comes 0.\n"
+    "    N: a node   k: a key. A key belongs to the next N to the right, and after 255 comes 0.\n"
 }
 
 fn owners_table(ring: &SmallRing, keys: &[String]) -> Table {

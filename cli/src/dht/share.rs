@@ -27,7 +27,7 @@ pub(crate) struct ShareOptions {
     /// The IP address to listen on.
     #[arg(long, alias = "bind", value_name = "ADDRESS", default_value_t = Ipv4Addr::LOCALHOST)]
     listen: Ipv4Addr,
-    /// The port for peers and for the node of the hash table; 0 chooses free ones.
+    /// The port for peers and for the node of the hash table; 0 chooses free ports.
     #[arg(long, default_value_t = 0)]
     port: u16,
     /// The upload limit for each peer, in KiB per second.

@@ -16,7 +16,7 @@ pub(super) fn check_writable(path: &Path) -> CommandResult<()> {
     let may_write = may_write(path).map_err(|error| write_error(path, &error))?;
     let message = || {
         format!(
-            "{} exists already, and was not written by this program. Choose another name.",
+            "{} already exists, and was not written by this program. Choose another name.",
             path.display()
         )
     };

@@ -26,10 +26,10 @@ fn stopped_at_entry(dir: &str, fatal: &FatalEntry) -> Finding {
         ),
         format!(
             "If the other members have applied this entry, run the same version as they do. If that does not help, \
-             replace this node, as `archipel docs replace-disk` describes. If all members stop at this entry, upgrade \
-             to a version that can apply it. If there is none, stop all members and make each of them refuse the entry \
-             with `archipel doctor --dir {dir} --refuse-entry {index}` before you start the first one. Only that one \
-             request is lost. `archipel docs disaster` describes all steps."
+             replace this node, as `archipel docs replace-disk` describes. If all members stop at this entry, \
+             upgrade to a version that can apply it. If there is no such version, stop all members and make each of \
+             them refuse the entry with `archipel doctor --dir {dir} --refuse-entry {index}` before you start the \
+             first member. Only that one request is lost. `archipel docs disaster` describes all steps."
         ),
     )
 }
@@ -53,7 +53,7 @@ pub(super) fn refuse(dir: &Path, index: u64, reports: &[NodeReport]) -> CommandR
     let not_found = || {
         CommandError::usage(format!(
             "Nothing was changed: no node in {path} has stopped at entry {index}. `archipel doctor --dir {path}` \
-             shows whether it stopped at another one."
+             shows whether it stopped at a different entry."
         ))
     };
     let identity =
@@ -77,7 +77,7 @@ pub(super) fn refuse(dir: &Path, index: u64, reports: &[NodeReport]) -> CommandR
         .ok_or_else(not_found)?;
     println!(
         "{} will refuse entry {index} when it starts again. Do the same on all other members before you start the \
-         first one.",
+         first member.",
         identity.name
     );
     Ok(Exit::Success)

@@ -53,7 +53,7 @@ pub(super) fn check(
     if let Err(error) = result {
         let problem = format!("The data folder {path} cannot be used. {error}");
         findings.push(match error.is_damage() {
-            true => damaged(problem, "`archipel docs replace-disk` has the commands."),
+            true => damaged(problem, "`archipel docs replace-disk` lists the commands."),
             false => Finding::problem("unusable-data", problem, "The data itself is not damaged."),
         });
     }
@@ -65,7 +65,7 @@ pub(super) fn check(
             format!("Damaged tables were set aside in {}.", join_paths(&leftovers.damaged_tables));
         findings.push(damaged(
             problem,
-            &format!("{REPLACE_NODE_ADVICE} `archipel docs replace-disk` has the commands."),
+            &format!("{REPLACE_NODE_ADVICE} `archipel docs replace-disk` lists the commands."),
         ));
     }
     // A node that reads a damaged page also stops at an entry, which is not the cause.
@@ -121,8 +121,8 @@ fn no_node(dir: &Path) -> Finding {
     let mut nodes: Vec<PathBuf> = entries.filter(is_node).collect();
     nodes.sort();
     let advice = if nodes.is_empty() {
-        "If a node had its data here, that is lost, for example because the disk was replaced. Do not start the node \
-         on the empty folder: it has to join again. `archipel docs replace-disk` has the commands."
+        "If a node stored its data here, the data is lost, for example because the disk was replaced. Do not start \
+         the node on the empty folder: it has to join again. `archipel docs replace-disk` lists the commands."
             .to_owned()
     } else {
         format!("Give the data folder of one node with --dir: {}.", join_paths(&nodes))
@@ -135,7 +135,7 @@ fn unknown_cluster(dir: &Path) -> Finding {
     Finding::problem(
         "unknown-cluster",
         format!(
-            "Only the folder was checked: {} does not say where its cluster is.",
+            "Only the folder was checked: {} does not record the addresses of its cluster.",
             dir.display()
         ),
         "To check the cluster too, give the addresses of its nodes with --cluster.",

@@ -56,8 +56,8 @@ pub(crate) struct DoctorOptions {
     /// there: stop all of them, and have each refuse the entry.
     #[arg(long, value_name = "INDEX", requires = "dir")]
     refuse_entry: Option<u64>,
-    /// Confirm that the running members have refused this entry too. Needed only for a member that was not there when
-    /// they did.
+    /// Confirm that the running members have refused this entry too. Needed only for a member that was down when the
+    /// others refused the entry.
     #[arg(long, requires = "refuse_entry")]
     others_refused: bool,
     #[command(flatten)]

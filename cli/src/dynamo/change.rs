@@ -13,7 +13,7 @@ use crate::send_once::send;
 
 /// Update a counter, a set or a map.
 ///
-/// These types are CRDTs: concurrent updates are merged, and none replaces another.
+/// These types are CRDTs: concurrent updates are merged, and no update overwrites another.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

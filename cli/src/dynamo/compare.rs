@@ -31,9 +31,9 @@ const MERGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Compare the availability of dynamo and redis during a network partition.
 ///
-/// Starts five nodes of each on this machine, and partitions them into two and three. On each side a client writes keys
-/// and reads them back; both systems get the same requests. Then the partition heals. Once the replicas have converged,
-/// the command checks that no acknowledged write is lost.
+/// Starts five nodes of each system on this machine, and partitions them into groups of two and three. On each side a
+/// client writes keys and reads them back; both systems get the same requests. Then the partition heals. Once the
+/// replicas have converged, the command checks that no acknowledged write is lost.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -92,7 +92,7 @@ async fn run_all(options: &CompareOptions, folder: &Path) -> CommandResult<Vec<S
     let progress = Progress::new(options.json);
     let mut results = Vec::new();
     for (step, system) in SYSTEMS.into_iter().enumerate() {
-        progress.show_step(step, SYSTEMS.len(), &format!("five nodes of {system} are cut apart"));
+        progress.show_step(step, SYSTEMS.len(), &format!("five nodes of {system} are partitioned"));
         let nodes = OwnNodes::start(system, folder, are_on_two_sides).await?;
         results.push(partition(&nodes, system != "dynamo", options.duration).await?);
     }
@@ -299,7 +299,7 @@ impl SystemResult {
 fn print(duration: Duration, results: &[SystemResult]) {
     let seconds = duration.as_secs_f64();
     println!(
-        "Five nodes were cut into two and three for {seconds} s, with a client on each side.\n"
+        "Five nodes were partitioned into groups of two and three for {seconds} s, with a client on each side.\n"
     );
     let rows = [
         "two nodes: writes",
@@ -310,9 +310,9 @@ fn print(duration: Duration, results: &[SystemResult]) {
         "three nodes: median and longest time",
         "both wrote a color: red, blue",
         "accepted writes that are lost",
-        "then each side reads all writes after",
+        "time until both sides read all writes",
     ];
-    let mut table = Table::new(&["", "store, with a leader", "dynamo, without one"]);
+    let mut table = Table::new(&["", "store, with a leader", "dynamo, leaderless"]);
     let cells: Vec<Vec<String>> = results.iter().map(SystemResult::cells).collect();
     for (row, name) in rows.into_iter().enumerate() {
         let cells = cells.iter().map(|cells| cells[row].clone());
@@ -320,8 +320,8 @@ fn print(duration: Duration, results: &[SystemResult]) {
     }
     table.print();
     println!(
-        "\nWith a leader, only the side with a majority serves its clients, and all of them see one value.\n\
-         Without one, both sides serve. A key that both have written has two values until a client writes one."
+        "\nWith a leader, only the side with a majority serves its clients, and all of them see one value.\nIn the \
+         leaderless store, both sides serve. A key that both sides wrote keeps two values until its next write."
     );
 }
 

@@ -9,7 +9,7 @@ use crate::send_once::send;
 
 /// Delete a key.
 ///
-/// Reads the key from a quorum, and deletes what it finds. What others write at the same time remains.
+/// Reads the key from a quorum, and deletes the versions that were read. Concurrent writes by other clients are kept.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

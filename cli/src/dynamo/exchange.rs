@@ -15,7 +15,7 @@ pub(super) enum Kind {
     /// A string that is written as a whole.
     #[default]
     Register,
-    /// A number to which clients add.
+    /// A number that clients increment or decrement.
     Counter,
     /// Elements that clients insert and remove.
     Set,
@@ -43,7 +43,8 @@ pub(super) struct ReadQuorum {
     #[arg(short, long, alias = "nodes", value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
     read_quorum: Option<u8>,
 
-    /// Count only the key's replicas. Otherwise the quorum is sloppy: other nodes replace those that do not respond.
+    /// Count only the key's replicas. Otherwise the quorum is sloppy: fallback nodes replace replicas that do not
+    /// respond.
     #[arg(long, alias = "strict")]
     strict_quorum: bool,
 }
@@ -55,7 +56,8 @@ pub(super) struct WriteQuorum {
     #[arg(short, long, alias = "nodes", value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
     pub(super) write_quorum: Option<u8>,
 
-    /// Count only the key's replicas. Otherwise the quorum is sloppy: other nodes replace those that do not respond.
+    /// Count only the key's replicas. Otherwise the quorum is sloppy: fallback nodes replace replicas that do not
+    /// respond.
     #[arg(long, alias = "strict")]
     strict_quorum: bool,
 }

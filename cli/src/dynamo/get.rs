@@ -15,7 +15,7 @@ use crate::send_once::send;
 
 /// Print the value of a key.
 ///
-/// If concurrent writes have left several values, each is on its own line. The next `put` replaces them.
+/// If concurrent writes have left several values, each value is printed on its own line. The next `put` replaces them.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -13,7 +13,7 @@ use crate::send_once::send;
 
 /// List the keys that begin with a prefix, or export them with their values.
 ///
-/// Each line has the type and the name of a key. The keys are in the order of the ring, not sorted by name. With
+/// Each line shows the type and the name of a key. The keys are in the order of the ring, not sorted by name. With
 /// --json or --values, each line is a JSON object. If the command fails, its output is incomplete.
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -22,7 +22,7 @@ Examples:
   archipel dynamo list sessions/
   archipel dynamo list --values > all.jsonl")]
 pub(crate) struct ListOptions {
-    /// The beginning of the names. Default: all keys.
+    /// The prefix of the keys to list. Default: all keys.
     prefix: Option<String>,
     /// The same as PREFIX.
     #[arg(long = "prefix", value_name = "PREFIX", conflicts_with = "prefix")]

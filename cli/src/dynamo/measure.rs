@@ -33,11 +33,12 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long each message from and to the slow node takes.
 const DELAY: Duration = Duration::from_millis(50);
 
-/// Compare the speed of the leaderless store (dynamo) and the one with a leader (redis).
+/// Compare the speed of the leaderless store (dynamo) and the leader-based store (redis).
 ///
-/// Starts five nodes of each on this machine, and measures reads and writes of 32 clients, the same at the four other
-/// nodes while one is slow (the leader, if there is one), and how long a node takes to catch up. The command itself
-/// needs CPU time too, so compare the two systems with each other, not with other machines.
+/// Starts five nodes of each system on this machine, and measures the reads and writes of 32 clients. Then it slows
+/// down one node (the leader, if there is one) and repeats the measurement at the other four. Finally it measures how
+/// long a restarted node takes to catch up. The command itself needs CPU time too, so compare the two systems with each
+/// other, not with other machines.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -110,7 +111,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         show("with all nodes");
         let mut nodes = OwnNodes::start(system, folder, |_, _| false).await?;
         let speeds = measure(&nodes.cluster(), duration).await;
-        show("while a node is away");
+        show("while a node is down");
         write_while_away(&mut nodes, options.writes).await?;
         show("while it is repaired");
         let repair = repair::measure(&mut nodes).await?;
@@ -186,7 +187,7 @@ async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()
         if failed < missing {
             last_success = Instant::now();
         } else if last_success.elapsed() > RESPONSE_TIMEOUT {
-            let message = "Four of five nodes accept no writes. Is the disk full?";
+            let message = "The four running nodes do not accept writes. Is the disk full?";
             return Err(CommandError::new(Exit::Unavailable, message));
         }
         missing = failed;
@@ -238,9 +239,9 @@ fn print(writes: u32, results: &[SystemResult]) {
     });
     table.print();
     println!(
-        "\nMessages to and from the slow node take {} ms longer. In the store, it is the leader.\n\
-         Before and while it is slow, clients use the four other nodes, and all messages pass through this command.\n\
-         The repaired node was away for {writes} writes.",
+        "\nMessages to and from the slow node take {} ms longer. In the store with a leader, the slow node is the \
+         leader.\nBefore and during the slowdown, clients use the four other nodes, and all messages pass through \
+         this command.\nThe repaired node was down for {writes} writes.",
         DELAY.as_millis()
     );
     let failed: u64 =

@@ -10,8 +10,8 @@ use crate::send_once::send;
 
 /// Write a value.
 ///
-/// The command first reads the key, and replaces what it finds. If somebody else writes at the same time, both values
-/// remain as siblings.
+/// The command first reads the key, and replaces the versions that were read. If somebody else writes at the same time,
+/// both values remain as siblings.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -27,7 +27,7 @@ pub(crate) struct PutOptions {
     key: String,
     /// The value.
     value: String,
-    /// Replace only what a read returned with this causal context (`get --json` shows it).
+    /// Replace only the versions that a read returned with this causal context (`get --json` shows it).
     #[arg(long, value_name = "TEXT", conflicts_with = "blind")]
     context: Option<String>,
     /// Write blindly, without reading the key first. The new value replaces nothing, and becomes a sibling.

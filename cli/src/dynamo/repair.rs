@@ -49,11 +49,11 @@ enum Goal {
 
 /// Starts the node [`AWAY`] again, and waits until it has everything.
 pub(super) async fn measure(nodes: &mut OwnNodes) -> CommandResult<Repair> {
-    let what = "The nodes that were not away do not have the same data";
+    let what = "The nodes that kept running have not converged";
     let goal = poll(RESPONSE_TIMEOUT, what, async || Goal::when_settled(nodes).await).await?;
     let started = Instant::now();
     nodes.restart(AWAY).map_err(start_error)?;
-    let what = "The node that was away has not received everything";
+    let what = "The restarted node has not caught up";
     let time = poll(TIMEOUT, what, async || {
         if goal.is_reached(nodes).await? { Some(started.elapsed()) } else { None }
     })

@@ -20,9 +20,9 @@ const MARKS: [char; PARTITIONS_PER_MARK + 1] = ['·', '░', '▒', '▓', '█'
 
 /// Show which node stores what.
 ///
-/// The keys are divided into 256 partitions. Each is stored on several nodes, which follow from the positions of the
-/// nodes on a ring (consistent hashing). While nodes join or leave, the command also shows the next ring, and how far
-/// the keys have moved. With --add and --remove it shows the same in advance, and changes nothing.
+/// The keys are divided into 256 partitions. Each partition is stored on several nodes, which are determined by the
+/// positions of the nodes on a ring (consistent hashing). While nodes join or leave, the command also shows the next
+/// ring, and how far the keys have moved. With --add and --remove it previews such a change, and changes nothing.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -44,10 +44,10 @@ pub(crate) struct RingOptions {
         requires = "key"
     )]
     kind: Kind,
-    /// Also show what would move if so many nodes joined.
+    /// Also show what would move if this many nodes joined.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=16))]
     add: Option<u8>,
-    /// Also show what would move if this node left. It can be given several times.
+    /// Also show what would move if this node left. The option can be repeated.
     #[arg(long, value_name = "NODE")]
     remove: Vec<String>,
     #[command(flatten)]
@@ -150,7 +150,10 @@ fn describe_state(body: &RingState) -> Vec<String> {
             escape_line(&silent.join(", "))
         ));
     } else if !late.is_empty() {
-        lines.push(format!("The last change is on its way to {}.", escape_line(&late.join(", "))));
+        lines.push(format!(
+            "The last change has not yet reached {}.",
+            escape_line(&late.join(", "))
+        ));
     }
     let bucket = |name: &str| match name {
         "" => "keys without a slash".to_owned(),
@@ -193,7 +196,7 @@ mod tests {
             json!([{ "name": "a", "suspected": false }, { "name": "b", "suspected": true }]);
         let lines =
             |names| describe_state(&api::read(&json!({ "members": members, "waitsFor": names })));
-        assert_eq!(lines(json!(["a"])), ["The last change is on its way to a."]);
+        assert_eq!(lines(json!(["a"])), ["The last change has not yet reached a."]);
         assert!(lines(json!(["a", "b"]))[0].contains("without b. A node that will never return"));
     }
 

@@ -13,7 +13,7 @@ use crate::send_once::send;
 
 /// Choose what happens to concurrent writes in a bucket: all keys that begin with its name and a slash.
 ///
-/// Without a choice, all values remain as siblings.
+/// By default, all concurrent values remain as siblings.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -22,7 +22,7 @@ Examples:
 pub(crate) struct BucketOptions {
     /// The name of the bucket, without the slash. The empty name stands for all keys without a slash.
     bucket: String,
-    /// True if only the last one of concurrent writes remains.
+    /// Whether to keep only the last of several concurrent writes.
     #[arg(long, value_name = "BOOL", action = clap::ArgAction::Set)]
     last_write_wins: bool,
     #[command(flatten)]
@@ -43,7 +43,7 @@ pub(super) async fn change_bucket(options: &BucketOptions) -> CommandResult {
         bucket => format!("in {}/", escape_line(bucket)),
     };
     if options.last_write_wins {
-        println!("Of concurrent writes {keys}, only the last one remains.");
+        println!("For concurrent writes {keys}, the last write wins.");
     } else {
         println!("Concurrent writes {keys} remain as siblings.");
     }

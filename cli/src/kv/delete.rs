@@ -23,7 +23,7 @@ pub(crate) struct DeleteOptions {
     /// The key.
     #[arg(required_unless_present = "prefix")]
     key: Option<String>,
-    /// Delete all keys with this prefix in one step.
+    /// Delete all keys with this prefix atomically.
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["key", "expectation"])]
     prefix: Option<String>,
     /// Delete only if the key has this value.

@@ -25,7 +25,7 @@ pub(crate) struct GetOptions {
     /// Read the node's own copy. This is fast and needs no majority, but the value may be out of date.
     #[arg(long)]
     stale: bool,
-    /// Print the exact bytes of the value, without a line end.
+    /// Print the exact bytes of the value, without a trailing newline.
     #[arg(long)]
     raw: bool,
     #[command(flatten)]

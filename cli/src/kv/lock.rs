@@ -45,8 +45,8 @@ environment variable ARCHIPEL_LOCK_KEY tells the command the lock's key, and ARC
 token: a number that grows with each holder. The exit code is that of the command.
 
 The lock is held until the command has ended. SIGTERM is passed on to the command and its child processes. They are \
-killed if archipel is killed, or if it cannot reach the cluster for nine seconds, because a second later others may \
-get the lock.")]
+killed if archipel is killed, or if it cannot reach the cluster for nine seconds, because a second later another \
+client may acquire the lock.")]
 pub(crate) struct LockOptions {
     /// The lock's name.
     name: String,
@@ -153,8 +153,8 @@ impl HeldLease<'_> {
                 Ok(Ok(ttl_s @ 1..)) => self.extend(sent_at, ttl_s.unsigned_abs()),
                 Ok(Err(_)) if Instant::now() < valid_until => {}
                 _ => {
-                    let message = "The lock is lost: the cluster could not be reached in time. Others may hold it \
-                     now.";
+                    let message = "The lock is lost: the cluster could not be reached in time. Another client may \
+                         hold it now.";
                     return CommandError::new(Exit::Unavailable, message);
                 }
             }

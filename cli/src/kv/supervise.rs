@@ -63,7 +63,7 @@ impl Supervised {
         if process_table::running().is_none() {
             eprintln!(
                 "archipel: The processes of this machine cannot be listed. If the lock is lost, the command is \
-                 killed, but not what it has started. On Linux, mount /proc."
+                 killed, but not its child processes. On Linux, mount /proc."
             );
         }
         let descendants = Descendants::track()?;

@@ -16,7 +16,7 @@ use parsers::txn_format::transaction;
 
 use super::bytes;
 
-/// Run a transaction: check conditions, and then change several keys in one step.
+/// Run a transaction: check conditions, and then change several keys atomically.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -15,8 +15,8 @@ use super::{course::LanguageOption, terminal::command_error};
 
 /// Write a Dockerfile and a Compose file that run a cluster of a program.
 ///
-/// The files are written into the program's folder, all of which goes into the image. Each node runs `archipel lab
-/// serve`, and has a volume and a port on this machine.
+/// The files are written into the program's folder, and the whole folder is copied into the image. Each node runs
+/// `archipel lab serve`, and has a volume and a port on this machine.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -24,7 +24,7 @@ Examples:
   archipel lab compose durable-queue --system
   docker compose up --build --detach --wait")]
 pub(crate) struct ComposeOptions {
-    /// The program: a file of Python, JavaScript, TypeScript or Go, or the folder of a lab.
+    /// The program: a Python, JavaScript, TypeScript or Go file, or the folder of a lab.
     #[arg(value_name = "FILE", default_value = ".")]
     file: PathBuf,
 
@@ -40,11 +40,11 @@ pub(crate) struct ComposeOptions {
     #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = value_parser!(u16).range(0..=100))]
     workers: u16,
 
-    /// The port of the first node on this machine. The others get the next ones.
+    /// The port of the first node on this machine. The other nodes use the following ports.
     #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = value_parser!(u16).range(1..=65_000))]
     port: u16,
 
-    /// The image that has `python3`, `node` or `go`. Default: python:3.13-slim-trixie, node:24-trixie-slim or
+    /// The image that provides `python3`, `node` or `go`. Default: python:3.13-slim-trixie, node:24-trixie-slim or
     /// golang:1.26-trixie.
     #[arg(long, value_name = "IMAGE", value_parser = image_name)]
     base_image: Option<String>,
@@ -67,7 +67,7 @@ fn image_name(text: &str) -> Result<String, String> {
     if is_plain && text.starts_with(|first: char| first.is_ascii_alphanumeric()) {
         Ok(text.to_owned())
     } else {
-        Err("an image has a name such as python:3.13-slim".to_owned())
+        Err("this is not a valid image name; write a name such as python:3.13-slim".to_owned())
     }
 }
 

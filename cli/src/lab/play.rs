@@ -35,7 +35,7 @@ pub(crate) struct PlayOptions {
 /// Where the player is served.
 #[derive(Args, Clone, Debug)]
 pub(super) struct PageOptions {
-    /// The port on this machine; 0 chooses a free one.
+    /// The port on this machine; 0 chooses a free port.
     #[arg(long, value_name = "PORT", default_value_t = 7400, help_heading = "Page")]
     port: u16,
     /// Only print the address of the page.
@@ -75,7 +75,7 @@ pub(super) fn run(options: &PlayOptions) -> CommandResult {
     let setup = options.run.setup(10)?;
     let watched = if setup.options.is_real_time {
         let progress = Progress::new(false);
-        progress.show("Running by the wall clock …");
+        progress.show("Running in real time …");
         let report = Runner::new(setup.programs.clone()).run(&setup.options, setup.seed);
         progress.clear();
         Some(Watched::of(report.map_err(command_error)?))
@@ -122,7 +122,7 @@ pub(super) fn serve_run(
             let text = translate!(
                 language,
                 "The run is at {page}\nStop with Ctrl-C.",
-                "L'exécution est à l'adresse {page}\nCtrl-C arrête."
+                "L'exécution est à l'adresse {page}\nCtrl-C pour arrêter."
             );
             println!("{text}");
             page

@@ -14,7 +14,8 @@ use process_runner::{Program, TimeWish};
 /// The program under test.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ProgramOptions {
-    /// The program: an executable file, one in Python, JavaScript, TypeScript or Go, or a WebAssembly module for WASI.
+    /// The program: an executable file, a source file in Python, JavaScript, TypeScript or Go, or a WebAssembly module
+    /// for WASI.
     #[arg(long, value_name = "FILE")]
     bin: Option<OsString>,
     /// Arguments for the program, after `--`. Without --bin they are the whole command.
@@ -75,7 +76,7 @@ pub(super) fn split_words(command: &str) -> Result<Vec<OsString>, String> {
     }
     words.extend(word);
     match open_quote {
-        Some(quote) => Err(format!("a {quote} is not closed")),
+        Some(quote) => Err(format!("the closing {quote} is missing")),
         None if words.is_empty() => Err("the command is empty".to_owned()),
         None => Ok(words.into_iter().map(OsString::from).collect()),
     }

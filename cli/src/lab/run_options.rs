@@ -40,43 +40,45 @@ pub(crate) struct RunOptions {
     /// The number of nodes, which are called n0, n1, ... Default: 5.
     #[arg(long, value_name = "N")]
     node_count: Option<usize>,
-    /// Maelstrom's list of names, of which only the length counts; or a number. --node-count overrides it.
+    /// The number of nodes, or a list of names as in Maelstrom, of which only the length is used. --node-count
+    /// overrides this option.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', hide = true)]
     nodes: Vec<String>,
-    /// Run another program as one node, such as n1="node raft.ts". It runs with your rights.
+    /// Run another program as one node, such as n1="node raft.ts". It runs with your permissions.
     #[arg(long, value_name = "NAME=COMMAND")]
     node: Vec<String>,
-    /// The number of clients, or a multiple of the nodes such as 2n.
+    /// The number of clients, or a multiple of the node count, such as 2n.
     #[arg(long, value_name = "N", default_value = "1n")]
     concurrency: String,
-    /// Requests a second, of all clients together; 0 sends none.
+    /// The number of requests per second from all clients together; 0 sends no requests.
     #[arg(long, value_name = "N", default_value_t = 5.0)]
     rate: f64,
-    /// For how long clients send requests; a plain number is seconds. Default: 60s for `test`, 10s for `play`.
+    /// How long clients send requests; a number without a unit means seconds. Default: 60s for `test`, 10s for `play`.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration::<SECOND>)]
     time_limit: Option<u64>,
-    /// Run by the wall clock, like Maelstrom. Such a run cannot be repeated.
+    /// Run in real time, like Maelstrom. Such a run cannot be repeated.
     #[arg(long)]
     real_time: bool,
-    /// Run in virtual time a program that ends each of its turns with `idle`: see `archipel docs lab`.
+    /// Run in virtual time. The program must end each of its turns with `idle`: see `archipel docs lab`.
     #[arg(long, conflicts_with = "real_time")]
     takes_turns: bool,
 
     /// The kinds of faults: partition, one-way, loss, duplicate, reorder, pause, clock, power-cut, or all.
     #[arg(long, value_name = "KIND,...", value_delimiter = ',', help_heading = FAULTS, value_parser = parse_nemesis)]
     nemesis: Vec<BTreeSet<Nemesis>>,
-    /// The mean duration of a fault, and of the time until the next one; a plain number is seconds.
+    /// The mean duration of a fault, and of the time until the next fault; a number without a unit means seconds.
     #[arg(long, value_name = "DURATION", default_value = "10", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<SECOND>)]
     nemesis_interval: u64,
-    /// Aim the faults at single messages, in at most this many short races between the nodes.
+    /// Aim faults at individual messages, to provoke at most this many short races between the nodes.
     #[arg(long, visible_alias = "contests", value_name = "N", default_value_t = 0, help_heading = FAULTS)]
     races: u64,
-    /// The mean latency between nodes, and to the lab's services such as lin-kv; a plain number is milliseconds.
+    /// The mean latency between nodes, and to the lab's services such as lin-kv; a number without a unit means
+    /// milliseconds.
     #[arg(long, value_name = "DURATION", default_value = "0", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<MILLISECOND>)]
     latency: u64,
-    /// How it varies: constant, uniform or exponential.
+    /// The distribution of the latency: constant, uniform or exponential.
     #[arg(long, value_name = "NAME", default_value = "constant", help_heading = FAULTS)]
     latency_dist: LatencyDistribution,
 
@@ -93,23 +95,24 @@ pub(crate) struct RunOptions {
     /// The number of keys in use at a time.
     #[arg(long, value_name = "N", help_heading = WORKLOAD)]
     key_count: Option<usize>,
-    /// The most steps of a transaction.
+    /// The maximum number of operations in a transaction.
     #[arg(long, value_name = "N", default_value_t = 4, help_heading = WORKLOAD)]
     max_txn_length: usize,
     /// The number of writes after which a new key replaces an old one.
     #[arg(long, value_name = "N", help_heading = WORKLOAD)]
     max_writes_per_key: Option<usize>,
 
-    /// The seed of all random choices. Without it, a new one is drawn.
+    /// The seed of all random choices. Default: a new random seed.
     #[arg(long, value_name = "N", help_heading = REPEAT)]
     seed: Option<u64>,
     /// Send only the requests with these numbers, such as 3,7-9. Shrinking prints this option.
     #[arg(long, value_name = "LIST", default_value = "all", help_heading = REPEAT)]
     only_requests: Selection,
-    /// The same for faults; `none` leaves out all of them.
+    /// Inject only the faults with these numbers; `none` omits all faults.
     #[arg(long, value_name = "LIST", default_value = "all", help_heading = REPEAT)]
     only_faults: Selection,
-    /// Faults at chosen milliseconds, as `archipel lab play` adds them: 500:power-cut:n1,900:restart:n1,1000:cut:n0-n2.
+    /// Inject faults at given times in milliseconds, in the format of `archipel lab play`:
+    /// 500:power-cut:n1,900:restart:n1,1000:cut:n0-n2.
     #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = REPEAT, value_parser = Action::parse_item)]
     actions: Vec<ActionItem>,
 }
@@ -155,7 +158,7 @@ impl RunOptions {
         });
         let concurrency = parse_concurrency(&self.concurrency, node_count).ok_or_else(|| {
             CommandError::usage(
-                "--concurrency takes a number, or a multiple of the nodes such as 2n.",
+                "--concurrency takes a number, or a multiple of the node count, such as 2n.",
             )
         })?;
         Ok(Options {
@@ -236,7 +239,7 @@ fn workload_help() -> String {
         kinds.into_iter().map(WorkloadKind::name).collect::<Vec<_>>().join(", ")
     };
     format!(
-        "What clients send. Maelstrom's workloads: {}. Those of the labs: {}",
+        "What clients send. Maelstrom's workloads: {}. The labs' workloads: {}",
         list(of_maelstrom),
         list(of_labs)
     )
@@ -263,6 +266,8 @@ fn parse_node(text: &str, node_count: usize) -> Result<(usize, Program), String>
         .strip_prefix('n')
         .and_then(|number| number.parse().ok())
         .filter(|node| *node < node_count);
-    let node = node.ok_or_else(|| format!("the nodes are n0 to n{}.", node_count - 1))?;
+    let node = node.ok_or_else(|| {
+        format!("there is no such node; the nodes are n0 to n{}.", node_count - 1)
+    })?;
     Ok((node, Program::new(split_words(command).map_err(|reason| format!("{reason}."))?)?))
 }

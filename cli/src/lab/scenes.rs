@@ -24,8 +24,8 @@ const DEFAULT_SEED: u64 = 1;
 
 /// Test one node in scripted scenes, in which the lab plays all peers and clients.
 ///
-/// Each scene leads your node into a situation that random faults seldom produce, and accepts every correct reaction.
-/// A failure is told as a short story. `archipel docs lab` describes the messages that your node must understand.
+/// Each scene leads your node into a situation that random faults seldom produce, and accepts every correct reaction. A
+/// failure is explained as a short story. `archipel docs lab` describes the messages that your node must understand.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -48,16 +48,16 @@ pub(crate) struct ScenesOptions {
     /// Play only these scenes, or groups of scenes.
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
     scene: Vec<String>,
-    /// List the scenes and their groups, and play none.
+    /// List the scenes and their groups without playing them.
     #[arg(long)]
     list: bool,
     /// The seed of the program's random numbers.
     #[arg(long, value_name = "N", default_value_t = DEFAULT_SEED)]
     seed: u64,
-    /// Run by the wall clock. On a busy machine, a correct program can then be too late.
+    /// Run in real time. On a busy machine, a correct program can then miss a deadline.
     #[arg(long)]
     real_time: bool,
-    /// Run in virtual time a program that ends each of its turns with `idle`: see `archipel docs lab`.
+    /// Run in virtual time. The program must end each of its turns with `idle`: see `archipel docs lab`.
     #[arg(long, conflicts_with = "real_time")]
     takes_turns: bool,
     /// Print the result as JSON.
@@ -230,8 +230,7 @@ fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
 }
 
 fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
-    let all =
-        suite.groups().flat_map(|part| part.scenes.iter().map(|scene| (part.group.1, scene)));
+    let all = suite.groups().flat_map(|part| part.scenes.iter().map(|scene| (part.group.1, scene)));
     let chosen = all.filter(|(_, scene)| scenes.iter().any(|chosen| chosen.name == scene.name));
     if is_json {
         let to_json = |(group, scene): (&str, &Scene)| {

@@ -37,7 +37,7 @@ const SECRET_CHARACTERS_MIN: usize = 12;
 
 /// Run a program as one node of a real service, with HTTP, WebSocket and a disk.
 ///
-/// The program is the same that `archipel lab test` runs. `POST /TYPE` sends it a request, and `disk` is a file. A
+/// This runs the same program that `archipel lab test` tests. `POST /TYPE` sends it a request, and `disk` is a file. A
 /// browser gets a page with the nodes and a client. See `archipel docs lab-serve`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -50,13 +50,13 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_NAME", value_name = "NAME", default_value = "n0")]
     node: String,
 
-    /// The nodes of the cluster, with their ports for clients; this one may be left out. Nodes reach each other 1000
-    /// above that port, or at the one after a slash: n1=host:3001/4001.
+    /// The nodes of the cluster, with their client ports; this node may be omitted. A node's peer port is its client
+    /// port plus 1000, unless it is given after a slash: n1=host:3001/4001.
     #[arg(long, env = "ARCHIPEL_PEERS", value_name = "NAME=HOST:PORT,...", value_delimiter = ',')]
     peers: Vec<Peer>,
 
-    /// Judge the messages between nodes by the rules of this lab: one of Raft, `bank` or `shop`. The log names a node
-    /// that breaks one, and a malformed message is dropped.
+    /// Check the messages between nodes against the rules of this lab: a Raft lab, `bank` or `shop`. The log names any
+    /// node that breaks a rule, and a malformed message is dropped.
     #[arg(long, value_name = "LAB", value_parser = judged_lab)]
     lab: Option<&'static Lab>,
 
@@ -107,7 +107,7 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000_000))]
     requests_per_second: Option<u32>,
 
-    /// The memory that the program may use, in MiB. Beyond it, the node stops.
+    /// The memory that the program may use, in MiB. If the program uses more, the node stops.
     #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = mib_parser(16..=1 << 20))]
     memory_mib: u64,
 
@@ -116,8 +116,9 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_REQUEST_TYPES", value_name = "TYPE,...", value_delimiter = ',')]
     request_types: Vec<String>,
 
-    /// The ports of all nodes on the machine of the browser. If its node dies, a page at localhost moves to another of
-    /// them, so pages at these ports may send requests. Default: those of the nodes at localhost in --peers.
+    /// The ports of all nodes on the machine of the browser. If a page at localhost loses its node, it fails over to
+    /// another of these ports, so requests from pages at these ports are allowed. Default: the ports of the nodes at
+    /// localhost in --peers.
     #[arg(long, env = "ARCHIPEL_PAGE_PORTS", value_name = "PORT,...", value_delimiter = ',')]
     page_ports: Vec<u16>,
 
@@ -144,22 +145,23 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_TRUST_NETWORK", help_heading = "Security")]
     trust_network: bool,
 
-    /// Accept only peers that have this secret, such as three random words. The node may then have peers on other
-    /// machines, while only this machine reaches its port for clients. Messages are not encrypted.
+    /// Accept only peers that know this secret, such as three random words. The node may then have peers on other
+    /// machines, while only this machine can reach its client port. Messages are not encrypted.
     #[arg(long, env = "ARCHIPEL_LAB_SECRET", hide_env_values = true, value_name = "WORDS", value_parser = secret,
         help_heading = "Security")]
     secret: Option<Secret>,
 }
 
 fn trace_access(text: &str) -> Result<Access, &'static str> {
-    text.parse().map_err(|()| "only `archipel lab up` sets this")
+    text.parse().map_err(|()| "only `archipel lab up` may set this option")
 }
 
 fn secret(text: &str) -> Result<Secret, String> {
     let secret = Secret::new(text);
     if secret.character_count() < SECRET_CHARACTERS_MIN {
         return Err(format!(
-            "a secret has at least {SECRET_CHARACTERS_MIN} characters; put several words in quotes"
+            "the secret is too short: use at least {SECRET_CHARACTERS_MIN} characters, and put several words in \
+             quotes"
         ));
     }
     Ok(secret)
@@ -171,7 +173,7 @@ fn judged_lab(name: &str) -> Result<&'static Lab, String> {
         || {
             let names: Vec<&str> =
                 labs::labs().filter(is_judged).map(|lab| lab.name.as_str()).collect();
-            format!("the labs whose messages can be judged are {}", names.join(", "))
+            format!("messages can be checked only for these labs: {}", names.join(", "))
         },
     )
 }
@@ -194,8 +196,8 @@ pub(crate) async fn run(options: &ServeOptions) -> CommandResult {
         let signal = signals.next().await.name();
         let sentence = translate!(
             language,
-            "The node stops after {signal}.",
-            "Le nœud s'arrête après {signal}."
+            "The node is stopping because it received {signal}.",
+            "Le nœud s'arrête après avoir reçu {signal}."
         );
         tracing::info!("{sentence}");
     };

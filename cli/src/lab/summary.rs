@@ -119,7 +119,8 @@ impl Summary<'_> {
             ]);
         }
         if report.options.is_real_time {
-            lines.push("A run in real time cannot be repeated exactly. This has the same requests and faults:".into());
+            lines.push("A run in real time cannot be repeated exactly. This command uses the same requests and \
+                 faults:".into());
             lines.push(format!("  {}", self.command("test")));
         } else {
             lines.extend(["Repeat it:".to_owned(), format!("  {}", self.command("test"))]);

@@ -34,10 +34,10 @@ const PLAY: &str = "play/";
 /// Open the course: an interactive book in English and French.
 ///
 /// Its figures and questions need only a browser, and no network. What you write in a lab's page is saved in a folder
-/// here, and is checked with this machine's Python or Node. That needs the secret in the address that this command
-/// opens: keep it to yourself.
+/// here, and is checked with this machine's Python or Node. Saving and checking require the secret in the address that
+/// this command opens: keep that address to yourself.
 ///
-/// If the course is already running, this command opens it again and ends.
+/// If the course is already running, this command opens it again and exits.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -48,7 +48,7 @@ Examples:
 Get help when you are stuck:
   archipel learn troubleshooting
 
-Write the programs of the pages:
+Write the example programs of the book:
   archipel learn --examples examples
 
 Write a container for the lessons:
@@ -63,13 +63,13 @@ pub(crate) struct LearnOptions {
     /// The page to open, such as queue-labs/echo.
     #[arg(value_name = "PAGE", conflicts_with = "out")]
     page: Option<String>,
-    /// The port on this machine; 0 chooses a free one. If the default is taken, the next free port is used.
+    /// The port on this machine; 0 chooses a free port. If the default is taken, the next free port is used.
     #[arg(long, value_name = "PORT", default_value_t = 7500)]
     port: u16,
     /// The address to listen on, such as 0.0.0.0 in a container.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1", conflicts_with_all = ["out", "examples"])]
     listen: IpAddr,
-    /// The folder that has your folders of the labs.
+    /// The folder that contains your lab folders.
     #[arg(long, value_name = "FOLDER", default_value = ".", conflicts_with_all = ["out", "examples"])]
     dir: PathBuf,
     /// Run one check for the server.
@@ -78,16 +78,16 @@ pub(crate) struct LearnOptions {
     /// Only print the address of the course.
     #[arg(long)]
     no_open: bool,
-    /// The language: en or fr. Without it, that of this terminal.
+    /// The language: en or fr. Default: the terminal's language.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
     /// Write the course to this folder, for any web server.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "lang"])]
     out: Option<PathBuf>,
-    /// Write the programs of the pages to this folder. Files that exist are kept.
+    /// Write the book's example programs to this folder. Existing files are kept.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["page", "port", "no_open", "lang", "out"])]
     examples: Option<PathBuf>,
-    /// Write the files of the course's container to this folder: a Linux with bash, archipel, Python and Node.
+    /// Write the files of the course's container to this folder: a Linux system with bash, archipel, Python and Node.
     #[arg(long, value_name = "FOLDER", exclusive = true)]
     compose: Option<PathBuf>,
 }
@@ -113,7 +113,7 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
             play::write_files(folder, [(name.as_str(), file.text.as_bytes())])?;
         }
         println!(
-            "The course is {}. Any web server can serve this folder.",
+            "The course was written to {}. Any web server can serve this folder.",
             folder.join("index.html").display()
         );
         return Ok(Exit::Success);
@@ -126,7 +126,7 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
         .map_or_else(String::new, |page| format!("{}.html", page.trim_end_matches(".html")));
     if !page.is_empty() && site_file(&format!("{tag}/{page}")).is_none() {
         return Err(CommandError::usage(format!(
-            "The course has no page {page}. `archipel learn` opens its contents."
+            "The course has no page {page}. `archipel learn` opens the table of contents."
         )));
     }
     start::open(options, &format!("{tag}/{page}"), language)
@@ -145,10 +145,7 @@ fn site() -> Site {
 fn write_examples(folder: &Path) -> CommandResult {
     let missing = example_programs().filter(|(name, _)| !folder.join(name).exists());
     play::write_files(folder, missing.map(|(name, text)| (name, text.as_bytes())))?;
-    println!(
-        "The programs are in {}. Files that were there already are unchanged.",
-        folder.display()
-    );
+    println!("The programs are in {}. Existing files were left unchanged.", folder.display());
     Ok(Exit::Success)
 }
 

@@ -159,7 +159,7 @@ fn announce(address: &str, machine: &Machine, language: Language) {
     }
     text += language.choose([
         "Whoever has this address can run programs here. Stop with Ctrl-C.",
-        "Quiconque a cette adresse peut lancer des programmes ici. Ctrl-C arrête.",
+        "Quiconque a cette adresse peut lancer des programmes ici. Ctrl-C pour arrêter.",
     ]);
     println!("{text}");
 }

@@ -16,7 +16,7 @@ use crate::send_once;
 
 /// Add a node as a learner, which receives the data but has no vote.
 ///
-/// A node that is started with `archipel node --join` does this by itself.
+/// A node that is started with `archipel node --join` adds itself automatically.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example:
@@ -25,10 +25,10 @@ Example:
 pub(crate) struct AddOptions {
     /// The node's name.
     name: String,
-    /// The address at which other nodes reach it, host:port.
+    /// The address at which other nodes reach the new node, host:port.
     #[arg(long, value_name = "HOST:PORT")]
     peer_address: String,
-    /// The address at which clients reach it, host:port.
+    /// The address at which clients reach the new node, host:port.
     #[arg(long, value_name = "HOST:PORT")]
     client_address: String,
     /// The id in the node's data folder, if it has one already.
@@ -38,7 +38,7 @@ pub(crate) struct AddOptions {
     cluster: ClusterOptions,
 }
 
-/// Give a learner a vote.
+/// Promote a learner to a voter.
 ///
 /// The learner must have caught up with the leader.
 #[derive(Args, Debug)]
@@ -58,8 +58,8 @@ pub(crate) struct PromoteOptions {
 
 /// Remove a member from the cluster.
 ///
-/// In a system with a leader, its process can then be stopped and its data deleted. With --system dynamo, the node
-/// first hands its data over to the others: stop it once `archipel dynamo ring` no longer lists it.
+/// In a system with a leader, the member's process can then be stopped and its data deleted. With --system dynamo, the
+/// node first hands its data over to the others: stop it once `archipel dynamo ring` no longer lists it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -70,8 +70,8 @@ Remove a node of dynamo whose machine is gone:
 pub(crate) struct RemoveOptions {
     /// The member, by name or id.
     member: String,
-    /// The node will never return. With --system dynamo, it is removed without a handover, and what only it has stored
-    /// is lost. Systems with a leader need no handover.
+    /// Declare that the node will never return. With --system dynamo, it is removed without a handover, and any data
+    /// that no other node stores is lost. Systems with a leader need no handover.
     #[arg(long)]
     lost: bool,
     #[command(flatten)]
@@ -125,8 +125,8 @@ async fn remove_leaderless_from(cluster: &Cluster, options: &RemoveOptions) -> C
     // The node's own message names a parameter of HTTP.
     if reply.code() == "does_not_respond" {
         let message = format!(
-            "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
-             return, remove it with --lost.",
+            "{} does not respond, so it cannot hand over the data that no other node stores. Start it again. If it \
+             will never return, remove it with --lost.",
             escape_line(&options.member)
         );
         return Err(CommandError::new(Exit::Refused, message));
@@ -138,12 +138,12 @@ async fn remove_leaderless_from(cluster: &Cluster, options: &RemoveOptions) -> C
     }
     let name = escape_line(&api::read::<ListedMember>(&body).name);
     if options.lost {
-        println!("{name} was removed. The other nodes copy what it had.");
+        println!("{name} was removed. The other nodes are re-replicating its data.");
     } else {
         println!(
             "{}",
             adapt(&format!(
-                "{name} leaves. Stop it once `archipel dynamo ring` no longer lists it."
+                "{name} is leaving. Stop it once `archipel dynamo ring` no longer lists it."
             ))
         );
     }

@@ -46,11 +46,11 @@ pub(crate) use serve::{EditorBackend, ServedFile, Site, is_same_origin, serve};
 /// time, forwards and backwards.
 ///
 /// All options of a scenario in `archipel sim --help` work here too, so the options that `archipel sim` prints for a
-/// failure open that run. What you do in the page becomes part of its address, and `archipel sim` repeats the run
-/// from there.
+/// failure open that run. What you do in the page becomes part of its address, and `archipel sim` repeats the run from
+/// the options in that address.
 ///
 /// With --cluster, the page shows what just happened in a running cluster: the last inputs of its nodes, one event at a
-/// time. That changes nothing in the cluster.
+/// time. Viewing the inputs does not affect the cluster.
 #[derive(Args, Debug)]
 #[command(
     mut_args(ScenarioOptions::hide_advanced),
@@ -65,7 +65,7 @@ Examples:
   archipel play --out page"
 )]
 pub(crate) struct PlayOptions {
-    /// The port on this machine; 0 chooses a free one.
+    /// The port on this machine; 0 chooses a free port.
     #[arg(long, value_name = "PORT", default_value_t = 7400)]
     port: u16,
     /// Only print the address of the page.
@@ -87,7 +87,7 @@ pub(crate) struct PlayOptions {
 // The options for the recordings of a real cluster.
 #[derive(Args, Debug)]
 pub(crate) struct RecordingOptions {
-    /// Show the last inputs of a running cluster, given the address of a node. If the cluster has users, only those
+    /// Show the last inputs of a running cluster, given the address of a node. If the cluster has users, only users
     /// with the role root may see them.
     #[arg(
         long,
@@ -100,8 +100,8 @@ pub(crate) struct RecordingOptions {
     /// Save the last inputs to this folder instead of showing them. The files contain data of all users.
     #[arg(long, value_name = "FOLDER", help_heading = "Recordings", requires = "cluster")]
     pub(crate) save: Option<PathBuf>,
-    /// Show saved inputs: files, or a folder with them. A node that stops because of a violated invariant also leaves
-    /// such a file in its data folder.
+    /// Show saved inputs: files, or a folder that contains them. A node that stops because of a violated invariant also
+    /// leaves such a file in its data folder.
     #[arg(
         long,
         value_name = "PATH",
@@ -120,7 +120,7 @@ pub(crate) fn run(options: &PlayOptions) -> CommandResult {
         let files = files_for_web_servers()?;
         write_files(folder, files.map(|file| (file.name, file.bytes)))?;
         println!(
-            "The page is {}. Any web server can serve this folder.",
+            "The page was written to {}. Any web server can serve this folder.",
             folder.join("index.html").display()
         );
         return Ok(Exit::Success);
@@ -150,7 +150,7 @@ pub(crate) fn run(options: &PlayOptions) -> CommandResult {
 fn show_recording(options: &PlayOptions) -> CommandResult {
     if !options.scenario.is_empty() {
         return Err(CommandError::usage(
-            "A recording is no simulation, so it has no scenario. Leave the options of the scenario out.",
+            "A recording is not a simulation, so it has no scenario. Leave out the scenario options.",
         ));
     }
     let Some(runs) = load_recording(&options.recordings)? else { return Ok(Exit::Success) };
@@ -223,9 +223,10 @@ pub(crate) fn write_files<'a>(
 pub(crate) fn files_for_web_servers() -> CommandResult<impl Iterator<Item = &'static PageFile>> {
     pages().map(|pages| pages.iter().chain(&*EDITOR_FILES)).ok_or_else(|| {
         CommandError::usage(
-            "For other web servers, the page needs the simulated cluster as WebAssembly, and this program was built \
-             without it. In the source folder, `cargo xtask site` builds the whole course. Or run `cargo xtask play` \
-             and build the program again, or use a released package. Without --out, this command works as it is.",
+            "For other web servers, the page needs the simulated cluster as WebAssembly, but this program was built \
+             without it. In the source folder, `cargo xtask site` builds the whole course. Or run `cargo xtask \
+             play` and build the program again, or use a released package. Without --out, this command works as it \
+             is.",
         )
     })
 }

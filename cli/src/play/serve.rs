@@ -127,7 +127,7 @@ async fn use_machine(
     if !machine.admits(authorization) {
         return text(
             StatusCode::UNAUTHORIZED,
-            "This needs the secret in the address that the command has printed.\n",
+            "The secret is missing or wrong. Open the address that the command printed.\n",
         );
     }
     let Ok(body) = Limited::new(request.into_body(), PROGRAM_REQUEST_BYTES_MAX).collect().await

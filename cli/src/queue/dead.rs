@@ -27,7 +27,7 @@ pub(crate) struct DeadOptions {
     /// The queue.
     #[arg(long, value_name = "NAME", default_value = "default")]
     queue: String,
-    /// Delete all of them instead. This cannot be undone.
+    /// Delete all dead tasks instead of listing them. This cannot be undone.
     #[arg(long)]
     purge: bool,
     #[command(flatten)]

@@ -82,7 +82,7 @@ pub(crate) struct PutOptions {
         value_parser = duration::parser(MILLISECOND, 0..=u64::MAX)
     )]
     ttl: Option<Duration>,
-    /// How often the task is tried before it is dead; 1 means no retry.
+    /// How many times the task is tried before it is dead; 1 means no retry.
     #[arg(long, alias = "max-retries", value_name = "COUNT")]
     max_attempts: Option<u64>,
     /// A deduplication key: no second task with this key is added while the first one waits, runs or was completed
@@ -147,7 +147,7 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
     let progress = Progress::new(options.cluster.json);
     let with_progress = |count: u64, line: u64, error: CommandError| {
         let message = format!(
-            "{} This was line {line}. Tasks added before it: {count}. Continue with `tail -n +{line}`.",
+            "{} The error occurred at line {line}. Tasks added before it: {count}. Continue with `tail -n +{line}`.",
             error.message
         );
         CommandError { message, ..error }
@@ -189,17 +189,17 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
 fn document_warning(lines: &[&str]) -> Option<&'static str> {
     if lines.iter().any(|line| line.trim_start().starts_with("```")) {
         return Some(
-            "The input has a Markdown fence (```), which becomes a task like every other line.",
+            "The input contains a Markdown fence (```), which becomes a task like every other line.",
         );
     }
     match serde_json::from_str(&lines.join("\n")) {
         Ok(Value::Array(_)) => Some(
-            "The input is one JSON array, but each line becomes a task. For a task for each element, pipe it through \
-             `jq -c '.[]'`.",
+            "The input is one JSON array, but each line becomes a task. To add one task per element, pipe it \
+             through `jq -c '.[]'`.",
         ),
         Ok(Value::Object(_)) if lines.len() > 1 => Some(
-            "The input is one JSON object, but each line becomes a task. For one task, use `archipel queue put - < \
-             FILE`.",
+            "The input is one JSON object, but each line becomes a task. To add it as a single task, use `archipel \
+             queue put - < FILE`.",
         ),
         _ => None,
     }
@@ -260,7 +260,7 @@ impl AddedTasks {
         match self.duplicates {
             0 => format!("{new}."),
             duplicates => {
-                format!("{new}. Lines for which a task already has the key: {duplicates}.")
+                format!("{new}. Lines skipped because their key is already in use: {duplicates}.")
             }
         }
     }
@@ -363,7 +363,7 @@ mod tests {
         };
         assert_eq!(add("7", true), "Task 7 is in the queue mail.");
         assert_eq!(add("9", true), "2 tasks are in the queue mail, from 7 to 9.");
-        let duplicate = "Lines for which a task already has the key: 1.";
+        let duplicate = "Lines skipped because their key is already in use: 1.";
         let two = "2 tasks are in the queue mail, from 7 to 9.";
         assert_eq!(add("3", false), format!("{two} {duplicate}"));
         let mut known = AddedTasks::default();

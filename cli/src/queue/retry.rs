@@ -9,7 +9,7 @@ use command::{
     table::print_json,
 };
 
-/// Retry dead tasks, with as many attempts as before.
+/// Retry dead tasks, with their original number of attempts.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 
 /// List the queues with the number of tasks in each state.
 ///
-/// A task is ready (it waits for a worker), delayed, reserved (a worker has it), dead (its last attempt has failed) or
-/// completed.
+/// A task is ready (it waits for a worker), delayed, reserved (a worker is processing it), dead (its last attempt has
+/// failed) or completed.
 ///
-/// If a task has been ready for a minute or more, the last line says for how long. With --json, each queue has this
+/// If a task has been ready for a minute or more, the last line says for how long. With --json, each queue reports this
 /// time in the field oldestReadyMs.
 #[derive(Args, Debug)]
 #[command(after_help = "\

@@ -21,9 +21,9 @@ const STEPS_MAX: u64 = 50;
 
 /// Replay the last inputs of a node that stopped because of a violated invariant.
 ///
-/// Such a node writes its last inputs, and an image of its state before them, to a file in its data folder, and logs
-/// the name. The replay gives the same inputs at the same times, so the same invariant is violated again, but without
-/// disks, clocks and sockets. Only the build that wrote a file can replay it.
+/// Such a node writes its last inputs, and a snapshot of its state before those inputs, to a file in its data folder,
+/// and logs the file's name. The replay feeds the node the same inputs at the same times, so the same invariant is
+/// violated again, but without disks, clocks and sockets. Only the build that wrote a file can replay it.
 #[derive(Args, Debug)]
 #[command(after_help = HELP)]
 pub(crate) struct ReplayOptions {
@@ -61,7 +61,7 @@ pub(crate) fn run(options: &ReplayOptions) -> CommandResult {
     let last = recording.inputs_before + recording.inputs.len() as u64;
     if let Some(from) = options.from.filter(|from| *from > last) {
         return Err(CommandError::usage(format!(
-            "{path} has no input {from}: it has inputs {first} to {last}."
+            "{path} has no input {from}: it contains inputs {first} to {last}."
         )));
     }
     let mut player = Player::new(recording);

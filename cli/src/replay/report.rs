@@ -54,7 +54,7 @@ fn verdict(player: &Player) -> String {
     if player.is_as_recorded() {
         format!("{sentence} This is the recorded violation.")
     } else {
-        format!("{sentence} The recorded violation is another one: {recorded}.")
+        format!("{sentence} The recorded violation is different: {recorded}.")
     }
 }
 

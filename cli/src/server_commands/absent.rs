@@ -72,7 +72,7 @@ impl Subcommand for ServerCommand {
 fn advice(words: &str) -> String {
     format!(
         "\
-`archipel {words}` belongs to the servers, which do not run on Windows itself.
+`archipel {words}` is a server command, and the servers do not run natively on Windows.
 With Docker, which `archipel learn docker/setup` explains:
   archipel learn --compose linux
   cd linux

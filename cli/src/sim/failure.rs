@@ -90,7 +90,7 @@ impl ReportedFailure {
             let reason = if shrunk.is_minimal {
                 "no further step shrinks it"
             } else {
-                "it stopped; a longer --shrink-time may shrink it further"
+                "time ran out; a longer --shrink-time may shrink it further"
             };
             print_line(format_args!("  {} attempts, then {reason}", grouped(shrunk.tries)));
         }
@@ -100,7 +100,7 @@ impl ReportedFailure {
         match (&self.bug, &options.save_regressions) {
             (Some(path), _) => print_line(format_args!("saved:         {}", path.display())),
             (None, Some(corpus)) => {
-                print_line(format_args!("{} has this bug already", corpus.display()));
+                print_line(format_args!("{} already records this bug", corpus.display()));
             }
             (None, None) => {}
         }

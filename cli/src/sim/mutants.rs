@@ -7,7 +7,7 @@ use super::print_line;
 
 /// Prints all mutants with their descriptions.
 pub(crate) fn print_mutants() {
-    print_line("Known bugs, one of which the code of a simulated cluster can contain. Try:\n");
+    print_line("You can enable one of these known bugs in a simulated cluster. Try:\n");
     print_line(adapt("  archipel sim --mutant b16"));
     print_line(adapt("  archipel play --mutant b16 --nodes 5\n"));
     print_group(

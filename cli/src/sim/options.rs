@@ -37,18 +37,18 @@ pub(crate) struct SimOptions {
     /// The number of threads. Default: one for each CPU.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=1024))]
     pub(super) jobs: Option<u64>,
-    /// Continue until there are this many different failures.
+    /// Continue until this many distinct failures have been found.
     #[arg(long, alias = "findings-max", value_name = "COUNT", default_value_t = 1,
         value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) max_failures: u64,
-    /// Print the trace of the seed, one event a line.
+    /// Print the trace of the seed, one event per line.
     #[arg(long)]
     pub(super) trace: bool,
     /// Write a page that shows the run of --seed or --bug: the roles of the nodes, the faults and every message.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "minutes", "fresh", "bench"])]
     pub(super) page: Option<PathBuf>,
-    /// The virtual time around which the page shows every message. Default: that of the failure, or else of the last
-    /// election while faults were injected.
+    /// The virtual time around which the page shows every message. Default: the time of the failure, or else of the
+    /// last election while faults were injected.
     #[arg(long, value_name = "DURATION", value_parser = parse_moment, requires = "page")]
     pub(super) page_at: Option<Duration>,
     /// Print all counters: the faults of each kind, their effects, and the operations of the clients.
@@ -63,8 +63,8 @@ pub(crate) struct SimOptions {
     /// Do not shrink the scenario of a failure.
     #[arg(long)]
     pub(super) no_shrink: bool,
-    /// About how long to shrink a scenario. A second counts as 100,000 simulated events, so every machine gets the same
-    /// result.
+    /// Roughly how long to shrink a scenario. A second counts as 100,000 simulated events, so every machine gets the
+    /// same result.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "1m")]
     shrink_time: Duration,
     #[arg(long, hide = true, value_name = "SECONDS", conflicts_with = "shrink_time")]

@@ -84,7 +84,7 @@ fn in_syntax_of_scenario(name: &str, value: &str) -> Result<String, String> {
 }
 
 fn mismatch(error: &ScenarioError) -> CommandError {
-    CommandError::usage(format!("These options do not fit together: {error}."))
+    CommandError::usage(format!("These options conflict: {error}."))
 }
 
 /// The arguments for an option: the option itself, its opposite if it is a switch, and its former name.

@@ -91,7 +91,7 @@ fn print(options: &SimOptions, search: &Search, totals: &SearchTotals) {
         ));
     }
     if totals.findings == 0 {
-        print_line("Nothing was found.");
+        print_line("No failure was found.");
     }
 }
 

@@ -70,7 +70,7 @@ fn run(options: &SimOptions, scenario: Scenario) -> CommandResult {
         print_line(format_args!("seed {}, event hash {hash:016x}", finished.scenario.seed));
         match kind {
             Some(_) => drop(ReportedFailure::create(options, finished)?),
-            None => print_line("Nothing was found."),
+            None => print_line("No failure was found."),
         }
     }
     Ok(kind.map_or(Exit::Success, exit))
@@ -88,7 +88,7 @@ fn run_observed(options: &SimOptions, scenario: &Scenario) -> CommandResult<Fini
             options.page_at.map(|at| u64::try_from(at.as_nanos()).unwrap_or(u64::MAX));
         run.write_page(path, &finished)?;
         if !options.json {
-            eprintln!("The page is {}.", path.display());
+            eprintln!("The page was written to {}.", path.display());
         }
     }
     Ok(finished)

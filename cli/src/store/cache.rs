@@ -19,8 +19,8 @@ use super::{
 
 /// Measure the hit rate and staleness of a client-side cache.
 ///
-/// Writes a value again and again at the leader, and reads it at another node through a cache, which keeps it until the
-/// node invalidates it.
+/// Writes a value repeatedly at the leader, and reads it at another node through a cache, which keeps the value until
+/// the node invalidates it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -82,12 +82,12 @@ pub(super) async fn run(options: &CacheOptions) -> CommandResult {
     println!("  {} were served by the cache, {} by the node.", counts.hits, counts.misses);
     println!("  The node invalidated the value {} times.", counts.forgotten);
     println!(
-        "  Half of them took less than {}, and 99 % less than {}.",
+        "  Half of the reads took less than {}, and 99 % less than {}.",
         format_duration(quantile(0.5)),
         format_duration(quantile(0.99))
     );
     println!(
-        "  {} returned a value that had been replaced, at most {} before.",
+        "  {} reads returned a stale value, which had been replaced at most {} earlier.",
         statistics.stale,
         format_duration(statistics.age_max)
     );

@@ -27,18 +27,18 @@ const DISTANT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Compare the latency and staleness of consistency levels.
 ///
-/// Writes a value again and again at the leader, and reads it at another node with each level.
+/// Writes a value repeatedly at the leader, and reads it at another node with each level.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel bench redis levels
   archipel bench redis levels --reads strong,eventual --duration 10s
 
-Start three nodes with a delay between them, and measure those:
+Start three nodes with a delay between them, and measure them:
   archipel bench redis levels --delay 100ms")]
 pub(crate) struct LevelsOptions {
     /// The consistency levels of the reads: strong (linearizable), session (sees what this client has written or read),
-    /// bounded=DURATION (at most so stale) or eventual (the node's own copy).
+    /// bounded=DURATION (stale by at most this duration) or eventual (the node's own copy).
     #[arg(
         long,
         value_name = "LEVEL,...",
@@ -138,11 +138,11 @@ async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {
     table.print();
     println!();
     if replication_delay.is_zero() {
-        println!("{reader} had a new value as soon as {leader} had acknowledged it.");
+        println!("{reader} returned a new value as soon as {leader} had acknowledged it.");
     } else {
         println!(
-            "{reader} had a new value {} after {leader} had acknowledged it. Until then an eventual read returned the \
-             old one.",
+            "{reader} returned a new value {} after {leader} had acknowledged it. Until then an eventual read \
+             returned the old value.",
             format_duration(replication_delay)
         );
     }

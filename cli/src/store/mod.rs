@@ -14,7 +14,7 @@ use clap::Subcommand;
 use command::exit::CommandResult;
 use node::system::{self, System};
 
-/// Measure the cost of consistency in a cluster of the system redis.
+/// Measure the cost of consistency in the Redis-compatible store.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreCommand {
     Levels(levels::LevelsOptions),

@@ -29,18 +29,18 @@ impl Supervisor {
         let process = &mut self.processes[node];
         let name = process.name.clone();
         if process.is_held() && process.process_id().is_none() {
-            return Err(format!("{name} is stopped already."));
+            return Err(format!("{name} is already stopped."));
         }
         process.hold();
         if process.process_id().is_none() {
-            return Ok(format!("{name} is not restarted any more."));
+            return Ok(format!("{name} will no longer be restarted."));
         }
         if kind == ActionKind::Kill {
             process.request_kill();
-            return Ok(format!("{name} is killed."));
+            return Ok(format!("{name} was killed."));
         }
         process.request_stop();
-        Ok(format!("{name} is asked to stop."))
+        Ok(format!("{name} was asked to stop."))
     }
 
     fn pause_node(&mut self, node: usize) -> Result<String, String> {
@@ -50,10 +50,10 @@ impl Supervisor {
             return Err(format!("{name} is not running. Restart it first."));
         }
         if process.is_paused() {
-            return Err(format!("{name} is paused already."));
+            return Err(format!("{name} is already paused."));
         }
         process.set_paused(true);
-        Ok(format!("{name} is paused: it neither responds nor ends."))
+        Ok(format!("{name} is paused: it is still alive, but does not respond."))
     }
 
     fn resume_node(&mut self, node: usize) -> Result<String, String> {
@@ -61,7 +61,7 @@ impl Supervisor {
         let name = process.name.clone();
         if process.is_paused() {
             process.set_paused(false);
-            return Ok(format!("{name} continues."));
+            return Ok(format!("{name} has resumed."));
         }
         if process.is_held() {
             return Err(format!("{name} is stopped, not paused. Restart it."));
@@ -76,10 +76,10 @@ impl Supervisor {
             return Err(format!("{name} is paused, not stopped. Resume it."));
         }
         if !process.is_held() {
-            return Err(format!("{name} is running already. Stop or kill it first."));
+            return Err(format!("{name} is already running. Stop or kill it first."));
         }
         process.release();
-        Ok(format!("{name} is started again."))
+        Ok(format!("{name} is restarting."))
     }
 
     /// Cuts, resets or restores links.

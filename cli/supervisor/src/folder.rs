@@ -80,7 +80,7 @@ impl ClusterFolder {
         let path = options.dir.clone();
         let folder_error = |error: io::Error| {
             CommandError::usage(format!(
-                "The folder {} cannot be used: {error}. Choose another one with --dir.",
+                "The folder {} cannot be used: {error}. Choose another folder with --dir.",
                 path.display()
             ))
         };
@@ -104,8 +104,8 @@ impl ClusterFolder {
         let mut names = entries.map(|entry| entry.file_name()).filter(|name| name != LOCK_FILE);
         if let Some(foreign) = names.find(|name| !folder_listing::is_clutter(name)) {
             return Err(CommandError::usage(format!(
-                "The folder {} contains no cluster, but it is not empty: it has {}. Choose an empty or a new folder \
-                 with --dir.",
+                "The folder {} contains no cluster, but it is not empty: it contains {}. Choose an empty or a new \
+                 folder with --dir.",
                 path.display(),
                 foreign.display()
             )));
@@ -203,8 +203,8 @@ impl ClusterFolder {
             };
             if given.is_some_and(|given| given != port) {
                 return Err(CommandError::usage(format!(
-                    "The cluster in {path} uses the ports from {port} on, and they cannot be changed. Start it with \
-                     {option} {port} or without {option}, or choose another folder with --dir."
+                    "The cluster in {path} uses the ports starting at {port}, and they cannot be changed. Start it \
+                     with {option} {port} or without {option}, or choose another folder with --dir."
                 )));
             }
         }
@@ -237,8 +237,8 @@ impl ClusterFolder {
         for (port, user) in (0..self.nodes).flat_map(|node| self.ports.of_node(node).with_users()) {
             if let Some(other) = users.insert(port, user) {
                 return Err(CommandError::usage(format!(
-                    "Port {port} would be both for {other} and for {user}. Each of the {} nodes needs its own ports: \
-                     choose others with --port, --peer-port and --protocol-port.",
+                    "Port {port} would be used both for {other} and for {user}. Each of the {} nodes needs its own \
+                     ports: choose different ports with --port, --peer-port and --protocol-port.",
                     self.nodes
                 )));
             }
@@ -375,8 +375,8 @@ fn lock(path: &Path) -> CommandResult<File> {
     match lock.try_lock() {
         Ok(()) => Ok(lock),
         Err(TryLockError::WouldBlock) => Err(CommandError::usage(format!(
-            "Another `archipel up` runs the cluster in {}. Stop it first, or start another cluster \
-             with --dir and --port.",
+            "Another `archipel up` is running the cluster in {}. Stop it first, or start another cluster with --dir \
+             and --port.",
             path.display()
         ))),
         Err(TryLockError::Error(error)) => Err(lock_error(error)),
@@ -441,7 +441,7 @@ mod tests {
         options.system = Some(system::by_name("store").unwrap());
         options.native_port = Some(5003);
         let message = ClusterFolder::open(&options).unwrap_err().message;
-        assert!(message.contains("Port 5003 would be both for"), "{message}");
+        assert!(message.contains("Port 5003 would be used both for"), "{message}");
         options.peer_port = Some(5011);
         options.native_port = Some(5021);
         let ports = ClusterPorts { client: 5001, peer: 5011, native: Some(5021) };
@@ -504,7 +504,7 @@ mod tests {
         let options = options(&parent, None, None);
         let first = ClusterFolder::open(&options).unwrap();
         let message = ClusterFolder::open(&options).unwrap_err().message;
-        assert!(message.contains("Another `archipel up` runs"), "{message}");
+        assert!(message.contains("Another `archipel up` is running"), "{message}");
         drop(first);
     }
 

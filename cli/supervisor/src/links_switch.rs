@@ -42,7 +42,7 @@ impl Supervisor {
         let result = match self.processes.iter().find(|process| process.is_paused()) {
             _ if !needs_forwarding || self.forwards_links => self.carry_out(&request.action),
             Some(paused) => Err(format!(
-                "{} is paused. Continue it first: the nodes must restart once before links can be cut.",
+                "{} is paused. Resume it first: the nodes must restart once before links can be cut.",
                 paused.name
             )),
             None => return self.begin_links_switch(request),

@@ -16,12 +16,12 @@ use node::{
 /// It prints the address of a page that shows the cluster. There, and with `archipel fault`, you can stop nodes and cut
 /// the links between them. Ctrl-C stops all nodes. Their data stays, and the next start continues from there.
 ///
-/// Each node is a process of its own, and is restarted if it dies. Clients reach the nodes on the ports 3001, 3002,
+/// Each node runs as a separate process, and is restarted if it dies. Clients reach the nodes on the ports 3001, 3002,
 /// ...; the nodes reach each other on the ports 4001, 4002, ....
 ///
-/// The cluster runs the key/value store unless --system names another system. Existing clients can also connect: those
-/// of beanstalkd to `queue` on the ports 11300, 11301, ..., those of Redis to `redis` on 6379, 6380, ..., and those of
-/// IRC to `chat` on 6667, 6668, ....
+/// The cluster runs the key/value store unless --system names another system. Existing clients can also connect:
+/// beanstalkd clients to `queue` on the ports 11300, 11301, ..., Redis clients to `redis` on 6379, 6380, ..., and IRC
+/// clients to `chat` on 6667, 6668, ....
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -58,12 +58,12 @@ pub struct UpOptions {
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=64_000))]
     pub port: Option<u16>,
 
-    /// The first node's port for the other nodes; these use the next ports. Default: as in --dir, or 1000 above --port.
+    /// The first node's peer port; the other nodes use the next ports. Default: as in --dir, or 1000 above --port.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_000))]
     pub peer_port: Option<u16>,
 
     /// The first node's port for clients of beanstalkd, Redis or IRC, if the system has any; the other nodes use the
-    /// next ports. Default: as in --dir, or above --port: by 8299 for beanstalkd, 3378 for Redis, 3666 for IRC.
+    /// next ports. Default: as in --dir, or --port plus 8299 for beanstalkd, 3378 for Redis, 3666 for IRC.
     #[arg(
         long = "protocol-port",
         alias = "native-port",
@@ -76,8 +76,8 @@ pub struct UpOptions {
     #[arg(long)]
     pub tls: bool,
 
-    /// Proxy the connections between the nodes through this process from the start. Otherwise that begins when
-    /// somebody cuts a link, and takes a rolling restart. Writes take longer this way.
+    /// Proxy the connections between the nodes through this process from the start. Otherwise proxying begins when
+    /// somebody cuts a link, and requires a rolling restart. The proxy makes writes slower.
     #[arg(long)]
     pub forward_links: bool,
 

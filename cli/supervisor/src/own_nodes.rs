@@ -91,7 +91,7 @@ impl OwnNodes {
             let probe = async || {
                 cluster.send_to(address, &Request::get("/ready"), START_TIMEOUT).await.ok()
             };
-            wait_for_success(probe, &format!("The node at {address} does not start.")).await?;
+            wait_for_success(probe, &format!("The node at {address} did not start.")).await?;
         }
         Ok(own)
     }
@@ -110,7 +110,7 @@ impl OwnNodes {
         // With a long delay, `/ready` gives up before the leader has responded.
         let cluster = own.cluster().with_timeout(START_TIMEOUT);
         let probe = async || cluster.send(&Request::get("/keys")).await.ok();
-        wait_for_success(probe, "The nodes elected no leader.").await?;
+        wait_for_success(probe, "The nodes did not elect a leader.").await?;
         Ok(own)
     }
 

@@ -64,9 +64,10 @@ pub(crate) async fn check(folder: &ClusterFolder) -> CommandResult<()> {
     for (port, user) in ports() {
         wait_until_free(port).await.map_err(|error| {
             CommandError::usage(format!(
-                "Port {port} on 127.0.0.1, for {user}, cannot be used: {error}. {} If it belongs to another cluster, \
-                 start this one with other ports and another folder: archipel up --port 3101 --dir ./archipel-other. \
-                 The ports for other nodes and for other protocols can be chosen with --peer-port and --protocol-port.",
+                "Port {port} on 127.0.0.1, for {user}, cannot be used: {error}. {} If the port belongs to another \
+                 cluster, start this cluster with other ports and another folder: archipel up --port 3101 --dir \
+                 ./archipel-other. The ports for other nodes and for other protocols can be chosen with --peer-port \
+                 and --protocol-port.",
                 host_io::listen_advice(&error)
             ))
         })?;

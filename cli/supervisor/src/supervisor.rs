@@ -109,8 +109,8 @@ impl Supervisor {
             return Ok(());
         }
         Err(CommandError::usage(format!(
-            "The data of {} is missing in {}. Without it there is no majority that could restore it. Put the folders \
-             back if you have them, or start a new cluster in another folder with --dir.",
+            "The data of {} is missing in {}. The remaining nodes are not a majority, so they cannot restore the \
+             data. Put the folders back if you have them, or start a new cluster in another folder with --dir.",
             lost.join(", "),
             self.folder.path().display()
         )))
@@ -396,7 +396,7 @@ impl Supervisor {
         self.healths = healths;
         if leader != self.leader {
             let event = match &leader {
-                Some((name, term)) => format!("{name} leads, in term {term}."),
+                Some((name, term)) => format!("{name} is the leader in term {term}."),
                 None => "There is no leader at the moment.".to_owned(),
             };
             self.event(&event);
@@ -467,7 +467,7 @@ fn start_controls(
     let entry = certificates.map(|tls| tls.entry.clone()).unwrap_or_default();
     let address = address.unwrap_or(CONTROLS_ADDRESS);
     Controls::start(address, folder.path(), cluster_state, ports, entry).map_err(|error| {
-        let message = format!("The controls for faults cannot be started at {address}: {error}.");
+        let message = format!("The fault injection API cannot be started at {address}: {error}.");
         CommandError::from_io_error(&error, message)
     })
 }

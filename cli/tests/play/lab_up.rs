@@ -110,7 +110,7 @@ pub(super) fn solution(name: &str) -> Folder {
 fn a_restart_keeps_the_data_until_the_system_begins_again() {
     let taken = TcpListener::bind(("127.0.0.1", free_ports(1))).unwrap();
     let up = Up::start_in(solution("one-node"), taken.local_addr().unwrap().port());
-    assert!(up.process.output().contains("these ports replace"));
+    assert!(up.process.output().contains("these ports are used instead"));
     assert_eq!(up.controls.ask_node(0, "PUT /key/table7", "1").0, 200);
     up.fault("kill n0").success();
     assert!(up.fault("pause n0").stderr.contains("n0 is not running"));

@@ -65,7 +65,7 @@ fn each_verdict_has_its_exit_code() {
     let (code, printed) = history_folder.check(&stale.replacen("invoke", "ask", 1), &[]);
     assert!(code == 2 && printed.contains("line 1: \"type\" must be"), "{printed}");
     let (code, printed) = history_folder.check(&stale, &["--memory-mib-max", "0"]);
-    assert!(code == 4 && printed.contains("Give more with --max-memory-mib"), "{printed}");
+    assert!(code == 4 && printed.contains("Raise the limit with --max-memory-mib"), "{printed}");
     assert_eq!(history_folder.check("", &[]).0, 2);
     assert_eq!(run(&["check", "/nowhere/at/all.jsonl"]).code, Some(2));
 }
@@ -98,7 +98,7 @@ fn the_page_does_not_overwrite_other_files() {
     fs::write(history_folder.path("history.html"), "mine")
         .expect("there is room for temporary files");
     let (code, printed) = history_folder.check(&stale, &[]);
-    assert!(code == 1 && printed.contains("Give --html OUT for a page"), "{printed}");
+    assert!(code == 1 && printed.contains("Add --html OUT to write a page"), "{printed}");
     assert_eq!(page(), "mine");
     let path = history_folder.path("history.html");
     history_folder.check(&stale, &["--html", path.to_str().expect("the path is text")]);

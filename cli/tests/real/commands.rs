@@ -38,7 +38,7 @@ fn keys_are_written_read_listed_and_removed() {
     assert_eq!((code, status.lines().count()), (0, 4), "{status}");
     assert_eq!(shell.run(&["member", "list"]).1.lines().count(), 4);
     let (code, moved) = shell.run(&["leader", "transfer"]);
-    assert!(code == 0 && moved.contains(" leads now"), "{moved}");
+    assert!(code == 0 && moved.contains(" is now the leader"), "{moved}");
     let bench = ["bench", "kv", "--clients", "1,4", "--operations", "put,mixed", "--seconds", "1"];
     let dir = cluster.folder.to_str().unwrap();
     let bench = [&bench[..], &["--json", "--keys", "5", "--dir", dir]].concat();

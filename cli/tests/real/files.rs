@@ -190,7 +190,7 @@ fn fetch_does_not_overwrite_other_files() {
     for foreign in [b"mine".to_vec(), Vec::new(), vec![7; 8 * MIB], similar] {
         fs::write(&part, &foreign).unwrap();
         let (code, printed) = sharer.fetch(&output);
-        assert!(code == Some(2) && printed.contains("exists already"), "{printed}");
+        assert!(code == Some(2) && printed.contains("already exists"), "{printed}");
         assert!(fs::read(&part).unwrap() == foreign && !output.exists());
     }
     fs::remove_file(&part).unwrap();

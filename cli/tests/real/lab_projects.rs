@@ -56,7 +56,7 @@ fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
         ("check --seed 3", "Leave out --seed,"),
         ("check --stage 0", "1 (listen), 2 (lines)"),
         ("check --partner ..", "Leave out --partner"),
-        ("check --lab echo --stage 1", "A lab has --scene"),
+        ("check --lab echo --stage 1", "For a lab, use --scene"),
         ("new queue-server", "--command"),
         ("new queue-server --from .", "continues no lab"),
         ("new queue-server --python --dir .", "Nothing was written"),

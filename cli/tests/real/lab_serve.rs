@@ -122,7 +122,7 @@ fn compose_writes_its_files_once_and_quotes_the_command() {
     let compose =
         |options: &[&str]| run(archipel().args(["lab", "compose"]).arg(&program).args(options));
     let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
-    compose(&["--base-image", "a\nRUN b"]).expect(2, "an image has a name");
+    compose(&["--base-image", "a\nRUN b"]).expect(2, "not a valid image name");
 
     compose(&["--node-count", "2", "--archipel-image", "archipel", "--", "a b"]).success();
     let dockerfile = read("Dockerfile");

@@ -147,7 +147,7 @@ fn every_replaced_gradebook_is_kept_as_a_backup() {
     teacher.write("term/echo/Ann/report.pdf", "");
     teacher.write("term/pay-once/Ann/report.pdf", "");
     let grade_term = || teacher.run(&format!("{TWO_LABS} term"));
-    assert!(grade_term().stdout.contains("To finish them"));
+    assert!(grade_term().stdout.contains("To complete these totals"));
     let term = teacher.read("grades.csv");
     grade_term();
     assert!(!teacher.0.join("grades.backup-1.csv").exists());

@@ -43,7 +43,7 @@ fn printed_commands_work_as_they_are_pasted() {
         text
     };
     let mut text = paste("python3 -m archipel lab list", 0);
-    for (label, code) in [("Begin the next one:", 0), ("Check your work:", 1), ("Get a hint:", 0)] {
+    for (label, code) in [("Begin the next lab:", 0), ("Check your work:", 1), ("Get a hint:", 0)] {
         text = paste(text.lines().find_map(|line| line.strip_prefix(label)).unwrap(), code);
     }
     for (line, code) in [("lab new --help", 0), ("lab nwe", 2), ("learn no-such-page", 2)] {

@@ -179,7 +179,7 @@ fn a_transfer_to_the_current_leader_succeeds() {
         let port = port.to_string();
         let output = run(&["leader", "transfer", "--to", name, "--cluster", &port]);
         assert!(output.status.success(), "{output:?}");
-        assert!(output.stdout.contains(&format!("{name} leads now")));
+        assert!(output.stdout.contains(&format!("{name} is now the leader")));
     }
     assert_eq!(status(port)["term"], leader["term"], "there was no election");
 }

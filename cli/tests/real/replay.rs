@@ -109,7 +109,7 @@ fn the_output_can_be_filtered_and_printed_as_json() {
     assert_eq!(numbers(&[]), (31..=80).collect::<Vec<_>>());
     assert_eq!(numbers(&["--from", "3"]), (3..=80).collect::<Vec<_>>());
     let (code, output) = replay(&path, &["--from", "81"]);
-    assert_eq!((code, output.contains("it has inputs 1 to 80")), (2, true), "{output}");
+    assert_eq!((code, output.contains("it contains inputs 1 to 80")), (2, true), "{output}");
     let (code, output) = replay(&path, &[]);
     assert_eq!(code, 0, "{output}");
     assert!(

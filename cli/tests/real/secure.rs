@@ -79,7 +79,7 @@ fn every_command_works_inside_tls() {
     assert_eq!(secure.run_ok(&["member", "list"]).matches("voter").count(), 3);
     secure.run_ok(&["leader", "transfer"]);
     let file = secure.folder.join("a.backup").display().to_string();
-    assert!(secure.run_ok(&["backup", &file]).contains("is written and whole"));
+    assert!(secure.run_ok(&["backup", &file]).contains("was written and verified"));
     let bench = ["bench", "kv", "--seconds", "1", "--clients", "2", "--keys", "10"];
     secure.run_ok(&[&bench[..], &["--operations", "put"]].concat());
 }

@@ -21,7 +21,7 @@ fn seeds_that_find_nothing_are_exit_code_0_and_a_table() {
     let (code, text) = sim(&["--seeds", "4", "--time-limit", "1s", "--jobs", "2", "--stats"]);
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("faults injected") && text.contains("4 seeds, 0 to 3,"), "{text}");
-    assert!(text.ends_with("Nothing was found.\n"), "{text}");
+    assert!(text.ends_with("No failure was found.\n"), "{text}");
 }
 
 #[test]

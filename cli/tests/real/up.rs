@@ -104,7 +104,7 @@ fn a_failed_start_is_explained() {
         assert_eq!(output.code, Some(2), "{message}");
         assert!(message.contains(text), "{message}");
     };
-    refused(&["up", "--dir", &path], "Another `archipel up` runs the cluster");
+    refused(&["up", "--dir", &path], "Another `archipel up` is running the cluster");
     let other = Folder::new("refused-other");
     let other = other.path().to_str().unwrap();
     let taken = port.to_string();

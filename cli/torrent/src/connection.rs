@@ -31,7 +31,7 @@ pub(crate) fn connect(peer: Endpoint, file: Id) -> io::Result<PeerReader> {
     let mut reader = PeerReader::new(TcpStream::connect_timeout(&address.into(), PEER_TIMEOUT)?)?;
     reader.send_handshake(file)?;
     if reader.receive_handshake()?.info_hash != file {
-        return Err(io::Error::other("the peer has another file"));
+        return Err(io::Error::other("the peer shares a different file"));
     }
     reader.allow_idle()?;
     Ok(reader)
@@ -44,7 +44,7 @@ pub(crate) fn accept<T>(
 ) -> io::Result<(PeerReader, T)> {
     let mut reader = PeerReader::new(stream)?;
     let file = reader.receive_handshake()?.info_hash;
-    let found = find(file).ok_or_else(|| io::Error::other("the peer requests another file"))?;
+    let found = find(file).ok_or_else(|| io::Error::other("the peer requests a different file"))?;
     reader.send_handshake(file)?;
     reader.allow_idle()?;
     Ok((reader, found))

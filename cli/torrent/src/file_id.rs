@@ -58,7 +58,7 @@ pub(crate) fn parse_file_link(text: &str) -> CommandResult<FileLink> {
     let id = id.ok_or_else(|| {
         let is_version_1 = hashes.iter().any(|hash| without_prefix(hash, V1_HASH_URN).is_some());
         CommandError::usage(if is_version_1 {
-            format!("This link has only the hash of BitTorrent's first version. A link with {V2_HASH_URN} is needed.")
+            format!("This link contains only a BitTorrent v1 hash. A link with {V2_HASH_URN} is needed.")
         } else {
             format!("This link contains no file id: it needs a field xt={V2_HASH_URN} with 64 more digits.")
         })
@@ -123,7 +123,7 @@ mod tests {
             assert!(parse_file_link(link).is_err(), "{link}");
         }
         let refused = parse_file_link(&format!("magnet:?xt=urn:btih:{old}")).unwrap_err();
-        assert!(refused.message.contains("first version"), "{refused}");
+        assert!(refused.message.contains("v1 hash"), "{refused}");
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub struct JoinOptions {
     #[arg(long = "node", value_name = "ADDRESS:PORT")]
     pub nodes: Vec<SocketAddrV4>,
     /// Communicate with nodes on the internet, and only with them. If the given node is part of BitTorrent's hash
-    /// table, so is this one.
+    /// table, this node joins that table too.
     #[arg(long, alias = "on-the-public-network")]
     pub public: bool,
 }
@@ -87,8 +87,7 @@ fn check_scope(bind: Endpoint, join: &JoinOptions) -> CommandResult<()> {
     let has_remote_node = join.nodes.iter().any(|node| !node.ip().is_loopback());
     if !join.public && (has_remote_node || !bind.is_loopback()) {
         return Err(CommandError::usage(
-            "By default only addresses of this machine, 127.0.0.0/8, are allowed. For others add \
-             --public.",
+            "By default only addresses of this machine, 127.0.0.0/8, are allowed. For other addresses, add --public.",
         ));
     }
     if join.public && bind.is_loopback() {

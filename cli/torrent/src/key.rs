@@ -7,7 +7,7 @@ use dht::Id;
 /// Parses an id of forty hexadecimal digits.
 pub fn parse_id(text: &str) -> CommandResult<Id> {
     parse_hex(text).map(Id).ok_or_else(|| {
-        CommandError::usage(format!("{text:?} is not an id: an id has forty hexadecimal digits."))
+        CommandError::usage(format!("{text:?} is not an id: expected forty hexadecimal digits."))
     })
 }
 
@@ -15,7 +15,7 @@ pub fn parse_id(text: &str) -> CommandResult<Id> {
 pub fn parse_secret(text: &str) -> CommandResult<[u8; 32]> {
     parse_hex(text).ok_or_else(|| {
         CommandError::usage(
-            "This is not a secret key: a secret key has sixty-four hexadecimal digits. `archipel dht put --sign new` \
+            "This is not a secret key: expected sixty-four hexadecimal digits. `archipel dht put --sign new` \
              generates one.",
         )
     })

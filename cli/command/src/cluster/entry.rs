@@ -19,7 +19,7 @@ pub struct EntryOptions {
     #[arg(long, value_name = "FILE", env = "ARCHIPEL_CACERT", help_heading = "Cluster")]
     cacert: Option<PathBuf>,
 
-    /// The client's own certificate, if the cluster requires one or identifies users by it.
+    /// The client's own certificate, if the cluster requires one or identifies users by their certificates.
     #[arg(
         long,
         value_name = "FILE",
@@ -29,7 +29,7 @@ pub struct EntryOptions {
     )]
     cert: Option<PathBuf>,
 
-    /// The key of --cert. Default: the file of the same name that ends with .key.
+    /// The private key for --cert. Default: the file with the same name and the extension .key.
     #[arg(
         long,
         value_name = "FILE",
@@ -73,13 +73,13 @@ impl EntryOptions {
 fn log_in(entry: ConnectOptions, user: &str) -> CommandResult<ConnectOptions> {
     if user.contains(':') {
         return Err(CommandError::usage(
-            "--user takes a name alone, because everybody on this machine can see command lines. Put the password \
-             into the environment variable ARCHIPEL_PASSWORD. If you typed a real password here, change it.",
+            "--user takes only a user name, because everybody on this machine can see command lines. Put the \
+             password in the environment variable ARCHIPEL_PASSWORD. If you typed a real password here, change it.",
         ));
     }
     let password = env::var("ARCHIPEL_PASSWORD").map_err(|_| {
         CommandError::usage(format!(
-            "The password of {user} is missing. Put it into the environment variable ARCHIPEL_PASSWORD."
+            "The password of {user} is missing. Put it in the environment variable ARCHIPEL_PASSWORD."
         ))
     })?;
     Ok(entry.with_login(user, &password)?)

@@ -32,8 +32,9 @@ pub struct ClusterOptions {
     #[command(flatten)]
     source: AddressSource,
 
-    /// Addresses of nodes, separated by commas. If one does not respond, the next one is tried. A port alone means this
-    /// machine. The default is the cluster of `archipel up` or, if there is none, a single node on port 3000.
+    /// Addresses of nodes, separated by commas. If one does not respond, the next one is tried. A port without a host
+    /// refers to this machine. The default is the cluster of `archipel up` or, if that cluster is not running, a single
+    /// node on port 3000.
     #[arg(
         long,
         visible_alias = "endpoints",

@@ -43,9 +43,9 @@ const PORTS: [u16; 3] = [6667, 6668, 6669];
 
 /// Measure the throughput, latency and memory of a running chat.
 ///
-/// Shows the memory for each connection, the messages that a room delivers per second, and the latency of a message
-/// from a sender at one node to a receiver at another. All clients run on this machine, so it does a good part of the
-/// work.
+/// Shows the memory used per connection, the messages that a room delivers per second, and the latency of a message
+/// from a sender at one node to a receiver at another. All clients run on this machine, so its speed affects the
+/// results.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -58,11 +58,11 @@ pub(crate) struct ChatBenchOptions {
     #[arg(long, alias = "people", value_name = "COUNT", default_value_t = 1000,
         value_parser = clap::value_parser!(u32).range(2..=50_000))]
     clients: u32,
-    /// How many of them are in the room.
+    /// How many of the clients are in the room.
     #[arg(long, value_name = "COUNT", default_value_t = 100,
         value_parser = clap::value_parser!(u32).range(1..=50_000))]
     room: u32,
-    /// How many more clients send messages there. A node accepts ten messages per second from each.
+    /// How many additional clients send messages to the room. A node accepts ten messages per second from each client.
     #[arg(long, alias = "speakers", value_name = "COUNT", default_value_t = 50,
         value_parser = clap::value_parser!(u32).range(1..=1000))]
     publishers: u32,
@@ -75,11 +75,11 @@ pub(crate) struct ChatBenchOptions {
         value_parser = duration::parser(SECOND, 100..=HOUR)
     )]
     duration: Duration,
-    /// The IRC addresses of the nodes. The clients connect to the first one, the publishers to the last. Default:
+    /// The IRC addresses of the nodes. The clients connect to the first address, the publishers to the last. Default:
     /// ports 6667 to 6669 of this machine.
     #[arg(long, value_name = "ADDRESS,...", value_delimiter = ',')]
     irc: Vec<String>,
-    /// Measure publish and subscribe at these Redis addresses instead, of --system redis or of Redis itself.
+    /// Measure Redis pub/sub at these addresses instead. They may belong to --system redis or to Redis itself.
     #[arg(long, value_name = "ADDRESS,...", value_delimiter = ',', conflicts_with = "irc")]
     redis: Vec<String>,
     /// Print the results as JSON.

@@ -30,7 +30,7 @@ impl Report {
     pub(super) fn print(&self) {
         let Self { people, room, speakers, connect_time, .. } = self;
         println!(
-            "{people} clients connected in {:.1} s; {room} of them receive the messages of {speakers} speakers.",
+            "{people} clients connected in {:.1} s; {room} of them receive the messages of {speakers} publishers.",
             connect_time.as_secs_f64()
         );
         if let Some(bytes_per_connection) = self.bytes_per_connection {
@@ -73,7 +73,7 @@ impl Report {
             }
             Some((count, None)) => {
                 println!(
-                    "{count} idle clients had to reconnect to the next node at once. NOT ALL OF THEM COULD."
+                    "{count} idle clients had to reconnect to the next node at once. SOME FAILED TO RECONNECT."
                 );
             }
             None => {}

@@ -71,9 +71,10 @@ fn introduction(recorded: &RecordedHistory, witness: &Counterexample) -> String 
     let key = escape(&describe::key(&witness.key));
     let stuck = escape(&describe::operation_with_lines(recorded, &witness.unexplained));
     let explanation = if witness.is_longest {
-        "The history before its response is linearizable; with the response it is not."
+        "The history is linearizable up to this operation's response, but not once the response is included."
     } else {
-        "Whether the history before its response is linearizable could not be decided within the limits."
+        "Whether the history before this operation's response is linearizable could not be decided within the \
+         limits."
     };
     format!(
         "<p class=\"lead\">For <b>{key}</b>, no valid order includes this operation:</p>\n\
@@ -106,7 +107,7 @@ fn prefix_table(recorded: &RecordedHistory, witness: &Counterexample) -> String 
     };
     format!(
         "<h2>The longest linearizable prefix</h2>\n<p>This order of {} explains all responses until then. \
-         The numbers are those on the timeline.</p>\n{note}<div class=\"wide\"><table>\n\
+         The numbers match the timeline.</p>\n{note}<div class=\"wide\"><table>\n\
          <thead><tr><th></th><th>Operation</th><th>Value afterwards</th></tr></thead>\n\
          <tbody>\n{rows}</tbody>\n</table></div>\n",
         report::count_noun(witness.prefix.len(), "operation"),
@@ -159,8 +160,9 @@ fn evidence_cell(recorded: &RecordedHistory, finding: &ModelResult) -> String {
                 ));
             }
             if evidence.is_shortest {
-                lines
-                    .push(String::from("<small>No smaller set of operations is evidence.</small>"));
+                lines.push(String::from(
+                    "<small>No smaller set of operations violates the model.</small>",
+                ));
             }
             lines.join("<br>")
         }

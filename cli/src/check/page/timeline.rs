@@ -52,7 +52,7 @@ pub(super) fn draw(
          details.{note}</p>\n<ul class=\"legend\">\n\
          <li><i class=\"placed\"></i>explained, with its position in the order</li>\n\
          <li><i class=\"stuck\"></i>✕ no valid order includes it</li>\n\
-         <li><i class=\"other\"></i>later, without an end, or not needed for the order</li>\n\
+         <li><i class=\"other\"></i>later, unfinished, or not needed for the order</li>\n\
          <li><i class=\"other named\"></i>evidence: these operations alone violate a model</li>\n</ul>\n\
          <div class=\"wide{}\">\n{}</div>\n",
         if timeline.is_long() { " end-first" } else { "" },

@@ -24,7 +24,8 @@ use super::svg_file;
 ///
 /// The nodes run the code of `archipel dht node` on a simulated internet. After they have joined, 200 values are
 /// stored. Then random nodes look up random values, while other nodes disappear, datagrams are lost, and hostile nodes
-/// return only each other. The same seed gives the same results. Options that take a list give a row for each number.
+/// answer queries only with other hostile nodes. The same seed gives the same results. Options that take a list give a
+/// row for each number.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

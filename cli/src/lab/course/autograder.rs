@@ -132,7 +132,8 @@ fn write_workflow(options: &GithubOptions) -> CommandResult {
     say(&translate!(
         language,
         "Commit and push {path}. The repository's Actions tab then shows the check of each lab.",
-        "Validez et poussez {path}. L'onglet Actions du dépôt montre alors la vérification de chaque TP."
+        "Faites un commit de {path}, puis un push. L'onglet Actions du dépôt montre alors la vérification de chaque \
+         TP."
     ));
     Ok(Exit::Success)
 }

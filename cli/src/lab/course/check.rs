@@ -25,13 +25,14 @@ use crate::lab::{
     terminal::{command_error, warn},
 };
 
-/// Check your solution of a lab or a project.
+/// Check your solution to a lab or a project.
 ///
-/// A lab has scripted scenes first, then random runs with faults. A project has stages, which are checked in order.
+/// The check of a lab plays scripted scenes first, and then random runs with faults. A project has stages, which are
+/// checked in order.
 ///
-/// A failure is told as a story. A program runs with your rights: see `archipel docs course-labs` before you check
-/// somebody else's. For a folder or zip file of submissions this is `archipel lab grade`, and for the folder that
-/// defines a lab `archipel lab verify`.
+/// A failure is explained as a story. A program runs with your permissions: see `archipel docs course-labs` before you
+/// check somebody else's program. For a folder or zip file of submissions, this command runs `archipel lab grade`. For
+/// the folder that defines a lab, it runs `archipel lab verify`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
@@ -41,7 +42,7 @@ In the folder of a lab, check once, or again after every save:
   archipel lab check
   archipel lab check --watch
 
-Show the failure in the browser, or list what n1 got and did before it:
+Show the failure in the browser, or list what n1 received and did before it:
   archipel lab check --play
   archipel lab check --verbose --of n1
 
@@ -54,10 +55,11 @@ Exit codes:
   2  the command is wrong, or the interpreter is missing
   4  the checker could not decide, or the machine could not run the program")]
 pub(crate) struct CheckOptions {
-    /// Check again whenever a file in the folder is saved. Keys give a hint, the player, the debugger and the next lab.
+    /// Check again whenever a file in the folder is saved. Keyboard shortcuts show a hint, open the player or the
+    /// debugger, and start the next lab.
     #[arg(long, conflicts_with_all = ["play", "json", "csv", "junit", "gradescope"])]
     watch: bool,
-    /// Open the failure in the browser, or else the last scene or run.
+    /// Open the failure in the browser. If nothing fails, open the last scene or run.
     #[arg(long, conflicts_with = "json")]
     play: bool,
     #[command(flatten)]
@@ -81,8 +83,8 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
             let path = quote(&once.path.to_string_lossy());
             return Err(command_error(translate!(
                 language,
-                "{path} defines a lab, whose check has only --seeds and --lang. For the other options, check the \
-                 folder that `archipel lab solution {path} --write FOLDER` writes.",
+                "{path} defines a lab, so the check accepts only --seeds and --lang. For the other options, check \
+                 the folder that `archipel lab solution {path} --write FOLDER` writes.",
                 "{path} définit un TP, dont la vérification n'accepte que --seeds et --lang. Pour les autres options, \
                  vérifiez le dossier créé par `archipel lab solution {path} --write DOSSIER`."
             )));
@@ -95,9 +97,10 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     if folder.holds_submissions() && shows_more {
         return Err(command_error(translate!(
             language,
-            "This is no lab's folder: it has no main.py, main.ts or main.go. --watch, --play and --verbose need one.",
-            "Ce n'est pas le dossier d'un TP : il n'a ni main.py, ni main.ts, ni main.go. --watch, --play et \
-             --verbose en exigent un."
+            "This is not a lab's folder: it contains no main.py, main.ts or main.go. --watch, --play and --verbose \
+             work only in a lab's folder.",
+            "Ce n'est pas le dossier d'un TP : il ne contient ni main.py, ni main.ts, ni main.go. --watch, --play \
+             et --verbose ne fonctionnent que dans le dossier d'un TP."
         )));
     }
     if options.watch {
@@ -134,8 +137,9 @@ fn check_project(options: &CheckOptions, project: &'static Project) -> CommandRe
     if options.play || once.trace.verbose {
         return Err(command_error(translate!(
             language,
-            "--play and --verbose are for labs. In a project, print what you want to see, and check the stage alone, \
-             as in `archipel lab check --stage 2`. A failure shows the last messages and what you have printed.",
+            "--play and --verbose are for labs. In a project, print what you want to see, and check the stage \
+             alone, as in `archipel lab check --stage 2`. A failure shows the last messages and what your program \
+             printed.",
             "--play et --verbose sont réservés aux TP. Dans un projet, affichez ce que vous voulez voir, puis \
              vérifiez l'étape seule, comme avec `archipel lab check --stage 2`. Un échec montre les derniers messages \
              et ce que votre programme a affiché."
@@ -167,7 +171,7 @@ fn warn_about_others(path: &Path, language: Language) {
         Class::read(path, None, language).map(|class| class.layouts()).unwrap_or_default();
     if layouts.iter().map(|(_, count)| count).sum::<usize>() > 1 {
         warn(&adapt(language.choose([
-            "This folder also has other programs, which are not checked. `archipel lab grade` grades them all.",
+            "This folder also contains other programs, which are not checked. `archipel lab grade` grades them all.",
             "Ce dossier contient d'autres programmes, qui ne sont pas vérifiés. `archipel lab grade` les corrige tous.",
         ])));
     }

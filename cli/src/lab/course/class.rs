@@ -55,14 +55,14 @@ pub(crate) struct LeaveOptions {
 
 /// Send your program to the class that you have joined.
 ///
-/// It replaces what you have handed in for this lab before.
+/// The program replaces your earlier submission for this lab.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel lab hand-in --dry-run
   archipel lab hand-in")]
 pub(crate) struct HandInOptions {
-    /// Your folder of a lab or a project.
+    /// The folder of your lab or project.
     #[arg(value_name = "FOLDER", default_value = ".")]
     folder: PathBuf,
     /// Only list the files that would be sent.
@@ -88,14 +88,14 @@ pub(in crate::lab) async fn join(options: &JoinOptions) -> CommandResult {
     link().join(&options.address, name).await.map_err(|error| explain(error, language))?;
     say(&translate!(
         language,
-        "You have joined the class as {name}.\n\
-         From now on, each check tells your teacher the lab, and the rule or stage that fails, or that it has passed.\n\
-         To vote, run `archipel learn` in another terminal: the questions appear only in the book.\n\
-         Your code is sent only by `archipel lab hand-in`. To stop, run `archipel lab leave`.",
-        "Vous avez rejoint la classe sous le nom {name}.\n\
-         Chaque vérification indiquera à l'enseignant le TP, et la règle ou l'étape en échec, ou bien sa réussite.\n\
-         Pour voter, lancez `archipel learn` dans un autre terminal : les questions s'affichent dans le livre.\n\
-         Seul `archipel lab hand-in` envoie votre code. Pour arrêter, lancez `archipel lab leave`."
+        "You have joined the class as {name}.\nFrom now on, each check tells your teacher which lab you are on, and \
+         whether it passes or which rule or stage fails.\nTo vote, run `archipel learn` in another terminal: the \
+         questions appear only in the book.\nYour code is sent only by `archipel lab hand-in`. To stop, run \
+         `archipel lab leave`.",
+        "Vous avez rejoint la classe sous le nom {name}.\nChaque vérification indiquera à l'enseignant sur quel TP \
+         vous travaillez, et s'il est réussi ou quelle règle ou étape échoue.\nPour voter, lancez `archipel learn` \
+         dans un autre terminal : les questions s'affichent dans le livre.\nSeul `archipel lab hand-in` envoie \
+         votre code. Pour arrêter, lancez `archipel lab leave`."
     ));
     Ok(Exit::Success)
 }
@@ -124,7 +124,8 @@ pub(in crate::lab) async fn hand_in(options: &HandInOptions) -> CommandResult {
         return Err(command_error(translate!(
             language,
             "This is not the folder of a lab: it has no lab.toml. Go to your lab's folder, or name it in the command.",
-            "Ce n'est pas le dossier d'un TP : il n'a pas de lab.toml. Allez dans celui de votre TP, ou nommez-le."
+            "Ce n'est pas le dossier d'un TP : il n'a pas de lab.toml. Allez dans celui de votre TP, ou indiquez-le \
+             dans la commande."
         )));
     }
     let assignment = folder.assignment(None, language).map_err(command_error)?;
@@ -141,7 +142,10 @@ pub(in crate::lab) async fn hand_in(options: &HandInOptions) -> CommandResult {
     say(&translate!(language, "Files of {lab}: {names}", "Fichiers de {lab} : {names}"));
     if !options.dry_run {
         link().hand_in(lab.to_owned(), files).await.map_err(|error| explain(error, language))?;
-        say(language.choose(["Your teacher has received them.", "Votre enseignant les a reçus."]));
+        say(language.choose([
+            "Your teacher has received the files.",
+            "Votre enseignant a reçu les fichiers.",
+        ]));
     }
     Ok(Exit::Success)
 }

@@ -41,7 +41,7 @@ pub(crate) struct DebugOptions {
     /// The folder of a lab, or a program.
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
-    /// The lab. By default, it is the one in the folder's lab.toml.
+    /// The lab. Default: the lab named in the folder's lab.toml.
     #[arg(long, value_name = "LAB")]
     lab: Option<String>,
     /// Replay this scene, even if it passes.
@@ -50,16 +50,17 @@ pub(crate) struct DebugOptions {
     /// Replay the random run with this seed, even if it passes.
     #[arg(long, value_name = "N")]
     seed: Option<u32>,
-    /// Only this part of the seed's run, as a failed check prints it. It is not shrunk again.
+    /// Replay only this part of the seed's run, as printed by a failed check. The run is not shrunk again.
     #[arg(long, value_name = "PART", requires = "seed")]
     part: Option<Part>,
-    /// Replay this node of a random run, such as n1, instead of the one at which the run fails.
+    /// Replay this node of a random run, such as n1, instead of the node at which the run fails.
     #[arg(long, value_name = "NODE", value_parser = node_index)]
     of: Option<usize>,
-    /// Stop before this turn. The first one handles `init`.
+    /// Stop before this turn. The first turn handles `init`.
     #[arg(long, value_name = "N")]
     turn: Option<NonZero<usize>>,
-    /// Replay the last recording with the program as it is now, and say where it stops fitting.
+    /// Replay the last recording with the program as it is now, and report where the program diverges from the
+    /// recording.
     #[arg(long, conflicts_with_all = ["scene", "seed", "of", "turn", "editor"])]
     again: bool,
     /// Only write the recording, for the debugger of an editor.
@@ -99,8 +100,8 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
         let failure = grade.first_failure();
         if failure.is_none() && options.scene.is_none() && options.seed.is_none() {
             let nothing = [
-                "Nothing fails. To replay something that passes, name it with --scene or --seed.",
-                "Rien n'échoue. Pour rejouer ce qui réussit, nommez-le avec --scene ou --seed.",
+                "Nothing fails. To replay a scene or run that passes, name it with --scene or --seed.",
+                "Rien n'échoue. Pour rejouer une scène ou une exécution réussie, indiquez-la avec --scene ou --seed.",
             ];
             println!("{}", language.choose(nothing));
             return Ok(Exit::Success);
@@ -155,8 +156,8 @@ fn describe(recording: &Recording, language: Language) -> String {
     let count = recording.turns.len();
     translate!(
         language,
-        "The replay of {name} stops before turn {stop} of {count}. --turn chooses another one.",
-        "Le rejeu de {name} s'arrête avant le tour {stop} sur {count}. --turn en choisit un autre."
+        "The replay of {name} stops before turn {stop} of {count}. Use --turn to stop at another turn.",
+        "Le rejeu de {name} s'arrête avant le tour {stop} sur {count}. Utilisez --turn pour choisir un autre tour."
     )
 }
 

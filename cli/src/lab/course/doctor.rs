@@ -19,9 +19,9 @@ use super::LanguageOption;
 /// While Docker Desktop starts, its commands do not return.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Check what this machine has for the labs, the projects and Docker Compose, and say how to install the rest.
+/// Check which tools are installed for the labs, the projects and Docker Compose, and explain how to install the rest.
 ///
-/// The exit code is 1 if the labs run in none of Python, TypeScript and Go. Nothing is installed or changed.
+/// The exit code is 1 if the labs cannot run in any of Python, TypeScript and Go. Nothing is installed or changed.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -52,11 +52,14 @@ pub(in crate::lab) fn run(options: &DoctorOptions) -> CommandResult {
         );
     } else {
         let titles = [
-            ["For the labs, one of these is enough:", "Pour les TP, un seul suffit :"],
+            [
+                "For the labs, one of these is enough:",
+                "Pour les TP, un seul de ces langages suffit :",
+            ],
             ["\nTo deploy a lab with Compose:", "\nPour déployer un TP avec Compose :"],
             [
-                "\nFor the project of the chat, the package of your language:",
-                "\nPour le projet du chat, le paquet de votre langage :",
+                "\nFor the chat project, you need the package for your language:",
+                "\nPour le projet du chat, il faut le paquet de votre langage :",
             ],
         ];
         for (title, findings) in titles.into_iter().zip([&labs[..], &compose, &packages]) {
@@ -158,7 +161,7 @@ async fn for_compose(system: System, language: Language) -> Vec<Finding> {
     let program = linux_program().map(|path| path.display().to_string()).ok_or_else(|| {
         translate!(
             language,
-            "Containers need archipel for Linux. A wheel or an npm package has it: see `archipel docs install`.",
+            "Containers need archipel for Linux. A wheel or an npm package includes it: see `archipel docs install`.",
             "Les conteneurs ont besoin d'archipel pour Linux. Un paquet wheel ou npm le contient : voyez `archipel \
              docs install`."
         )
@@ -177,14 +180,15 @@ fn engine_advice(error: &str, system: System, language: Language) -> String {
     } else if error.contains("permission denied") {
         translate!(
             language,
-            "You may not use it. Run `sudo usermod -aG docker $USER`, and log in again.",
-            "Vous n'y avez pas accès. Lancez `sudo usermod -aG docker $USER`, puis rouvrez votre session."
+            "You lack permission to use Docker. Run `sudo usermod -aG docker $USER`, and log in again.",
+            "Vous n'avez pas le droit d'utiliser Docker. Lancez `sudo usermod -aG docker $USER`, puis rouvrez votre \
+             session."
         )
     } else {
         translate!(
             language,
-            "Start it: `sudo systemctl start docker`, or open Docker Desktop.",
-            "Démarrez-le : `sudo systemctl start docker`, ou ouvrez Docker Desktop."
+            "Start Docker: `sudo systemctl start docker`, or open Docker Desktop.",
+            "Démarrez Docker : `sudo systemctl start docker`, ou ouvrez Docker Desktop."
         )
     }
 }

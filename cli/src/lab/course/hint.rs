@@ -26,10 +26,10 @@ Examples:
 In the folder of a lab:
   archipel lab hint")]
 pub(crate) struct HintOptions {
-    /// The lab or the project. By default, it is that of the current folder.
+    /// The lab or the project. Default: the lab or project in the current folder.
     #[arg(value_name = "LAB", id = "lab")]
     name: Option<String>,
-    /// The same, as in `archipel lab check`.
+    /// Another way to name the lab or the project, as in `archipel lab check`.
     #[arg(long = "lab", value_name = "LAB", hide = true, conflicts_with = "lab")]
     named: Option<String>,
     /// Show a hint for this rule.
@@ -38,7 +38,7 @@ pub(crate) struct HintOptions {
     /// In a project: show a hint for the stage with this number or name.
     #[arg(long, value_name = "STAGE", conflicts_with = "rule")]
     stage: Option<String>,
-    /// Show this hint for the task, the rule or the stage, instead of the next one.
+    /// Show the hint with this number for the task, the rule or the stage, instead of the next hint.
     #[arg(long, value_name = "N")]
     number: Option<NonZero<usize>>,
     #[command(flatten)]

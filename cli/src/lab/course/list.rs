@@ -84,8 +84,8 @@ pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
     {
         let next = translate!(
             language,
-            "Begin the next one:  archipel lab new {name} --python",
-            "Commencer le suivant :  archipel lab new {name} --python"
+            "Begin the next lab:  archipel lab new {name} --python",
+            "Commencer le TP suivant :  archipel lab new {name} --python"
         );
         println!("{}", adapt(&next));
     }

@@ -39,7 +39,7 @@ use crate::learn;
 /// The language of comments and explanations.
 #[derive(Args, Clone, Debug)]
 pub(super) struct LanguageOption {
-    /// The language: en or fr. Without it, that of this terminal.
+    /// The language: en or fr. Default: the terminal's language.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
 }

@@ -25,10 +25,10 @@ use crate::lab::terminal::{command_error, progress_file, say, status_line, warn}
 
 #[derive(Args, Clone, Debug)]
 pub(super) struct CheckOnce {
-    /// Your folder of a lab or a project, or a program.
+    /// The folder of your lab or project, or a program.
     #[arg(value_name = "PATH", default_value = ".")]
     pub(super) path: PathBuf,
-    /// The name, number or folder of the lab, or the name of the project. By default, lab.toml names it.
+    /// The name, number or folder of the lab, or the name of the project. Default: the name in lab.toml.
     #[arg(long, value_name = "LAB")]
     pub(super) lab: Option<String>,
     #[command(flatten)]

@@ -18,25 +18,26 @@ pub(super) struct PartOptions {
     /// Run another program or lab folder as one node of the random runs, such as n1=../ann.
     #[arg(long, value_name = "NODE=PATH")]
     node: Vec<String>,
-    /// Run by the wall clock. This is slow, and a run cannot be repeated.
+    /// Run in real time. This is slow, and a run cannot be repeated.
     #[arg(long)]
     pub(super) real_time: bool,
     /// Play only this scene.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "seeds"], help_heading = HEADING)]
     scene: Option<String>,
-    /// Go on with the written scenes after a crash or a hang, as grading does.
+    /// Continue with the scripted scenes after a crash or a hang, as grading does.
     #[arg(long, help_heading = HEADING)]
     pub(super) every_scene: bool,
     /// Run only this seed.
     #[arg(long, value_name = "N", conflicts_with = "seeds", help_heading = HEADING)]
     seed: Option<u32>,
-    /// Only this part of the seed's run, as a failed check prints it. It is not shrunk again.
+    /// Run only this part of the seed's run, as printed by a failed check. The run is not shrunk again.
     #[arg(long, value_name = "PART", requires = "seed", help_heading = HEADING)]
     part: Option<Part>,
     /// The number of random runs. Each lab has its own default.
     #[arg(long, value_name = "N", help_heading = HEADING)]
     pub(super) seeds: Option<NonZero<u32>>,
-    /// Begin at this seed instead of 1, so that students cannot know the random tests. `random` draws one.
+    /// Begin at this seed instead of 1, so that students cannot predict the random tests. `random` picks a random first
+    /// seed.
     #[arg(long, value_name = "N|random", conflicts_with_all = ["scene", "seed"], value_parser = first_seed,
         help_heading = HEADING)]
     pub(super) first_seed: Option<FirstSeed>,
@@ -81,7 +82,7 @@ impl PartOptions {
         Err(translate!(
             language,
             "Leave out {option}, which is for labs. A project always runs in real time, and has stages instead of \
-             scenes and seeds: `archipel lab check --stage 2` checks one.",
+             scenes and seeds: `archipel lab check --stage 2` checks one stage.",
             "Retirez {option}, qui est réservé aux TP. Un projet tourne toujours en temps réel, et a des étapes au \
              lieu de scènes et de graines : `archipel lab check --stage 2` en vérifie une."
         ))
@@ -131,7 +132,7 @@ pub(super) fn place_options(grade: &Grade, place: Place) -> Vec<String> {
 
 pub(super) fn node_index(name: &str) -> Result<usize, &'static str> {
     let index = name.strip_prefix('n').and_then(|index| index.parse().ok());
-    index.ok_or("a node has a name such as n1")
+    index.ok_or("this is not a node's name; write a name such as n1")
 }
 
 /// Parses `n1=PATH`.

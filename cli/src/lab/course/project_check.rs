@@ -24,11 +24,11 @@ pub(super) struct StageOptions {
     /// Check only the stage with this number or name.
     #[arg(long, value_name = "STAGE", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     stage: Option<String>,
-    /// Go on after a stage that does not pass, as grading does.
+    /// Continue after a stage that does not pass, as grading does.
     #[arg(long, conflicts_with = "stage", help_heading = HEADING)]
     every_stage: bool,
     /// A classmate's bank for the last stage of pet-shop: the address at which it runs, such as 192.0.2.3:4003, or
-    /// their folder, whose program then runs with your rights.
+    /// their folder, whose program then runs with your permissions.
     #[arg(long, value_name = "FOLDER|ADDRESS", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     partner: Option<PathBuf>,
 }
@@ -41,9 +41,9 @@ impl StageOptions {
         }
         Err(command_error(translate!(
             language,
-            "--stage, --every-stage and --partner are for your folder of a project. A lab has --scene, --every-scene \
-             and --node instead.",
-            "--stage, --every-stage et --partner s'emploient dans votre dossier d'un projet. Pour un TP, utilisez \
+            "--stage, --every-stage and --partner work only in the folder of a project. For a lab, use --scene, \
+             --every-scene and --node instead.",
+            "--stage, --every-stage et --partner s'emploient dans le dossier d'un projet. Pour un TP, utilisez \
              --scene, --every-scene et --node."
         )))
     }
@@ -159,7 +159,7 @@ fn tell(result: &StageResult, language: Language) -> String {
     let logs = escape_line(&logs.to_string_lossy());
     translate!(
         language,
-        "{story}\n\nThe whole logs are in {logs}",
+        "{story}\n\nThe full logs are in {logs}",
         "{story}\n\nLes journaux complets sont dans {logs}"
     )
 }
@@ -180,9 +180,9 @@ fn tell_regression(regression: &Regression, number: usize, language: Language) -
         None if regression.is_unchanged => translate!(
             language,
             "Stage {number} used to pass with the same files. Either the failure depends on timing, or this version \
-             of archipel checks more.",
+             of archipel has stricter checks.",
             "L'étape {number} était réussie avec les mêmes fichiers. Soit l'échec ne se produit que parfois, soit \
-             cette version d'archipel vérifie davantage."
+             cette version d'archipel est plus stricte."
         ),
         None => translate!(
             language,

@@ -103,7 +103,7 @@ fn describe_main(
         ),
         None => translate!(
             language,
-            "{main} is our solution of the lab {lab}. To run your own program, copy it over that file.",
+            "{main} is our solution to the lab {lab}. To run your own program, copy it over that file.",
             "{main} est notre solution du TP {lab}. Pour utiliser votre programme, copiez-le à la place de ce fichier."
         ),
     })

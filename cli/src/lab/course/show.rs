@@ -26,7 +26,7 @@ pub(super) struct TraceOptions {
     /// With --verbose: only the turns of this node, such as n1.
     #[arg(long, value_name = "NODE", value_parser = node_index, requires = "verbose")]
     of: Option<usize>,
-    /// With --verbose: cut no message, and leave out no turn.
+    /// With --verbose: do not truncate messages or omit turns.
     #[arg(long, requires = "verbose")]
     full: bool,
 }

@@ -56,8 +56,8 @@ impl FromArgMatches for CodeLanguageOption {
 
 /// Begin a lab or a project of the course: write its starter code into a new folder.
 ///
-/// A lab's starter runs, and needs no package and no network. If the lab continues another one, the starter has our
-/// solution of that, or yours. `archipel lab list` lists the labs and the projects.
+/// A lab's starter runs as it is, without any packages or network access. If the lab continues an earlier lab, the
+/// starter contains either our solution to that lab or yours. `archipel lab list` lists the labs and the projects.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -81,23 +81,23 @@ pub(crate) struct NewOptions {
     /// For a project in any other language: the command that starts your server in its folder.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["code-language", "from"])]
     command: Option<String>,
-    /// The folder. By default, it is named like the lab.
+    /// The folder. By default, it is named after the lab.
     #[arg(long, value_name = "FOLDER")]
     dir: Option<PathBuf>,
     /// Continue from a copy of your program for an earlier lab: its folder, or its file.
     #[arg(long, value_name = "PATH")]
     from: Option<PathBuf>,
-    /// Begin with our solution of the earlier lab, without asking about yours.
+    /// Begin with our solution to the earlier lab, without asking about yours.
     #[arg(long, conflicts_with = "from")]
     fresh: bool,
-    /// Write the short starter that a session of the book uses: more of its code is ready-made.
+    /// Write the short starter that a session of the book uses: more of its code is already written.
     #[arg(long)]
     short: bool,
     #[command(flatten)]
     language: LanguageOption,
 }
 
-/// Show our solution of a lab or a project.
+/// Show our solution to a lab or a project.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -107,15 +107,15 @@ Examples:
 In the folder of a lab, for its language:
   archipel lab solution")]
 pub(crate) struct SolutionOptions {
-    /// The lab or the project. By default, it is that of the current folder.
+    /// The lab or the project. Default: the lab or project in the current folder.
     #[arg(value_name = "LAB", id = "lab")]
     name: Option<String>,
-    /// The same, as in `archipel lab check`.
+    /// Another way to name the lab or the project, as in `archipel lab check`.
     #[arg(long = "lab", value_name = "LAB", hide = true, conflicts_with = "lab")]
     named: Option<String>,
     #[command(flatten)]
     code_language: CodeLanguageOption,
-    /// Write it into a new folder, with all that it needs to run, instead of printing it.
+    /// Write the solution into a new folder, with everything that it needs to run, instead of printing it.
     #[arg(long, value_name = "FOLDER")]
     write: Option<PathBuf>,
     #[command(flatten)]
@@ -143,7 +143,7 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
             new.run().map(|()| Exit::Success).map_err(command_error)
         }
         None if options.command.is_some() => refuse([
-            "--command is for the projects, which `archipel lab list` names. For a lab, choose --python, \
+            "--command is for the projects, which `archipel lab list` lists. For a lab, choose --python, \
              --typescript or --go.",
             "--command est réservé aux projets, dont `archipel lab list` donne les noms. Pour un TP, choisissez \
              --python, --typescript ou --go.",
@@ -168,8 +168,9 @@ impl NewOptions {
         let named = named.transpose()?;
         if self.short && named.as_ref().is_some_and(|earlier| earlier.starter != version) {
             let text = [
-                "The program of --from has not begun with a short starter. Leave out --short or --from.",
-                "Le programme de --from ne part pas d'un code de départ court. Retirez --short ou --from.",
+                "The program given with --from is not based on a short starter. Leave out --short or --from.",
+                "Le programme indiqué par --from n'est pas issu d'un code de départ court. Retirez --short ou \
+                 --from.",
             ];
             return Err(language.choose(text).to_owned().into());
         }
@@ -210,7 +211,7 @@ impl NewOptions {
             let short = if self.short { " --short" } else { "" };
             say(&translate!(
                 language,
-                "\nThe starter has our solution of the lab before. To continue from yours instead:\n  \
+                "\nThe starter contains our solution to the previous lab. To continue from yours instead:\n  \
                  archipel lab new {name}{short} --from {main} --dir {path}",
                 "\nLe code de départ contient notre solution du TP précédent. Pour partir plutôt de la \
                  vôtre :\n  archipel lab new {name}{short} --from {main} --dir {path}"
@@ -233,8 +234,8 @@ impl NewOptions {
         match (self.code_language.0, earlier.map(|earlier| earlier.code_language)) {
             (Some(chosen), Some(own)) if chosen != own => Err(translate!(
                 language,
-                "The program of --from is in another language. Leave out {flags}.",
-                "Le programme de --from est dans un autre langage. Retirez {flags}."
+                "The program given with --from is in another language. Leave out {flags}.",
+                "Le programme indiqué par --from est dans un autre langage. Retirez {flags}."
             )),
             (Some(code_language), _) | (_, Some(code_language)) => Ok(code_language),
             (None, None) => Err(translate!(language, "Choose {flags}.", "Choisissez {flags}.")),
@@ -288,8 +289,8 @@ pub(super) fn begin(
     for name in outdated {
         text += &translate!(
             language,
-            "\n\nYour {name} differs from the current library, which the new folder has. If you have changed it, \
-             copy your changes.",
+            "\n\nYour {name} differs from the current library in the new folder. If you have edited the library, \
+             copy your changes there.",
             "\n\nVotre {name} diffère de la bibliothèque actuelle, que contient le nouveau dossier. Si vous l'avez \
              modifié, reportez vos modifications."
         );
@@ -321,7 +322,7 @@ fn describe(main: &Path, carried: &CarriedOver, language: Language) -> String {
     }
     translate!(
         language,
-        "{text}\n\nYour program differs from ours where the new code belongs, so that code is in comments.",
+        "{text}\n\nYour program differs from ours where the new code belongs, so that code was added as comments.",
         "{text}\n\nVotre programme diffère du nôtre là où va le nouveau code : celui-ci est donc en commentaire."
     )
 }

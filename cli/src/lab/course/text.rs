@@ -81,8 +81,8 @@ pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
     let flag = format!("--{}", code_language.tag());
     let ours = lab.outlined_from(code_language).unwrap_or(code_language);
     let notice = [
-        "In real time, the check has no generated scenes, so it finds fewer mistakes.\n",
-        "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.\n",
+        "In real time, the check skips the generated scenes, so it finds fewer mistakes.\n",
+        "En temps réel, la vérification omet les scènes générées : elle trouve moins d'erreurs.\n",
     ];
     let notice = match grade.plan.is_real_time {
         true => language.choose(notice).to_owned(),

@@ -27,12 +27,12 @@ Examples:
   archipel lab verify ./extra-lab
 
 Exit codes:
-  0  each program does what it must
-  1  one does not
+  0  each program passes or fails as expected
+  1  a program does not behave as expected
   2  the command or a file of the lab is wrong, or the interpreter is missing
   4  the machine could not run a program")]
 pub(crate) struct VerifyOptions {
-    /// The folder of the lab or the project, which has a manifest.toml.
+    /// The folder of the lab or the project, which contains a manifest.toml.
     #[arg(value_name = "FOLDER", default_value = ".")]
     path: PathBuf,
     /// The number of random runs. Each lab has its own default.

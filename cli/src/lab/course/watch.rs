@@ -96,7 +96,7 @@ impl Watch {
         let language = self.language;
         let waiting = [
             "Waiting for the next save. Stop with Ctrl-C.",
-            "En attente du prochain enregistrement. Ctrl-C arrête.",
+            "En attente du prochain enregistrement. Ctrl-C pour arrêter.",
         ];
         println!("\n{}", language.choose(waiting));
         let keys = [

@@ -62,9 +62,9 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a second command waits for the system of its folder to finish starting or stopping.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 const ALREADY_RUNNING: [&str; 2] =
-    ["The system of this folder is already running.", "Le système de ce dossier tourne déjà."];
+    ["The system in this folder is already running.", "Le système de ce dossier tourne déjà."];
 
-/// Run your whole system on this machine, and break it on its page.
+/// Run your whole system on this machine, and inject faults from a web page.
 ///
 /// This starts the nodes of a lab or a project, with the producer, workers, bank or store that belong to it. The page
 /// shows the messages between the nodes, sends requests to any node, kills and pauses processes, cuts links, and
@@ -84,12 +84,13 @@ pub(crate) struct UpOptions {
     #[arg(value_name = "FOLDER", default_value = ".")]
     folder: PathBuf,
 
-    /// The port of the first node; the others get the next ones. With 0, or if one is taken, free ports are chosen.
-    /// Default: 3001 for a lab, and the port in its text for a project.
+    /// The port of the first node; the other nodes use the following ports. With 0, or if a port is taken, free ports
+    /// are chosen. Default: 3001 for a lab, and the port named in the instructions for a project.
     #[arg(long, value_name = "PORT", value_parser = value_parser!(u16).range(..=64_000))]
     port: Option<u16>,
 
-    /// The number of nodes, if all of them run the same program. Default: that of the lab or the project, usually 3.
+    /// The number of nodes, if all of them run the same program. Default: the number set by the lab or the project,
+    /// usually 3.
     #[arg(
         long,
         alias = "node-count",

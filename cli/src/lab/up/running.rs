@@ -191,7 +191,7 @@ impl RunningSystem {
         self.collector.observe(0, Event::Erased);
         self.start_all();
         Ok(self.record(self.plan.language.choose([
-            "All processes begin again with empty disks.",
+            "All processes restart with empty disks.",
             "Tous les processus repartent avec un disque vide.",
         ])))
     }
@@ -215,7 +215,7 @@ impl RunningSystem {
         let names = names.join(", ");
         self.record(&translate!(
             self.plan.language,
-            "The network is split, with {names} on one side.",
+            "The network is partitioned, with {names} on one side.",
             "Le réseau est coupé en deux, avec {names} d'un côté."
         ))
     }

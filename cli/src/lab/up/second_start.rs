@@ -35,8 +35,8 @@ pub(super) async fn update(
     if node_count.is_some_and(|count| usize::from(count) != running_count) {
         return Err(CommandError::usage(translate!(
             language,
-            "The system of this folder is already running with {running_count} nodes. Choose another number on its \
-             page, or stop it first. Both erase its data.",
+            "The system in this folder is already running with {running_count} nodes. Choose another number on its \
+             page, or stop it first. Either way, its data is erased.",
             "Le système de ce dossier tourne déjà avec {running_count} nœuds. Choisissez un autre nombre sur sa page, \
              ou arrêtez-le d'abord. Dans les deux cas, ses données sont effacées."
         )));

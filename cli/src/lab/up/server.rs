@@ -112,7 +112,8 @@ impl Server {
             return Ok(file);
         }
         if !self.access.allows(&head.headers) {
-            let message = "This needs the token in the address that `archipel lab up` has printed.";
+            let message =
+                "The token is missing or wrong. Open the address that `archipel lab up` printed.";
             return Err(ApiError::new(StatusCode::UNAUTHORIZED, "unauthenticated", message));
         }
         if let Some(response) = view.history(path).or_else(|| view.demo(path)) {
@@ -158,7 +159,7 @@ impl Server {
                 named.map(|node| names.iter().position(|name| node == name)).collect();
             match side {
                 Some(side) if !side.is_empty() => Ok(system.split(&side)),
-                _ => Err(format!("`nodes` must list some of {}.", names.join(", "))),
+                _ => Err(format!("`nodes` must list one or more of {}.", names.join(", "))),
             }
         })
         .await

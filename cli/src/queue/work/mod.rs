@@ -56,10 +56,11 @@ pub(crate) struct WorkOptions {
     /// The command to run with sh.
     #[arg(long, value_name = "COMMAND")]
     exec: String,
-    /// The queue to take tasks from. Repeat the option for several; then the highest priority of all comes first.
+    /// The queue to take tasks from. Repeat the option for several queues; the task with the highest priority in any of
+    /// them is taken first.
     #[arg(long, value_name = "NAME", default_value = "default")]
     queue: Vec<String>,
-    /// Take only tasks of this type. Repeat the option for several.
+    /// Take only tasks of this type. Repeat the option for several types.
     #[arg(long = "type", value_name = "TYPE")]
     kind: Vec<String>,
     /// How many commands run at the same time.
@@ -207,7 +208,7 @@ fn summary(counts: &TaskCounts) -> String {
     };
     let retried = match counts.retried.get() {
         0 => String::new(),
-        retried => format!(", {retried} failed and to be tried again"),
+        retried => format!(", {retried} failed and will be retried"),
     };
     format!("{} completed, {} failed{retried}{lost}.", counts.completed.get(), counts.failed.get())
 }

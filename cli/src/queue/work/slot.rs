@@ -176,7 +176,7 @@ impl Slot {
             }
         } else if !std::ptr::eq(count, &self.counts.completed) {
             let task = body["taskId"].as_str().unwrap_or_default();
-            let error = body["error"].as_str().unwrap_or("another worker may have it now");
+            let error = body["error"].as_str().unwrap_or("another worker may have reserved it");
             self.progress.clear();
             let _ = writeln!(stderr(), "Task {task}: {}.", command::table::escape_line(error));
         }

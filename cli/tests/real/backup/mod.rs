@@ -117,12 +117,12 @@ fn a_restored_cluster_has_all_writes_acknowledged_before_the_backup() {
         put_key(own, "last", &own.to_string());
         let one = format!("{file}.{own}");
         let output = run_ok(&["backup", &one, "--cluster", &own.to_string()]);
-        assert!(output.contains("is written and whole: revision "), "{output}");
+        assert!(output.contains("was written and verified: revision "), "{output}");
         assert_eq!(run_ok(&["restore", &one, "--check"]), {
             let revision = 303 + u64::from(own - port);
             let changes = 302 + u64::from(own - port);
             format!(
-                "The backup is whole: revision {revision}, with {changes} changes, 0 leases and 0 users.\n"
+                "The backup is intact: revision {revision}, with {changes} changes, 0 leases and 0 users.\n"
             )
         });
     }
@@ -198,7 +198,7 @@ fn the_folders_of_a_majority_contain_all_acknowledged_writes() {
         if nodes == 3 {
             let (output, revision) = back_up_folders(&cluster.folder, &[2]);
             assert!(revision <= writes + 1, "{revision}");
-            assert!(output.contains("may lack writes that were acknowledged"), "{output}");
+            assert!(output.contains("may lack acknowledged writes"), "{output}");
             assert!(output.contains("node1 and node3 are missing"), "{output}");
         }
     }
@@ -216,7 +216,7 @@ fn folders_of_different_clusters_make_no_backup() {
     let one = dir("one");
     let other = dir("other");
     let (code, message) = run_refused(&["backup", &file, "--dir", &one, "--dir", &one]);
-    assert_eq!((code, message.contains("are both of the node node1")), (2, true), "{message}");
+    assert_eq!((code, message.contains("both belong to the node node1")), (2, true), "{message}");
     let (code, message) = run_refused(&["backup", &file, "--dir", &one, "--dir", &other]);
     assert_eq!((code, message.contains("different clusters")), (2, true), "{message}");
     assert!(!Path::new(&file).exists());
@@ -247,7 +247,7 @@ fn a_file_that_is_no_backup_is_refused() {
     let (code, message) = run_refused(&["restore", &args(&file), "--check"]);
     assert_eq!((code, message.contains("is damaged")), (2, true), "{message}");
     let (code, message) = run_refused(&["backup", &args(&file), "--cluster", &port]);
-    assert_eq!((code, message.contains("exists already")), (2, true), "{message}");
+    assert_eq!((code, message.contains("already exists")), (2, true), "{message}");
     let (code, message) = run_refused(&["import", &args(&file), "--", "--system", "queue"]);
     assert_eq!((code, message.contains("leave --system out")), (2, true), "{message}");
     let other = args(&folder.join("b.backup"));
@@ -277,7 +277,7 @@ fn a_backup_needs_a_password_if_authentication_is_on() {
     assert_eq!((code, message.contains("--user root, with")), (5, true), "{message}");
     let (code, message) =
         run_refused(&["backup", &file, "--cluster", &port, "--user", "root:pass"]);
-    assert_eq!((code, message.contains("a name alone")), (2, true), "{message}");
+    assert_eq!((code, message.contains("only a user name")), (2, true), "{message}");
     let mut backup = archipel();
     backup.args(["backup", &file, "--cluster", &port, "--user", "root"]);
     harness::run(backup.env("ARCHIPEL_PASSWORD", "pass")).success();

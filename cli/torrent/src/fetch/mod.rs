@@ -35,7 +35,7 @@ pub fn fetch(link: &str, output: &Path, join: &JoinOptions) -> CommandResult<Fet
     let peers = link.peers(join.scope());
     if output.exists() {
         let name = output.display();
-        return Err(CommandError::usage(format!("{name} exists already. Choose another name.")));
+        return Err(CommandError::usage(format!("{name} already exists. Choose another name.")));
     }
     let (host, ..) = start_node(any_port(join), join, true)?;
     let (event_sender, events) = mpsc::sync_channel(EVENTS_MAX);

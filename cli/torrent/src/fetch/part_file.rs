@@ -107,7 +107,8 @@ impl PartFile {
         let result = is_on_disk.and_then(|()| rename_durably(&self.path, output));
         result.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => CommandError::usage(format!(
-                "{} was created in the meantime and is not changed. The download is complete: it is {}.",
+                "{} was created in the meantime and was left unchanged. The download is complete, and is saved as \
+                 {}.",
                 output.display(),
                 self.path.display()
             )),
@@ -117,8 +118,8 @@ impl PartFile {
 
     fn foreign_file_error(&self) -> CommandError {
         CommandError::usage(format!(
-            "{} exists already, and is not a partial download of this file. Move it away, or choose another name than \
-             OUT.",
+            "{} already exists, and is not a partial download of this file. Move it away, or choose a different \
+             name for OUT.",
             self.path.display()
         ))
     }
@@ -150,7 +151,7 @@ fn rename_durably(part: &Path, output: &Path) -> io::Result<()> {
 
 fn write_error(path: &Path, error: &io::Error) -> CommandError {
     CommandError::usage(format!(
-        "{} cannot be written: {error}. Once it can, run the same command again to resume the download.",
+        "{} cannot be written: {error}. Fix the problem, and run the same command again to resume the download.",
         path.display()
     ))
 }

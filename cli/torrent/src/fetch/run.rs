@@ -161,8 +161,8 @@ impl<'a> FileFetch<'a> {
         let is_refused = !self.report.bad_data.is_empty();
         let exit = if is_refused { Exit::Refused } else { Exit::Unavailable };
         let message = format!(
-            "No peer that shares the file is left. {done} of {all} pieces are complete. Run the same command again \
-             later to resume the download."
+            "All peers that shared the file have left. {done} of {all} pieces are complete. Run the same command \
+             again later to resume the download."
         );
         CommandError::new(exit, message)
     }
@@ -177,10 +177,10 @@ fn unsupported_file_error(reason: InfoError) -> CommandError {
     CommandError::usage(match reason {
         InfoError::Malformed => "The data with this id does not describe a file.",
         InfoError::SeveralFiles => {
-            "This id stands for several files. Only single files can be downloaded."
+            "This id refers to several files. Only single files can be downloaded."
         }
         InfoError::Version1 => {
-            "This id stands for a file without a hash tree (BitTorrent v1). Use a BitTorrent client for it."
+            "This id refers to a file without a hash tree (BitTorrent v1). Use a BitTorrent client for it."
         }
     })
 }

@@ -15,7 +15,8 @@ pub(super) fn explain_on_signal(can_resume: bool, language: Language) {
     let message = language.choose(if can_resume {
         [
             "Grading was interrupted. The finished checks are saved: run the same command to resume.",
-            "Correction interrompue. Les vérifications terminées sont gardées : la même commande reprend.",
+            "Correction interrompue. Les vérifications terminées sont conservées : relancez la même commande pour \
+             reprendre.",
         ]
     } else {
         [

@@ -39,9 +39,10 @@ const TEXT_RULES: TextRules = TextRules { escape: escape_lines, adapt, quote };
 
 /// Grade the submissions of a class.
 ///
-/// Each student's one changed program for the lab is checked. It gets points for the scenes that the starter fails, and
-/// 100 if it passes the whole check. In a project, each stage is worth the same. A submission runs with your rights:
-/// `archipel learn teachers` shows how to use a container. `archipel docs grading` has the details.
+/// For each student, the one program that differs from the lab's starter is checked. The program earns points for
+/// passing scenes that the starter fails, and 100 points if it passes the whole check. In a project, each stage is
+/// worth the same. A submission runs with your permissions: `archipel learn teachers` shows how to use a container.
+/// `archipel docs grading` has the details.
 ///
 /// With --csv, you can interrupt grading: the same command resumes it.
 #[derive(Args, Debug)]
@@ -58,7 +59,7 @@ Fill in the worksheet of Moodle or Canvas, as class-filled.csv:
 
 Exit codes:
   0  all submissions have passed
-  1  one has failed, or has no score
+  1  a submission has failed, or has no score
   2  the command or a file is wrong")]
 pub(crate) struct GradeOptions {
     /// A folder or a zip file with the submissions, or one program.
@@ -70,16 +71,16 @@ pub(crate) struct GradeOptions {
     /// How much a lab counts in the total of a term, such as pay-once=2. Default: 1.
     #[arg(long, value_name = "LAB=WEIGHT", help_heading = HEADING)]
     weight: Vec<String>,
-    /// How the names of the files say who has handed them in. By default, it is recognized.
+    /// How the file names identify the students. By default, the layout is detected automatically.
     #[arg(long, value_name = "LAYOUT", value_parser = layout_parser())]
     layout: Option<Layout>,
     /// Fill in a copy of Moodle's grading worksheet, or of an export of Canvas' gradebook.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     worksheet: Option<PathBuf>,
-    /// Write that copy to this file. Default: the worksheet's name with `-filled`.
+    /// Write the filled-in worksheet to this file. Default: the worksheet's name with `-filled`.
     #[arg(long, value_name = "FILE", requires = "worksheet", help_heading = HEADING)]
     worksheet_out: Option<PathBuf>,
-    /// The title of the worksheet's column for the grades, if it is not found.
+    /// The title of the worksheet's column for the grades, if it is not detected automatically.
     #[arg(long, value_name = "TITLE", requires = "worksheet", help_heading = HEADING)]
     column: Option<String>,
     /// Print the results as JSON.
@@ -280,9 +281,10 @@ impl<'a> Grading<'a> {
         }
         Err(command_error(translate!(
             self.grader.rubric().language(),
-            "--gradescope is for one submission, but there are {count}. Use --csv for a class, or add --layout single.",
-            "--gradescope vaut pour un seul rendu, mais il y en a {count}. Utilisez --csv pour une classe, ou ajoutez \
-             --layout single."
+            "--gradescope accepts only one submission, but there are {count}. Use --csv for a class, or add \
+             --layout single.",
+            "--gradescope n'accepte qu'un seul rendu, mais il y en a {count}. Utilisez --csv pour une classe, ou \
+             ajoutez --layout single."
         )))
     }
 
@@ -348,7 +350,7 @@ impl<'a> Grading<'a> {
             let column = sheet.column();
             warn(&translate!(
                 language,
-                "{path} has the grades in the column `{column}`.",
+                "{path} contains the grades in the column `{column}`.",
                 "{path} contient les notes dans la colonne `{column}`."
             ));
         }
@@ -361,8 +363,8 @@ impl<'a> Grading<'a> {
         let layouts = layouts.collect::<Vec<_>>().join(", ");
         warn(&adapt(&translate!(
             language,
-            "Layout of the submissions: {layouts}. `archipel lab grade --layout` chooses another one.",
-            "Structure des rendus : {layouts}. `archipel lab grade --layout` en choisit une autre."
+            "Layout of the submissions: {layouts}. Use `archipel lab grade --layout` to choose another layout.",
+            "Structure des rendus : {layouts}. Utilisez `archipel lab grade --layout` pour en choisir une autre."
         )));
         if !class.left_out.is_empty() {
             let names = class.left_out.join(", ");

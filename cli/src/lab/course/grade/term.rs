@@ -52,8 +52,8 @@ pub(super) fn weights(
     if !weights.iter().any(|weight| *weight > 0.0) {
         return Err(translate!(
             language,
-            "At least one weight must be above 0.",
-            "Au moins un coefficient doit dépasser 0."
+            "All weights are 0. At least one weight must be above 0.",
+            "Tous les coefficients sont nuls. Au moins un coefficient doit dépasser 0."
         )
         .into());
     }
@@ -74,8 +74,9 @@ pub(super) fn grade(
     {
         return Err(command_error(translate!(
             language,
-            "--worksheet, --junit and --gradescope are for one lab. For several, use --csv or --json.",
-            "--worksheet, --junit et --gradescope valent pour un seul TP. Pour plusieurs, utilisez --csv ou --json."
+            "--worksheet, --junit and --gradescope work with only one lab. For several labs, use --csv or --json.",
+            "--worksheet, --junit et --gradescope n'acceptent qu'un seul TP. Pour plusieurs TP, utilisez --csv ou \
+             --json."
         )));
     }
     let prepare = |assignment: Assignment, part: &PartOptions| match assignment {
@@ -133,12 +134,12 @@ fn print_totals(term: &Term<'_>, language: Language) {
     println!("\n{summary}");
     if open > 0 {
         say(language.choose([
-            "To finish them, open the sheet that --csv writes: its columns `note` and `details` give the reasons.\n\
-             Either repair those submissions and run this command again, or enter the missing scores in a copy of\n\
-             the sheet and compute the weighted mean there. `archipel learn teachers` has the formula.",
-            "Pour les terminer, ouvrez la feuille écrite par --csv : `note` et `details` donnent les raisons.\n\
-             Réparez ces rendus et relancez cette commande, ou bien saisissez les notes manquantes dans une copie\n\
-             de la feuille et calculez-y la moyenne pondérée. `archipel learn teachers` donne la formule.",
+            "To complete these totals, open the sheet that --csv writes: its columns `note` and `details` give the \
+             reasons.\nEither repair those submissions and run this command again, or enter the missing scores in a \
+             copy of\nthe sheet and compute the weighted mean there. `archipel learn teachers` has the formula.",
+            "Pour compléter ces totaux, ouvrez la feuille écrite par --csv : `note` et `details` donnent les \
+             raisons.\nRéparez ces rendus et relancez cette commande, ou bien saisissez les notes manquantes dans \
+             une copie\nde la feuille et calculez-y la moyenne pondérée. `archipel learn teachers` donne la formule.",
         ]));
     }
 }

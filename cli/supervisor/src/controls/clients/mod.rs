@@ -72,7 +72,8 @@ impl Clients {
         let headers = match authorization {
             Some(value) if value.chars().any(char::is_control) => {
                 return Err(
-                    "The authorization has characters that a header cannot have.".to_owned()
+                    "The credentials contain characters that are not allowed in an HTTP header."
+                        .to_owned(),
                 );
             }
             Some(value) => format!("authorization: {value}\r\n"),
@@ -190,7 +191,7 @@ impl SteadyClient {
                 let body: Value = serde_json::from_slice(&response.body).unwrap_or_default();
                 let ErrorBody { error, code, .. } = api::read(&body);
                 let reason =
-                    if error.is_empty() { "The node gives no reason.".into() } else { error };
+                    if error.is_empty() { "The node gave no reason.".into() } else { error };
                 let outcome = match response.status {
                     200..300 => Outcome::Done,
                     status if request.accepts(status) => Outcome::Done,
