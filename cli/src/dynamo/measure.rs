@@ -218,7 +218,7 @@ impl SystemResult {
 }
 
 fn print(writes: u32, results: &[SystemResult]) {
-    let mut table = Table::new(&["", "store, with a leader", "dynamo, without one"]);
+    let mut table = Table::new(&["", "store, with a leader", "dynamo, leaderless"]);
     let mut add = |name: String, cell: &dyn Fn(&SystemResult) -> String| {
         table.add_row([name].into_iter().chain(results.iter().map(cell)).collect());
     };
