@@ -31,8 +31,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const LEASE_SECONDS_MIN: u64 = 5;
 
 /// The warning for a backup that was read without asking a majority.
-const STALE_WARNING: &str =
-    "No majority was asked, so the backup may lack writes that were acknowledged.";
+const STALE_WARNING: &str = "The backup was read from one node without consulting a majority, so it may lack \
+     acknowledged writes.";
 
 /// Tries one node after the other until one delivers a complete backup.
 pub(super) async fn back_up(
@@ -170,13 +170,14 @@ impl Node<'_> {
         let plain = format!("{path}?stale={is_stale}");
         let leased = format!("{plain}&leaseSeconds={seconds}");
         let put = |path| Request { method: "PUT", path, body: "" };
-        let mut response = self.send(&put(&leased)).await?;
+        let (mut reply, _) = self.send(&put(&leased)).await?;
         // An earlier version has no leases.
-        if response.0.code() == "bad_query" {
-            response = self.send(&put(&plain)).await?;
+        if reply.code() == "bad_query" {
+            (reply, _) = self.send(&put(&plain)).await?;
         }
-        let begun = api::read(&response.0.body);
-        self.body_of(response).map(|_| (path, begun))
+        let begun = api::read(&reply.body);
+        self.require_success(&reply)?;
+        Ok((path, begun))
     }
 
     async fn end(self, path: &str, watchdog: &Watchdog) {
@@ -188,8 +189,8 @@ impl Node<'_> {
 
     async fn receive(self, path: &str, output: &mut Output) -> CommandResult<()> {
         for number in 0_u64.. {
-            let response = self.send(&Request::get(&format!("{path}?part={number}"))).await?;
-            let part = self.body_of(response)?;
+            let (reply, part) = self.send(&Request::get(&format!("{path}?part={number}"))).await?;
+            self.require_success(&reply)?;
             if part.is_empty() {
                 break;
             }
@@ -218,16 +219,16 @@ impl Node<'_> {
         }
     }
 
-    /// The body of a successful response.
-    fn body_of(self, (reply, body): (Reply, Vec<u8>)) -> CommandResult<Vec<u8>> {
-        if reply.status == 200 { Ok(body) } else { Err(self.reply_error(&reply)) }
+    fn require_success(self, reply: &Reply) -> CommandResult<()> {
+        if reply.status == 200 { Ok(()) } else { Err(self.reply_error(reply)) }
     }
 
     fn reply_error(self, reply: &Reply) -> CommandError {
         match reply.status {
             401 | 403 => self.refused(reply.error()),
             404 if reply.code() != "not_found" => CommandError::usage(format!(
-                "{} runs a version without such backups. Upgrade it, or stop it and read its data folder with --dir.",
+                "{} runs a version that does not support live backups. Upgrade it, or stop it and read its data \
+                 folder with --dir.",
                 self.address
             )),
             _ => self.unavailable(reply.error()),

@@ -74,7 +74,7 @@ fn name_of(path: &Path) -> String {
 
 /// The files in `folder` whose names are a result of [`file_name`], followed by `suffix`.
 fn list(folder: &Path, system: System, suffix: &str) -> io::Result<Vec<PathBuf>> {
-    let pattern = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "0");
+    let pattern = |name: &str| name.replace(|character: char| character.is_ascii_digit(), "0");
     let wanted = pattern(&file_name(system, 0)) + suffix;
     let paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
     let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
@@ -90,7 +90,7 @@ pub(super) fn delete_abandoned(folder: &Path, system: System) {
             && fs::remove_file(&path).is_ok()
         {
             eprintln!(
-                "archipel: {} was left by an interrupted backup, and is deleted.",
+                "archipel: {} was left by an interrupted backup, and has been deleted.",
                 path.display()
             );
         }
@@ -106,7 +106,7 @@ pub(super) fn rotate(
 ) -> CommandResult<Rotation> {
     try_rotate(newest, system, origin, keep).map_err(|error| {
         CommandError::usage(format!(
-            "{} is written, but older backups cannot be deleted: {error}.",
+            "{} was written, but older backups cannot be deleted: {error}.",
             newest.display()
         ))
     })

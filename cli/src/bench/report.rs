@@ -86,7 +86,7 @@ impl Report {
             "p99.9",
             "max",
             "failed",
-            "processor per request",
+            "CPU per request",
         ]);
         for row in &self.rows {
             table.add_row(row.cells());
@@ -99,8 +99,8 @@ impl Report {
             );
             if !is_steady(&self.disk_medians) {
                 println!(
-                    "But the disk was not steady (p50 before and after: {:?}): repeat the measurement while nothing \
-                     else uses it.",
+                    "However, the disk's latency varied (p50 before and after: {:?}): repeat the measurement while \
+                     nothing else uses the disk.",
                     self.disk_medians
                 );
             }
@@ -123,7 +123,8 @@ impl Report {
 
     /// The latency of a put with one client, divided by that of the disk.
     fn put_to_disk(&self) -> Option<f64> {
-        let row = self.rows.iter().find(|it| it.clients == 1 && it.operation == Operation::Put)?;
+        let row =
+            self.rows.iter().find(|row| row.clients == 1 && row.operation == Operation::Put)?;
         let disk = self.disk.value_at_quantile(0.5).max(1);
         Some(row.measured.latencies.value_at_quantile(0.5) as f64 / disk as f64)
     }

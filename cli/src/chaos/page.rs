@@ -29,8 +29,8 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     page.extend(violation.map(|violation| story_table(report, violation)));
     let _ = writeln!(
         page,
-        "<h2>Timeline</h2>\n<p>Each node has its writes above its reads. A bar lasts from a request to its response; \
-         point at it for its details. In all, {}.</p>\n\
+        "<h2>Timeline</h2>\n<p>A node's writes are drawn above its reads. A bar runs from a request to its response; \
+         hover over a bar for details. In all, {}.</p>\n\
          <ul class=\"legend\"><li><i class=\"done\"></i>done</li><li><i class=\"not-done\"></i>not done</li>\
          <li><i class=\"unknown\"></i>outcome unknown</li><li><i class=\"fault\"></i>fault</li>\
          <li><i class=\"evidence\"></i>in the story</li></ul>\n<div class=\"wide\">{}</div>",
@@ -83,7 +83,7 @@ fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
             continue;
         };
         let operation = &report.operations[index];
-        let number = violation.evidence.partition_point(|it| *it <= index);
+        let number = violation.evidence.partition_point(|cited| *cited <= index);
         let ended =
             operation.ended.map(|end| format!(" to {:.3}", end.as_secs_f64())).unwrap_or_default();
         let _ = writeln!(

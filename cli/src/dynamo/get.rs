@@ -15,7 +15,7 @@ use crate::send_once::send;
 
 /// Print the value of a key.
 ///
-/// If concurrent writes have left several values, each is on its own line. The next `put` replaces them.
+/// If concurrent writes have left several values, each value is printed on its own line. The next `put` replaces them.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -58,7 +58,9 @@ pub(super) async fn run(options: &GetOptions) -> CommandResult {
 /// The value as text: siblings and elements have a line each, and a map is JSON.
 fn lines(content: Content) -> Vec<String> {
     match content {
-        Content { siblings: Some(all), .. } => all.into_iter().map(|it| it.value).collect(),
+        Content { siblings: Some(all), .. } => {
+            all.into_iter().map(|sibling| sibling.value).collect()
+        }
         Content { elements: Some(elements), .. } => elements,
         Content { fields: Some(fields), .. } => vec![api::to_json(&fields)],
         Content { value: Some(Value::String(text)), .. } => vec![text],

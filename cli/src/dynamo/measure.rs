@@ -33,11 +33,12 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long each message from and to the slow node takes.
 const DELAY: Duration = Duration::from_millis(50);
 
-/// Compare the speed of the leaderless store (dynamo) and the one with a leader (redis).
+/// Compare the speed of the leaderless store (dynamo) and the leader-based store (redis).
 ///
-/// Starts five nodes of each on this machine, and measures reads and writes of 32 clients, the same at the four other
-/// nodes while one is slow (the leader, if there is one), and how long a node takes to catch up. The command itself
-/// needs CPU time too, so compare the two systems with each other, not with other machines.
+/// Starts five nodes of each system on this machine, and measures the reads and writes of 32 clients. Then it slows
+/// down one node (the leader, if there is one) and repeats the measurement at the other four. Finally it measures how
+/// long a restarted node takes to catch up. The command itself needs CPU time too, so compare the two systems with each
+/// other, not with other machines.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -102,7 +103,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         let others = (0..NODES).filter(|node| *node != slow).map(|node| nodes.address(node));
         let others = Cluster::new(others.collect());
         // The links and the choice of nodes have a cost of their own, so the rate to compare with is measured here too.
-        let before = load(&others, ("PUT", "before"), &Arc::default(), (u32::MAX, duration)).await;
+        let before = load(&others, "PUT", "before", &Arc::default(), u32::MAX, duration).await;
         nodes.slow_down(slow, DELAY);
         let slow_speeds = measure(&others, duration).await;
         drop(nodes);
@@ -110,7 +111,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         show("with all nodes");
         let mut nodes = OwnNodes::start(system, folder, |_, _| false).await?;
         let speeds = measure(&nodes.cluster(), duration).await;
-        show("while a node is away");
+        show("while a node is down");
         write_while_away(&mut nodes, options.writes).await?;
         show("while it is repaired");
         let repair = repair::measure(&mut nodes).await?;
@@ -128,10 +129,9 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
 /// Measures writes of new keys, and then reads of these.
 async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
     let written = Arc::new(AtomicU32::new(0));
-    let writes = load(cluster, ("PUT", "key"), &written, (u32::MAX, duration)).await;
+    let writes = load(cluster, "PUT", "key", &written, u32::MAX, duration).await;
     let count = written.load(Ordering::Relaxed);
-    let reads =
-        load(cluster, ("GET", "key"), &Arc::new(AtomicU32::new(0)), (count, duration)).await;
+    let reads = load(cluster, "GET", "key", &Arc::new(AtomicU32::new(0)), count, duration).await;
     [writes, reads]
 }
 
@@ -139,9 +139,11 @@ async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
 /// one.
 async fn load(
     cluster: &Cluster,
-    (method, name): (&'static str, &'static str),
+    method: &'static str,
+    name: &'static str,
     next: &Arc<AtomicU32>,
-    (keys, duration): (u32, Duration),
+    keys: u32,
+    duration: Duration,
 ) -> Measurement {
     let load = ClosedLoop::start(Duration::ZERO, duration);
     let mut clients = JoinSet::new();
@@ -180,12 +182,12 @@ async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()
     while missing > 0 {
         let next = Arc::new(AtomicU32::new(sent));
         sent += missing;
-        let failed = load(&others, ("PUT", "missed"), &next, (sent, Duration::MAX)).await.failed;
+        let failed = load(&others, "PUT", "missed", &next, sent, Duration::MAX).await.failed;
         let failed = u32::try_from(failed).expect("at most all of them have failed");
         if failed < missing {
             last_success = Instant::now();
         } else if last_success.elapsed() > RESPONSE_TIMEOUT {
-            let message = "Four of five nodes accept no writes. Is the disk full?";
+            let message = "The four running nodes do not accept writes. Is the disk full?";
             return Err(CommandError::new(Exit::Unavailable, message));
         }
         missing = failed;
@@ -216,25 +218,34 @@ impl SystemResult {
 }
 
 fn print(writes: u32, results: &[SystemResult]) {
-    let mut table = Table::new(&["", "store, with a leader", "dynamo, without one"]);
+    let mut table = Table::new(&["", "store, with a leader", "dynamo, leaderless"]);
     let mut add = |name: String, cell: &dyn Fn(&SystemResult) -> String| {
         table.add_row([name].into_iter().chain(results.iter().map(cell)).collect());
     };
     for (index, name) in SPEED_NAMES.iter().enumerate() {
-        add(format!("{name}: per second"), &|it| format!("{:.0}", it.speeds[index].per_second()));
-        add(format!("{name}: p99"), &|it| format!("{:.1} ms", it.speeds[index].latency_ms(0.99)));
+        add(format!("{name}: per second"), &|result| {
+            format!("{:.0}", result.speeds[index].per_second())
+        });
+        add(format!("{name}: p99"), &|result| {
+            format!("{:.1} ms", result.speeds[index].latency_ms(0.99))
+        });
     }
-    add("writes: slow node / before".to_owned(), &|it| format!("{:.2}", it.slow_write_ratio()));
-    add("repair: time".to_owned(), &|it| format!("{:.1} s", it.repair.time.as_secs_f64()));
-    add("repair: received".to_owned(), &|it| format!("{:.1} MB", it.repair.bytes as f64 / 1e6));
+    add("writes: slow node / before".to_owned(), &|result| {
+        format!("{:.2}", result.slow_write_ratio())
+    });
+    add("repair: time".to_owned(), &|result| format!("{:.1} s", result.repair.time.as_secs_f64()));
+    add("repair: received".to_owned(), &|result| {
+        format!("{:.1} MB", result.repair.bytes as f64 / 1e6)
+    });
     table.print();
     println!(
-        "\nMessages to and from the slow node take {} ms longer. In the store, it is the leader.\n\
-         Before and while it is slow, clients use the four other nodes, and all messages pass through this command.\n\
-         The repaired node was away for {writes} writes.",
+        "\nMessages to and from the slow node take {} ms longer. In the store with a leader, the slow node is the \
+         leader.\nBefore and during the slowdown, clients use the four other nodes, and all messages pass through \
+         this command.\nThe repaired node was down for {writes} writes.",
         DELAY.as_millis()
     );
-    let failed: u64 = results.iter().flat_map(|it| &it.speeds).map(|speed| speed.failed).sum();
+    let failed: u64 =
+        results.iter().flat_map(|result| &result.speeds).map(|speed| speed.failed).sum();
     if failed > 0 {
         println!("{failed} requests failed.");
     }

@@ -49,13 +49,15 @@ enum Goal {
 
 /// Starts the node [`AWAY`] again, and waits until it has everything.
 pub(super) async fn measure(nodes: &mut OwnNodes) -> CommandResult<Repair> {
-    let what = "The nodes that were not away do not have the same data";
+    let what = "The nodes that kept running have not converged";
     let goal = poll(RESPONSE_TIMEOUT, what, async || Goal::when_settled(nodes).await).await?;
     let started = Instant::now();
     nodes.restart(AWAY).map_err(start_error)?;
-    let what = "The node that was away has not received everything";
-    poll(TIMEOUT, what, async || goal.is_reached(nodes).await?.then_some(())).await?;
-    let time = started.elapsed();
+    let what = "The restarted node has not caught up";
+    let time = poll(TIMEOUT, what, async || {
+        if goal.is_reached(nodes).await? { Some(started.elapsed()) } else { None }
+    })
+    .await?;
     let what = "The repaired node has not sent its metrics";
     let bytes = poll(RESPONSE_TIMEOUT, what, async || received_bytes(nodes).await).await?;
     Ok(Repair { time, bytes })

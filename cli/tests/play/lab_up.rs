@@ -39,7 +39,9 @@ impl Controls {
     }
 
     pub(super) fn wait_for_state(&self, process: usize, state: &str) -> Value {
-        wait_for(state, || Some(self.processes().remove(process)).filter(|it| it["state"] == state))
+        wait_for(state, || {
+            Some(self.processes().remove(process)).filter(|report| report["state"] == state)
+        })
     }
 
     /// Sends a request to a node as soon as it runs, and returns the status and the body.
@@ -49,7 +51,10 @@ impl Controls {
     }
 
     pub(super) fn process_ids(&self) -> Vec<u32> {
-        self.processes().iter().map(|it| it["processId"].as_u64().unwrap() as u32).collect()
+        self.processes()
+            .iter()
+            .map(|process| process["processId"].as_u64().unwrap() as u32)
+            .collect()
     }
 }
 
@@ -105,7 +110,7 @@ pub(super) fn solution(name: &str) -> Folder {
 fn a_restart_keeps_the_data_until_the_system_begins_again() {
     let taken = TcpListener::bind(("127.0.0.1", free_ports(1))).unwrap();
     let up = Up::start_in(solution("one-node"), taken.local_addr().unwrap().port());
-    assert!(up.process.output().contains("these ports replace"));
+    assert!(up.process.output().contains("these ports are used instead"));
     assert_eq!(up.controls.ask_node(0, "PUT /key/table7", "1").0, 200);
     up.fault("kill n0").success();
     assert!(up.fault("pause n0").stderr.contains("n0 is not running"));

@@ -104,7 +104,7 @@ fn a_failed_start_is_explained() {
         assert_eq!(output.code, Some(2), "{message}");
         assert!(message.contains(text), "{message}");
     };
-    refused(&["up", "--dir", &path], "Another `archipel up` runs the cluster");
+    refused(&["up", "--dir", &path], "Another `archipel up` is running the cluster");
     let other = Folder::new("refused-other");
     let other = other.path().to_str().unwrap();
     let taken = port.to_string();
@@ -180,7 +180,7 @@ fn a_node_whose_log_is_damaged_is_repaired() {
 /// Flips a bit in an entry that was acknowledged long ago.
 fn damage_the_first_segment(log: &std::path::Path) {
     let mut segments: Vec<_> =
-        fs::read_dir(log).into_iter().flatten().flatten().map(|it| it.path()).collect();
+        fs::read_dir(log).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     segments.sort();
     let mut bytes = fs::read(&segments[0]).expect("a segment can be read");
     let offset = bytes.windows(2).position(|two| two == b"k7").expect("the key is in the log");

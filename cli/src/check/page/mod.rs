@@ -27,7 +27,7 @@ pub(super) fn draw(recorded: &RecordedHistory, results: &ConsistencyReport) -> O
         _ => None,
     })?;
     let title = report::verdict(recorded, results);
-    Some(draw_evidence(recorded, results, &title, (results.counterexample.as_ref(), broken)))
+    Some(draw_evidence(recorded, results, &title, results.counterexample.as_ref(), broken))
 }
 
 /// The same with the evidence against a model that is weaker than linearizability; `None` if it is not violated.
@@ -38,14 +38,15 @@ pub(super) fn draw_for_model(
 ) -> Option<String> {
     let ModelResult::Violated(evidence) = results.result(model) else { return None };
     let title = format!("{} violates the model {}", recorded.name, model.name());
-    Some(draw_evidence(recorded, results, &title, (None, evidence)))
+    Some(draw_evidence(recorded, results, &title, None, evidence))
 }
 
 fn draw_evidence(
     recorded: &RecordedHistory,
     results: &ConsistencyReport,
     title: &str,
-    (counterexample, broken): (Option<&Counterexample>, &Evidence),
+    counterexample: Option<&Counterexample>,
+    broken: &Evidence,
 ) -> String {
     let title = escape(title);
     let mut page = format!(
@@ -70,9 +71,10 @@ fn introduction(recorded: &RecordedHistory, witness: &Counterexample) -> String 
     let key = escape(&describe::key(&witness.key));
     let stuck = escape(&describe::operation_with_lines(recorded, &witness.unexplained));
     let explanation = if witness.is_longest {
-        "The history before its response is linearizable; with the response it is not."
+        "The history is linearizable up to this operation's response, but not once the response is included."
     } else {
-        "Whether the history before its response is linearizable could not be decided within the limits."
+        "Whether the history before this operation's response is linearizable could not be decided within the \
+         limits."
     };
     format!(
         "<p class=\"lead\">For <b>{key}</b>, no valid order includes this operation:</p>\n\
@@ -105,7 +107,7 @@ fn prefix_table(recorded: &RecordedHistory, witness: &Counterexample) -> String 
     };
     format!(
         "<h2>The longest linearizable prefix</h2>\n<p>This order of {} explains all responses until then. \
-         The numbers are those on the timeline.</p>\n{note}<div class=\"wide\"><table>\n\
+         The numbers match the timeline.</p>\n{note}<div class=\"wide\"><table>\n\
          <thead><tr><th></th><th>Operation</th><th>Value afterwards</th></tr></thead>\n\
          <tbody>\n{rows}</tbody>\n</table></div>\n",
         report::count_noun(witness.prefix.len(), "operation"),
@@ -158,8 +160,9 @@ fn evidence_cell(recorded: &RecordedHistory, finding: &ModelResult) -> String {
                 ));
             }
             if evidence.is_shortest {
-                lines
-                    .push(String::from("<small>No smaller set of operations is evidence.</small>"));
+                lines.push(String::from(
+                    "<small>No smaller set of operations violates the model.</small>",
+                ));
             }
             lines.join("<br>")
         }

@@ -24,11 +24,11 @@ pub(super) struct StageOptions {
     /// Check only the stage with this number or name.
     #[arg(long, value_name = "STAGE", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     stage: Option<String>,
-    /// Go on after a stage that does not pass, as grading does.
+    /// Continue after a stage that does not pass, as grading does.
     #[arg(long, conflicts_with = "stage", help_heading = HEADING)]
     every_stage: bool,
     /// A classmate's bank for the last stage of pet-shop: the address at which it runs, such as 192.0.2.3:4003, or
-    /// their folder, whose program then runs with your rights.
+    /// their folder, whose program then runs with your permissions.
     #[arg(long, value_name = "FOLDER|ADDRESS", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     partner: Option<PathBuf>,
 }
@@ -41,9 +41,9 @@ impl StageOptions {
         }
         Err(command_error(translate!(
             language,
-            "--stage, --every-stage and --partner are for your folder of a project. A lab has --scene, --every-scene \
-             and --node instead.",
-            "--stage, --every-stage et --partner s'emploient dans votre dossier d'un projet. Pour un TP, utilisez \
+            "--stage, --every-stage and --partner work only in the folder of a project. For a lab, use --scene, \
+             --every-scene and --node instead.",
+            "--stage, --every-stage et --partner s'emploient dans le dossier d'un projet. Pour un TP, utilisez \
              --scene, --every-scene et --node."
         )))
     }
@@ -130,18 +130,24 @@ fn print_remaining_stages(check: &ProjectCheck, outcome: &ProjectOutcome, printe
     else {
         return;
     };
-    let current = outcome.regression.iter().flat_map(|it| &it.current).map(|(_, result)| result);
+    let current = outcome
+        .regression
+        .iter()
+        .flat_map(|regression| &regression.current)
+        .map(|(_, result)| result);
     let results = outcome.result.stage_results.iter().chain(current);
     let end = only.map_or_else(|| project.required_stages().len(), |only| only + 1);
     for index in (*first..end).filter(|index| !printed.contains(index)) {
-        let result = results.clone().find(|it| it.stage == project.stages[index].name);
-        let state = match result.map(|it| it.verdict) {
+        let result = results.clone().find(|result| result.stage == project.stages[index].name);
+        let state = match result.map(|result| result.verdict) {
             _ if outcome.is_next && index == *first => language.choose(["next", "à faire"]),
             Some(StageVerdict::Undecided) => "?",
             Some(verdict) => text::verdict(verdict == StageVerdict::Passed, *language),
             None => "-",
         };
-        let step = result.filter(|it| it.verdict != StageVerdict::Passed).and_then(|it| it.step);
+        let step = result
+            .filter(|result| result.verdict != StageVerdict::Passed)
+            .and_then(|result| result.step);
         print_stage(check, index, state, step);
     }
 }
@@ -153,7 +159,7 @@ fn tell(result: &StageResult, language: Language) -> String {
     let logs = escape_line(&logs.to_string_lossy());
     translate!(
         language,
-        "{story}\n\nThe whole logs are in {logs}",
+        "{story}\n\nThe full logs are in {logs}",
         "{story}\n\nLes journaux complets sont dans {logs}"
     )
 }
@@ -174,9 +180,9 @@ fn tell_regression(regression: &Regression, number: usize, language: Language) -
         None if regression.is_unchanged => translate!(
             language,
             "Stage {number} used to pass with the same files. Either the failure depends on timing, or this version \
-             of archipel checks more.",
+             of archipel has stricter checks.",
             "L'étape {number} était réussie avec les mêmes fichiers. Soit l'échec ne se produit que parfois, soit \
-             cette version d'archipel vérifie davantage."
+             cette version d'archipel est plus stricte."
         ),
         None => translate!(
             language,
@@ -214,7 +220,8 @@ fn conclusion(
         // The book has no Dockerfile for Go.
         let readme = folder.file("README.md");
         let is_in_readme =
-            folder.code_language().is_some_and(|it| !it.is_in_book()) && readme.is_file();
+            folder.code_language().is_some_and(|code_language| !code_language.is_in_book())
+                && readme.is_file();
         let page = if is_in_readme { readme.display().to_string() } else { page };
         let optional = offer_optional_stages(project, command, language);
         return match check.only {

@@ -112,7 +112,8 @@ impl Server {
             return Ok(file);
         }
         if !self.access.allows(&head.headers) {
-            let message = "This needs the token in the address that `archipel lab up` has printed.";
+            let message =
+                "The token is missing or wrong. Open the address that `archipel lab up` printed.";
             return Err(ApiError::new(StatusCode::UNAUTHORIZED, "unauthenticated", message));
         }
         if let Some(response) = view.history(path).or_else(|| view.demo(path)) {
@@ -158,7 +159,7 @@ impl Server {
                 named.map(|node| names.iter().position(|name| node == name)).collect();
             match side {
                 Some(side) if !side.is_empty() => Ok(system.split(&side)),
-                _ => Err(format!("`nodes` must list some of {}.", names.join(", "))),
+                _ => Err(format!("`nodes` must list one or more of {}.", names.join(", "))),
             }
         })
         .await
@@ -241,7 +242,10 @@ impl SystemView {
     /// The learner's page with the real addresses in place of the usual ones, beginning with that of the named node.
     fn own_page(&self, path: &str) -> Option<ApiResponse> {
         let Plan { folder, system, .. } = &*self.plan;
-        let name = path.strip_prefix("/own/").filter(|_| system.page == SystemPage::File)?;
+        if system.page != SystemPage::File {
+            return None;
+        }
+        let name = path.strip_prefix("/own/")?;
         let mut ports = self.page.ports.clone();
         ports.rotate_left(system.nodes.iter().position(|node| node.name == name)?);
         let mut bytes = Vec::new();
@@ -261,7 +265,7 @@ impl SystemView {
 /// In the addresses of this machine, replaces the port `first` and the next ones with `ports`.
 fn move_ports(text: &str, first: u16, ports: &[u16]) -> String {
     let replace = |part: &str| {
-        let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
+        let rest = part.trim_start_matches(|character: char| character.is_ascii_digit());
         let usual: u16 = part.strip_suffix(rest)?.parse().ok()?;
         Some(format!("{}{rest}", ports.get(usize::from(usual.checked_sub(first)?))?))
     };

@@ -74,7 +74,8 @@ impl Slot {
         number: u16,
         options: WorkOptions,
         queue: Queue,
-        (counts, progress): (Rc<TaskCounts>, Rc<Progress>),
+        counts: Rc<TaskCounts>,
+        progress: Rc<Progress>,
         stage: watch::Receiver<Stage>,
     ) -> Self {
         Self { number, options, queue, counts, progress, stage }
@@ -175,7 +176,7 @@ impl Slot {
             }
         } else if !std::ptr::eq(count, &self.counts.completed) {
             let task = body["taskId"].as_str().unwrap_or_default();
-            let error = body["error"].as_str().unwrap_or("another worker may have it now");
+            let error = body["error"].as_str().unwrap_or("another worker may have reserved it");
             self.progress.clear();
             let _ = writeln!(stderr(), "Task {task}: {}.", command::table::escape_line(error));
         }

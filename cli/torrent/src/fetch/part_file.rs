@@ -82,7 +82,10 @@ impl PartFile {
             return Err(self.foreign_file_error());
         }
         let mut pieces = BTreeSet::new();
-        for piece in (0..info.pieces()).filter(|_| self.origin != Origin::New) {
+        if self.origin == Origin::New {
+            return Ok(pieces);
+        }
+        for piece in 0..info.pieces() {
             progress.show_count(piece as usize, info.pieces() as usize, "pieces checked");
             let blocks = hashing::block_hashes(&self.file, info, piece);
             if fetch.is_piece(piece, blocks.map_err(|error| write_error(&self.path, &error))?) {
@@ -104,7 +107,8 @@ impl PartFile {
         let result = is_on_disk.and_then(|()| rename_durably(&self.path, output));
         result.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => CommandError::usage(format!(
-                "{} was created in the meantime and is not changed. The download is complete: it is {}.",
+                "{} was created in the meantime and was left unchanged. The download is complete, and is saved as \
+                 {}.",
                 output.display(),
                 self.path.display()
             )),
@@ -114,8 +118,8 @@ impl PartFile {
 
     fn foreign_file_error(&self) -> CommandError {
         CommandError::usage(format!(
-            "{} exists already, and is not a partial download of this file. Move it away, or choose another name than \
-             OUT.",
+            "{} already exists, and is not a partial download of this file. Move it away, or choose a different \
+             name for OUT.",
             self.path.display()
         ))
     }
@@ -147,7 +151,7 @@ fn rename_durably(part: &Path, output: &Path) -> io::Result<()> {
 
 fn write_error(path: &Path, error: &io::Error) -> CommandError {
     CommandError::usage(format!(
-        "{} cannot be written: {error}. Once it can, run the same command again to resume the download.",
+        "{} cannot be written: {error}. Fix the problem, and run the same command again to resume the download.",
         path.display()
     ))
 }
