@@ -134,7 +134,8 @@ pub(super) fn write_error(error: RequestError) -> Status {
 }
 
 /// The idempotency key belongs to another request. Only HTTP clients can send one.
-pub(super) const KEY_REUSED: &str = "not done: this client has already used this X-Serial (its idempotency key) for a different request";
+pub(super) const KEY_REUSED: &str =
+    "not done: another request of this client used the same X-Serial (idempotency key)";
 
 /// A read failed.
 pub(super) fn read_error(error: RequestError) -> Status {
