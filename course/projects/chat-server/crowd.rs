@@ -3,12 +3,18 @@
 use super::{history::Chat, user::User};
 use crate::stage::Step;
 
-/// The first is no valid name of a file, and a hasty repair turns it into the second.
+/// The first name is not a valid file name, and naive escaping makes it collide with the second.
 const ROOMS: [&str; 2] = ["fish/été", "fish_été"];
-/// The names, sorted, each with the index of its room.
-const WRITERS: [(&str, usize); 6] =
-    [("Ali", 0), ("Bea", 0), ("Cyd", 0), ("Dan", 0), ("Eli", 1), ("Flo", 1)];
-/// How many texts each writer posts in a round. Together they exceed a window.
+/// The writers' names in alphabetical order, each with its room.
+const WRITERS: [(&str, &str); 6] = [
+    ("Ali", ROOMS[0]),
+    ("Bea", ROOMS[0]),
+    ("Cyd", ROOMS[0]),
+    ("Dan", ROOMS[0]),
+    ("Eli", ROOMS[1]),
+    ("Flo", ROOMS[1]),
+];
+/// How many messages each writer posts in a round. The first room's total exceeds the flow-control window.
 const BURST: usize = 6;
 
 pub(super) struct Crowd<'a> {
@@ -20,7 +26,7 @@ pub(super) struct Crowd<'a> {
 }
 
 impl<'a> Crowd<'a> {
-    /// All writers join at the same time, spread over the servers.
+    /// Connects all writers, spread over the servers, and lets them join their rooms at the same time.
     pub(super) fn gather(chat: &'a Chat<'a>, node_count: usize) -> Step<Self> {
         chat.run.say(text!(
             "Six users join two new rooms, and all post at the same time.",
@@ -28,15 +34,18 @@ impl<'a> Crowd<'a> {
         ));
         let connect = |index: usize| chat.connect(WRITERS[index].0, index % node_count);
         let mut writers = (0..WRITERS.len()).map(connect).collect::<Step<Vec<_>>>()?;
+
         for (writer, (_, room)) in writers.iter_mut().zip(WRITERS) {
-            writer.send_join(ROOMS[room], 0)?;
+            writer.send_join(room, 0)?;
         }
         writers.iter_mut().try_for_each(User::expect_reply)?;
         let mut crowd = Self { chat, node_count, writers, post_count: 0 };
-        crowd.expect_presence().map(|()| crowd)
+        crowd.expect_presence()?;
+        Ok(crowd)
     }
 
-    /// In each round, a visitor resumes in the middle of the posts. His connection breaks during the next round.
+    /// Runs rounds of posts. In the middle of each round a new visitor joins, and the previous visitor's connection is
+    /// reset.
     pub(super) fn talk(&mut self, rounds: usize) -> Step {
         let mut former: Option<User<'_>> = None;
         for round in 0..rounds {
@@ -49,14 +58,19 @@ impl<'a> Crowd<'a> {
                 former.socket.reset();
             }
             self.post(BURST / 2 - 1)?;
+
             visitor.expect_reply()?;
+
+            // The visitor joined late, and gets the whole round only if the stage requires a history.
             let has_history = self.chat.has_numbers();
             for reader in self.writers.iter_mut().chain(has_history.then_some(&mut visitor)) {
                 expect_burst(self.chat, reader, first)?;
             }
             former = Some(visitor);
         }
-        former.into_iter().for_each(|visitor| visitor.socket.close());
+        if let Some(visitor) = former {
+            visitor.socket.close();
+        }
         Ok(())
     }
 
@@ -64,16 +78,25 @@ impl<'a> Crowd<'a> {
     pub(super) fn crash(&mut self, node: usize) -> Step {
         let Self { chat, post_count: first, .. } = *self;
         self.post(BURST)?;
+
+        // Kill the server only after it has begun to deliver this round.
         let witness = &mut self.writers[node];
         witness.wait_for_message(witness.name, &text_of(witness.name, first))?;
         chat.run.kill(&[node]);
-        let mut gone: Vec<_> = self.writers.extract_if(.., |it| it.node == node).collect();
+
+        // Read what the server sent before it died, because those messages must survive.
+        let mut gone: Vec<_> = self.writers.extract_if(.., |writer| writer.node == node).collect();
         for user in &mut gone {
             user.is_acknowledging = false;
             user.drain()?;
         }
-        self.writers.iter_mut().for_each(|writer| writer.may_be_refused = node == 0);
+
+        // Only n1 numbers the messages, so n2 may refuse posts while n1 is down.
+        for writer in &mut self.writers {
+            writer.may_be_refused = node == 0;
+        }
         self.expect_presence()?;
+
         chat.run.restart(&[node])?;
         if node == 0 {
             chat.run.say(text!(
@@ -82,6 +105,7 @@ impl<'a> Crowd<'a> {
             ));
             self.expect_histories(node)?;
         }
+
         for user in gone {
             self.writers.push(chat.connect(user.name, node)?.join(user.room, user.last_number)?);
         }
@@ -90,11 +114,15 @@ impl<'a> Crowd<'a> {
         self.talk(1)
     }
 
-    /// At rest, all users see who is there, and every server has the whole history.
+    /// Checks the final state: all presence lists are correct, and every server stores the whole history.
     pub(super) fn expect_agreement(mut self) -> Step {
         self.expect_presence()?;
-        let mut nodes = (0..self.node_count).filter(|_| self.chat.has_numbers());
-        nodes.try_for_each(|node| self.expect_histories(node))
+        if self.chat.has_numbers() {
+            for node in 0..self.node_count {
+                self.expect_histories(node)?;
+            }
+        }
+        Ok(())
     }
 
     fn expect_histories(&self, node: usize) -> Step {
@@ -105,9 +133,15 @@ impl<'a> Crowd<'a> {
     }
 
     fn expect_presence(&mut self) -> Step {
-        let present: Vec<_> = self.writers.iter().map(|it| (it.name, it.room)).collect();
-        for writer in self.writers.iter_mut().filter(|_| self.chat.has_presence()) {
-            let names = present.iter().filter(|it| it.1 == writer.room).map(|it| it.0);
+        if !self.chat.has_presence() {
+            return Ok(());
+        }
+
+        let present: Vec<_> =
+            self.writers.iter().map(|writer| (writer.name, writer.room)).collect();
+        for writer in &mut self.writers {
+            let names =
+                present.iter().filter(|(_, room)| *room == writer.room).map(|(name, _)| *name);
             writer.expect_users_at_rest(&names.collect::<Vec<_>>())?;
         }
         Ok(())
@@ -115,7 +149,9 @@ impl<'a> Crowd<'a> {
 
     fn post(&mut self, count: usize) -> Step {
         for index in self.post_count..self.post_count + count {
-            self.writers.iter_mut().try_for_each(|it| it.post(&text_of(it.name, index)))?;
+            for writer in &mut self.writers {
+                writer.post(&text_of(writer.name, index))?;
+            }
         }
         self.post_count += count;
         Ok(())
@@ -126,11 +162,11 @@ fn text_of(author: &str, index: usize) -> String {
     format!("{author} {}", index + 1)
 }
 
-/// A reader gets all posts of a round in its room, and those of each writer in their order.
+/// Checks that a reader receives all of a round's posts in its room, and each writer's posts in order.
 fn expect_burst(chat: &Chat<'_>, reader: &mut User<'_>, first: usize) -> Step {
     let name = reader.name;
     let room = reader.room;
-    for (author, _) in WRITERS.into_iter().filter(|it| ROOMS[it.1] == room) {
+    for (author, _) in WRITERS.into_iter().filter(|(_, own_room)| *own_room == room) {
         let find = |index| reader.wait_for_message(author, &text_of(author, index));
         let positions = (first..first + BURST).map(find).collect::<Step<Vec<_>>>()?;
         chat.run.ensure(

@@ -1,16 +1,17 @@
-//! The check of pings: a silent user must disappear, and a quiet one must stay.
+//! Tests heartbeats: a user who stops answering pings must be disconnected, and a user who is merely idle must stay.
 
 use std::time::{Duration, Instant};
 
 use super::{ROOM, history::Chat, user::User};
 use crate::stage::{Node, StageRun, Step};
 
-/// The time that a server gets to close a connection, after the ping and the wait for its pong.
+/// How many seconds a server gets to close a connection after a ping has timed out.
 const CLOSING_S: u64 = 4;
 
-/// The users who go silent are on the last server.
+/// Tests heartbeats on `node_count` servers. The users who stop answering connect to the last server.
 pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
-    // On a busy machine a pong may come too late for a short interval. The fair clock then lags behind.
+    // On a busy machine, a pong can miss the short interval. If the fair clock shows such load, the test is repeated
+    // with a longer interval.
     for interval_s in [1, 4] {
         let server = Node::new().env("PING_INTERVAL", interval_s.to_string());
         let chat = Chat::start(run, 3, &[server.clone(), server.down()][..node_count])?;
@@ -19,10 +20,12 @@ pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
             "The check starts afresh, with PING_INTERVAL={interval_s}.",
             "La vérification repart de zéro, avec PING_INTERVAL={interval_s}."
         ));
+
         let began = Instant::now();
         let fair_began = run.fair_time();
         let result = play(&chat, node_count - 1, interval_s);
         let was_busy = began.elapsed() > run.fair_time() - fair_began + Duration::from_millis(300);
+
         match result {
             Ok(None) => break,
             Ok(Some(name)) => {
@@ -40,7 +43,7 @@ pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
     Ok(())
 }
 
-/// Returns the name of a silent user who has stayed.
+/// Lets two users stop answering pings. Returns the name of a user whom the server failed to remove, if any.
 fn play<'a>(chat: &'a Chat<'a>, node: usize, interval_s: u64) -> Step<Option<&'static str>> {
     let run = chat.run;
     let interval = Duration::from_secs(interval_s);
@@ -48,29 +51,35 @@ fn play<'a>(chat: &'a Chat<'a>, node: usize, interval_s: u64) -> Step<Option<&'s
     for (name, node) in [("Ada", 0), ("Cyd", node), ("Eve", node), ("Bob", node)] {
         users.push(chat.enter(name, node, ROOM)?);
     }
-    users.iter_mut().for_each(|user| user.is_acknowledging = false);
+    for user in &mut users {
+        user.is_acknowledging = false;
+    }
     users[0].expect_users(&["Ada", "Bob", "Cyd", "Eve"])?;
+
     // Bob answers no ping at all, and Eve only the first few.
     for name in ["Bob", "Eve"] {
         let mut silent = users.pop().expect("these two have joined last");
         run.say(text!(
-            "{name} loses the Wi-Fi: the connection stays open, but no ping is answered. The others answer all of \
-             them.",
+            "{name} loses Wi-Fi: the connection stays open, but pings go unanswered. The other users answer every \
+             ping.",
             "{name} perd le Wi-Fi : sa connexion reste ouverte, mais les pings restent sans réponse. Les autres \
              répondent à chacun."
         ));
+
         let end = run.fair_time() + 2 * interval + Duration::from_secs(CLOSING_S);
         let reason = text!("{name} is still present.", "{name} figure toujours dans `presence`.");
         let mut next_post = Duration::ZERO;
         let has_left = run.wait_for(3 * interval_s + CLOSING_S, reason, || {
             let is_last = run.fair_time() >= end;
             answer_pings(run, &mut users)?;
-            // What a server sends to a client is no sign of life. These posts fit into a window.
+            // Keep sending to Eve, because a server must not count its own messages as a sign of life. These posts fit
+            // into her flow-control window.
             if name == "Eve" && run.fair_time() >= next_post {
                 next_post = run.fair_time() + interval / 2;
                 users[0].post("Eve?")?;
             }
-            let is_absent = users[0].users.iter().all(|it| it != name);
+
+            let is_absent = users[0].users.iter().all(|user| user != name);
             if is_absent {
                 silent.drain()?;
             }
@@ -81,21 +90,23 @@ fn play<'a>(chat: &'a Chat<'a>, node: usize, interval_s: u64) -> Step<Option<&'s
             return Ok(Some(name));
         }
     }
+
     users[0].expect_users(&["Ada", "Cyd"])?;
     users[1].post("Bob?")?;
     users[0].wait_for_message("Cyd", "Bob?").map(|_| None)
 }
 
 fn answer_pings(run: &StageRun<'_>, users: &mut [User<'_>]) -> Step {
-    users.iter_mut().try_for_each(|user| {
+    for user in users {
         let name = user.name;
         user.drain()?;
         run.ensure(
             !user.socket.is_closed(),
             text!(
-                "The server has disconnected {name}, who was only quiet and answered each ping.",
+                "The server has disconnected {name}, who posted nothing but answered every ping.",
                 "Le serveur a déconnecté {name}, qui n'écrivait rien mais répondait à chaque ping."
             ),
-        )
-    })
+        )?;
+    }
+    Ok(())
 }

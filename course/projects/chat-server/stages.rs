@@ -1,7 +1,8 @@
-//! The stages of the chat. They only use what clients see, so the protocol between the two servers is free.
+//! The stages of the chat. They rely only on what clients see, so learners may choose their own protocol between the
+//! two servers.
 //!
-//! A stage plays a script, which gives the best advice, and then a [`Crowd`] under the stage's faults. All along,
-//! [`Chat`] judges every event by the guarantees so far.
+//! Each stage first runs a fixed script, whose failures are easy to explain, and then a [`Crowd`] of concurrent users.
+//! Throughout, [`Chat`] checks every event against the guarantees of this stage and the earlier stages.
 
 mod crowd;
 mod heartbeat;
@@ -36,14 +37,14 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("crashes", two_servers::crashes),
 ];
 
-/// The room in which most scripts play.
+/// The room that most scripts use.
 const ROOM: &str = "cats";
-/// Its name begins with that of the first.
+/// A room whose name begins with [`ROOM`], which exposes programs that match rooms by prefix.
 const OTHER_ROOM: &str = "cats-and-dogs";
-/// It has what a home-made file format or a hasty clean-up would damage.
+/// A text that a naive file format, trimming or HTML escaping would corrupt.
 const ODD_TEXT: &str = " Café\n\"Félix\" <b>|;,:\t\\n\u{2028}🐈 ";
 
-/// A user answers pings only while it reads, so they are rare unless a stage is about them.
+/// Returns a server that practically never pings, because the simulated users answer pings only while they read.
 fn server() -> Node {
     Node::new().env("PING_INTERVAL", "3600")
 }
@@ -57,30 +58,39 @@ fn websocket(run: &StageRun<'_>) -> Step {
 
 fn rooms(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 2, &[server()])?;
+
+    // Max never joins a room, and so must receive no messages.
     let mut undecided = chat.connect("Max", 0)?;
     let mut bob = chat.enter("Bob", 0, ROOM)?;
     let mut ada = chat.enter("Ada", 0, ROOM)?;
     let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
+
     run.say(text!(
         "Ada opens two more windows: one in her room, and one in Eve's.",
         "Ada ouvre deux autres fenêtres : une dans son salon, et une dans celui d'Eve."
     ));
     let mut window = chat.enter("Ada", 0, ROOM)?;
     let mut elsewhere = chat.enter("Ada", 0, OTHER_ROOM)?;
+
     ada.say("Miaou")?;
     bob.expect_messages(&ada.messages)?;
     eve.say("Woof")?;
     elsewhere.expect_messages(&eve.messages)?;
+
     bob.expect_no_reply(&json!({"type": "dance", "text": "Tango"}))?;
     bob.say(ODD_TEXT)?;
     ada.expect_messages(&bob.messages)?;
     window.expect_messages(&bob.messages)?;
+
     undecided.drain()?;
     undecided.socket.close();
     window.socket.close();
     bob.socket.reset();
+
+    // Closed connections must not disturb the room, and a repeated text is a new message.
     ada.say("Bob?")?;
     ada.say("Bob?")?;
+
     Crowd::gather(&chat, 1)?.talk(3)
 }
 
@@ -91,11 +101,13 @@ fn presence(run: &StageRun<'_>) -> Step {
     ada.expect_users(&["Ada"])?;
     let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
     eve.expect_users(&["Eve"])?;
+
     let mut bob = chat.enter("Bob", 0, ROOM)?;
     bob.expect_users(&["Ada", "Bob"])?;
     ada.expect_users(&["Ada", "Bob"])?;
     let elsewhere = chat.enter("Bob", 0, OTHER_ROOM)?;
     eve.expect_users(&["Bob", "Eve"])?;
+
     switch_windows(&chat, &mut ada, bob, 0)?.socket.reset();
     ada.expect_users_at_rest(&["Ada"])?;
     eve.expect_users_at_rest(&["Bob", "Eve"])?;
@@ -105,13 +117,15 @@ fn presence(run: &StageRun<'_>) -> Step {
     chat.enter("Bob", 0, OTHER_ROOM)?.expect_users(&["Bob"])?;
     undecided.drain()?;
     ada.expect_users_at_rest(&["Ada"])?;
+
     let mut crowd = Crowd::gather(&chat, 1)?;
     crowd.talk(3)?;
     crowd.expect_agreement()?;
     heartbeat::check(run, 1)
 }
 
-/// Ada must see Bob all the time. Returns the window that he keeps, which is on this node.
+/// Lets Bob open and close browser windows, and checks that Ada sees him throughout. Returns his remaining window,
+/// which is connected to `node`.
 fn switch_windows<'a>(
     chat: &'a Chat<'a>,
     ada: &mut User<'_>,
@@ -126,6 +140,7 @@ fn switch_windows<'a>(
     ada.stays = Some("Bob");
     let mut window = chat.enter("Bob", node, ROOM)?;
     window.expect_users(&["Ada", "Bob"])?;
+
     // Once Ada sees Zoé, her server has also heard of Bob's new window.
     let zoe = chat.enter("Zoé", node, ROOM)?;
     ada.expect_users(&["Ada", "Bob", "Zoé"])?;
@@ -133,9 +148,11 @@ fn switch_windows<'a>(
     bob.socket.close();
     last.socket.close();
     zoe.socket.close();
+
     ada.expect_users_at_rest(&["Ada", "Bob"])?;
     ada.stays = None;
-    window.expect_users_at_rest(&["Ada", "Bob"]).map(|()| window)
+    window.expect_users_at_rest(&["Ada", "Bob"])?;
+    Ok(window)
 }
 
 fn resume(run: &StageRun<'_>) -> Step {
@@ -143,6 +160,7 @@ fn resume(run: &StageRun<'_>) -> Step {
     let files = file_stamps(&run.data(0));
     let mut ada = chat.enter("Ada", 0, ROOM)?;
     let mut bob = chat.enter("Bob", 0, ROOM)?;
+
     ada.say("A1")?;
     bob.expect_messages(&ada.messages)?;
     bob.socket.reset();
@@ -152,9 +170,10 @@ fn resume(run: &StageRun<'_>) -> Step {
     eve.socket.close();
     ada.say("A2")?;
     ada.say(ODD_TEXT)?;
+
     run.say(text!(
-        "Bob, who has message 1, comes back while Ada keeps writing.",
-        "Bob, qui a le message 1, revient pendant qu'Ada continue d'écrire."
+        "Bob, who has received message 1, comes back while Ada keeps writing.",
+        "Bob, qui a reçu le message 1, revient pendant qu'Ada continue d'écrire."
     ));
     let bob = chat.connect("Bob", 0)?;
     ada.post("A4")?;
@@ -164,12 +183,15 @@ fn resume(run: &StageRun<'_>) -> Step {
     bob.expect_messages(&ada.messages[1..])?;
     chat.connect("Max", 0)?.join(ROOM, 5)?.say("M6")?;
     chat.enter("Ada", 0, ROOM)?.expect_messages(&chat.messages(ROOM))?;
+
     run.say(text!(
         "Zoé enters the room that Eve has left empty.",
         "Zoé entre dans le salon qu'Eve a laissé vide."
     ));
     chat.expect_history(0, OTHER_ROOM)?;
-    // A program that copies its history into the file while it reads it is only wrong at the second restart.
+
+    // Restart twice: if a program appends its history to the file again while loading it, only the second restart shows
+    // the duplicates.
     for text in ["Z1", "Z2"] {
         run.kill(&[0]);
         expect_saved(run, 0, &files)?;
@@ -178,6 +200,7 @@ fn resume(run: &StageRun<'_>) -> Step {
             chat.expect_history(0, room)?.say(text)?;
         }
     }
+
     let mut crowd = Crowd::gather(&chat, 1)?;
     crowd.talk(11)?;
     crowd.crash(0)?;
@@ -185,18 +208,20 @@ fn resume(run: &StageRun<'_>) -> Step {
     run.as_advice_on_power_cuts(|| survive_power_cut(run))
 }
 
-/// The second message is only received if the server sends it before its flush has returned.
+/// Cuts the power while a flush is stalled. A server that delivers a message before flushing it loses that message.
 fn survive_power_cut(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 4, &[server().down()])?;
     run.observe_disks()?;
     run.restart(&[0])?;
     let mut ada = chat.enter("Ada", 0, ROOM)?;
     ada.say("A1")?;
+
     run.cut_power(0, || {
         ada.post("A2")?;
         run.let_run(Duration::from_millis(300))?;
         ada.drain()
     })?;
+
     run.restart(&[0])?;
     chat.expect_history(0, ROOM).map(drop)
 }
@@ -215,14 +240,14 @@ fn file_stamps(path: &Path) -> FileStamps {
     }
 }
 
-/// A server that has sent messages must have changed its files.
+/// Checks that a server's data folder has changed since `before`.
 fn expect_saved(run: &StageRun<'_>, node: usize, before: &FileStamps) -> Step {
     let name = node_name(node);
     run.ensure(
         file_stamps(&run.data(node)) != *before,
         text!(
-            "{name} has sent messages, but has written nothing into the folder that its variable DATA names. Save \
-             each message there before you send it.",
+            "{name} has sent messages, but has written nothing to the folder given by the environment variable DATA. \
+             Save each message there before you send it.",
             "{name} a envoyé des messages, mais n'a rien écrit dans le dossier que désigne sa variable DATA. \
              Enregistrez-y chaque message avant de l'envoyer."
         ),
@@ -232,6 +257,7 @@ fn expect_saved(run: &StageRun<'_>, node: usize, before: &FileStamps) -> Step {
 fn slow_reader(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 5, &[server()])?;
     let (mut ada, mut bob) = fill_window(&chat, 0)?;
+
     run.say(text!(
         "Bob stops reading his socket. Ada posts 16 messages of 400 kB, which fill his connection, and 120 short ones.",
         "Bob ne lit plus son socket. Ada publie 16 messages de 400 ko, qui saturent la connexion de Bob, puis 120 \
@@ -242,6 +268,7 @@ fn slow_reader(run: &StageRun<'_>) -> Step {
     let mut zoe = chat.connect("Zoé", 0)?.join(bob.room, ada.last_number)?;
     zoe.expect_users(&["Ada", "Bob", "Zoé"])?;
     run.briefly(|| (1..=120).try_for_each(|number| ada.say(&format!("S{number}"))))?;
+
     let mut crowd = Crowd::gather(&chat, 1)?;
     crowd.talk(3)?;
     run.say(text!("Bob reads again.", "Bob se remet à lire."));
@@ -249,7 +276,8 @@ fn slow_reader(run: &StageRun<'_>) -> Step {
     crowd.expect_agreement()
 }
 
-/// Ada writes on n1, and Bob acknowledges late on this node. Returns both, once he has caught up.
+/// Tests flow control: Ada posts on n1, while Bob, on `node`, delays his acknowledgements. Returns both users once Bob
+/// has caught up.
 fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)> {
     let run = chat.run;
     let room = "turtles";
@@ -257,6 +285,7 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
     let mut ada = chat.enter("Ada", 0, room)?;
     ada.expect_users(&["Ada", "Bob"])?;
     bob.is_acknowledging = false;
+
     run.say(text!(
         "Ada posts 45 messages and acknowledges each. Bob acknowledges none.",
         "Ada publie 45 messages et accuse réception de chacun. Bob n'envoie aucun accusé de réception."
@@ -265,10 +294,13 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
     expect_full_window(chat, &mut bob, 0)?;
     bob.acknowledge(3)?;
     expect_full_window(chat, &mut bob, 3)?;
+
+    // A repeated acknowledgement must not advance the window.
     bob.expect_no_reply(&json!({"type": "ack", "number": 3}))?;
+
     run.say(text!(
-        "Bob's window is full. He can still post, and see who comes.",
-        "La fenêtre de Bob est pleine. Il peut toujours écrire, et voir qui arrive."
+        "Bob's flow-control window is full. He must still be able to post, and to see who joins.",
+        "La fenêtre de Bob est pleine. Il doit toujours pouvoir écrire, et voir qui arrive."
     ));
     bob.post("B46")?;
     ada.wait_for_message("Bob", "B46")?;
@@ -278,9 +310,10 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
     bob.expect_users(&["Ada", "Bob", "Eve"])?;
     expect_full_window(chat, &mut eve, 22)?;
     eve.socket.close();
+
     run.say(text!(
-        "Bob reads everything on a second connection. That does not move the window of the first.",
-        "Bob lit tout sur une seconde connexion. Cela ne déplace pas la fenêtre de la première."
+        "Bob reads everything on a second connection. This must not advance the window of his first connection.",
+        "Bob lit tout sur une seconde connexion. Cela ne doit pas faire avancer la fenêtre de la première."
     ));
     let mut second = chat.enter("Bob", node, room)?;
     run.briefly(|| second.expect_messages(&ada.messages))?;
@@ -289,6 +322,7 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
     second.socket.close();
     bob.acknowledge(10)?;
     expect_full_window(chat, &mut bob, 10)?;
+
     run.say(text!(
         "From now on, Bob acknowledges each message.",
         "Désormais, Bob accuse réception de chaque message."
@@ -299,18 +333,20 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
     Ok((ada, bob))
 }
 
-/// A user must be sent as many messages as the window holds, and no more.
+/// Checks that a user receives exactly as many messages as the flow-control window allows.
 fn expect_full_window(chat: &Chat<'_>, user: &mut User<'_>, acknowledged: u64) -> Step {
     let run = chat.run;
     let name = user.name;
     let limit = acknowledged + WINDOW;
     let window = text!(
-        "The window of {name} counts from {acknowledged}, so it ends at message {limit}.",
+        "{name}'s flow-control window starts after message {acknowledged}, so it ends at message {limit}.",
         "Pour {name}, la fenêtre part de {acknowledged} : elle s'arrête donc au message {limit}."
     );
     run.say(window.clone());
     run.briefly(|| user.wait_for_message("Ada", &format!("A{limit}")))
         .map_err(|stop| stop.advise(&window))?;
+
+    // Give the server time to send too much.
     run.let_run(Duration::from_millis(100))?;
     user.drain()
 }

@@ -16,20 +16,21 @@ use super::{
 };
 use crate::stage::{StageRun, Step};
 
-/// With it, messages between the servers cross each other.
+/// A link delay that makes the servers' messages cross in flight.
 const DELAY: Duration = Duration::from_millis(25);
-/// Long enough for a pause that doubles after each attempt to become too long.
+/// How long n1 stays down. This is long enough for an uncapped exponential backoff to exceed [`RETRY_S`].
 const OUTAGE: Duration = Duration::from_millis(6800);
-/// The outage ends with this period, in which the attempts to connect get no response, and are counted.
+/// How long n2's connection attempts are counted, without being answered, at the end of the outage.
 const COUNTING_TIME: Duration = Duration::from_millis(1200);
-/// A program may also try on a timer, without waiting for the result. Only a shorter interval than this fails.
+/// The shortest average interval between connection attempts that passes. A correct program may retry on a timer,
+/// without waiting for the previous attempt.
 const ATTEMPT_INTERVAL_MIN: Duration = Duration::from_millis(40);
-/// No listen backlog needs to be read further than this.
+/// Counting stops at this many connection attempts.
 const COUNTED_MAX: usize = 1000;
-/// The page allows one second between two attempts to connect.
+/// How many seconds may pass between connection attempts: the one second in the instructions, plus a margin.
 const RETRY_S: u64 = 2;
 
-/// Once Ada and Bob see each other, their servers are connected.
+/// Waits until Ada and Bob see each other, which shows that their servers are connected.
 fn meet(ada: &mut User<'_>, bob: &mut User<'_>) -> Step {
     ada.expect_users(&["Ada", "Bob"])?;
     bob.expect_users(&["Ada", "Bob"])
@@ -52,11 +53,15 @@ pub(super) fn second_server(run: &StageRun<'_>) -> Step {
         "n2 ne se connecte pas à n1, dont l'adresse est dans la variable PEERS."
     );
     run.wait_until(5, failure.clone(), || Ok(traffic(run) > 0))?;
-    // Before step 4, nothing tells a client that the servers have finished greeting each other.
+
+    // Wait for the servers' handshake. Shared presence shows that it is complete, but is not required before step 4, so
+    // the wait also ends after three seconds.
     let end = run.fair_time() + Duration::from_secs(3);
     run.wait_until(5, failure, || {
-        ada.drain().and_then(|()| bob.drain())?;
-        Ok((ada.users.len(), bob.users.len()) == (2, 2) || run.fair_time() >= end)
+        ada.drain()?;
+        bob.drain()?;
+        let see_each_other = ada.users.len() == 2 && bob.users.len() == 2;
+        Ok(see_each_other || run.fair_time() >= end)
     })?;
 
     run.step(2);
@@ -87,6 +92,7 @@ pub(super) fn second_server(run: &StageRun<'_>) -> Step {
     guest.expect_users(&["Max", "Zoé"])?;
     eve.socket.close();
     zoe.expect_users_at_rest(&["Zoé"])?;
+
     let bob = switch_windows(&chat, &mut ada, bob, 0)?;
     switch_windows(&chat, &mut ada, bob, 1)?.socket.close();
     ada.expect_users_at_rest(&["Ada"])?;
@@ -103,12 +109,14 @@ pub(super) fn second_server(run: &StageRun<'_>) -> Step {
     heartbeat::check(run, 2)
 }
 
-/// A user moves to n2 with an `after` that n2 has not reached yet.
+/// Checks that a user can resume on n2 after a message that n2 itself has not received yet.
 fn overtake<'a>(chat: &'a Chat<'a>, ada: &mut User<'_>) -> Step {
     chat.run.slow_down(1, 12 * DELAY);
     chat.run.say(text!(
-        "Ada moves to n2 with a message that is still on its way there. She must not get it again.",
-        "Ada passe sur n2 avec un message qui est encore en route vers lui. Elle ne doit pas le recevoir de nouveau."
+        "Ada moves to n2 after receiving a message that has not reached n2 yet. She must not receive that message \
+         again.",
+        "Ada passe sur n2 après avoir reçu un message que n2 n'a pas encore. Elle ne doit pas le recevoir de \
+         nouveau."
     ));
     let moved = chat.connect("Ada", 1)?;
     ada.say("A3")?;
@@ -123,6 +131,7 @@ pub(super) fn crashes(run: &StageRun<'_>) -> Step {
     run.restart(&[1])?;
     let mut bob = lose_follower(&chat)?;
     lose_sequencer(&chat, &mut bob)?;
+
     let mut crowd = Crowd::gather(&chat, 2)?;
     run.slow_down(1, DELAY);
     crowd.talk(1)?;
@@ -132,7 +141,7 @@ pub(super) fn crashes(run: &StageRun<'_>) -> Step {
     lose_both(&chat)
 }
 
-/// Returns Bob, who is on n2 again.
+/// Kills and restarts n2, and checks that it catches up. Returns Bob, reconnected to n2.
 fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
     let run = chat.run;
     let mut ada = chat.enter("Ada", 0, ROOM)?;
@@ -144,10 +153,12 @@ fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
     bob.expect_messages(&ada.messages)?;
     bob.say("B1")?;
     ada.expect_messages(&bob.messages)?;
+
     run.kill(&[1]);
     expect_saved(run, 1, &files)?;
     ada.expect_users(&["Ada"])?;
     chat.enter("Eve", 0, "mice")?.expect_users(&["Eve"])?;
+
     run.say(text!(
         "Ada posts 120 messages of 10 kB, and Eve one in a new room. Ada keeps writing while n2 catches up.",
         "Ada publie 120 messages de 10 ko, et Eve un autre dans un nouveau salon. Ada continue pendant que n2 \
@@ -156,6 +167,7 @@ fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
     let padding = "z".repeat(10_000);
     run.briefly(|| (2..122).try_for_each(|number| ada.say(&format!("A{number} {padding}"))))?;
     chat.enter("Eve", 0, OTHER_ROOM)?.say("Woof")?;
+
     run.slow_down(1, DELAY);
     run.restart(&[1])?;
     let mut bob = chat.connect("Bob", 1)?.join(ROOM, 2)?;
@@ -164,6 +176,7 @@ fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
         run.sleep(DELAY / 5);
     }
     run.heal();
+
     let advice = text!(
         "After its restart, n2 must catch up in every room, with each missed message once and in order.",
         "Après son redémarrage, n2 doit rattraper son retard dans tous les salons, avec chaque message manqué une \
@@ -172,16 +185,20 @@ fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
     bob.expect_messages(&ada.messages[2..])
         .and_then(|()| chat.expect_history(1, OTHER_ROOM))
         .map_err(|stop| stop.advise(&advice))?;
+
     meet(&mut ada, &mut bob)?;
     ada.socket.close();
-    bob.expect_users_at_rest(&["Bob"]).map(|()| bob)
+    bob.expect_users_at_rest(&["Bob"])?;
+    Ok(bob)
 }
 
+/// Kills n1, which numbers the messages. Checks that n2 stays readable, refuses posts and reconnects.
 fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
     let run = chat.run;
     let _eve = chat.enter("Eve", 0, OTHER_ROOM)?;
     let mut ada = chat.connect("Ada", 0)?.join(ROOM, bob.last_number)?;
     meet(&mut ada, bob)?;
+
     run.kill(&[0]);
     bob.expect_users(&["Bob"])?;
     run.say(text!(
@@ -194,9 +211,11 @@ fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
     expect_prompt_replies(run, &mut zoe)?;
     bob.expect_users(&["Bob", "Zoé"])?;
     zoe.socket.close();
+
     run.sleep(OUTAGE);
     require_one_attempt_at_a_time(run)?;
     stand_in_for_sequencer(run)?;
+
     run.restart(&[0])?;
     let mut ada = chat.connect("Ada", 0)?.join(ROOM, bob.last_number)?;
     meet(&mut ada, bob)?;
@@ -204,7 +223,7 @@ fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
     ada.wait_for_message("Bob", "B2").map(drop)
 }
 
-/// A server that sleeps between its attempts to connect makes most requests wait.
+/// Checks that n2 stays responsive. A blocking sleep between connection attempts would delay most requests.
 fn expect_prompt_replies(run: &StageRun<'_>, user: &mut User<'_>) -> Step {
     let began = run.fair_time();
     for number in 2..=60 {
@@ -223,29 +242,29 @@ fn expect_prompt_replies(run: &StageRun<'_>, user: &mut User<'_>) -> Step {
 }
 
 fn listen_as_sequencer(run: &StageRun<'_>) -> Step<TcpListener> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, run.port(0)));
-    listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(
-        |error| {
-            run.undecided(text!(
-                "The check cannot open a port: {error}",
-                "La vérification ne peut pas ouvrir de port : {error}"
-            ))
-        },
-    )
+    let cannot_listen = |error| {
+        run.undecided(text!(
+            "The check cannot open a port: {error}",
+            "La vérification ne peut pas ouvrir de port : {error}"
+        ))
+    };
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, run.port(0))).map_err(cannot_listen)?;
+    listener.set_nonblocking(true).map_err(cannot_listen)?;
+    Ok(listener)
 }
 
-/// A program that retries twice for each failure doubles its attempts throughout an outage.
+/// Checks that n2's connection attempts have not multiplied, as they do if each failure triggers two retries.
 fn require_one_attempt_at_a_time(run: &StageRun<'_>) -> Step {
     let began = Instant::now();
     let listener = listen_as_sequencer(run)?;
     run.sleep(COUNTING_TIME);
-    // They stay open while they are counted, or a correct program would replace them.
+    // Keep the connections open while counting them, or a correct program would open new ones.
     let attempts: Vec<_> = listener.incoming().map_while(Result::ok).take(COUNTED_MAX).collect();
     let count = attempts.len();
     let failure = text!(
         "n2 has opened {count} connections to n1 at the same time, after n1 was down for a few seconds. Start only \
-         one new attempt when one fails. In Node, a failed connection emits both `error` and `close`, so reconnect \
-         only on `close`.",
+         one new attempt after a failed attempt. In Node, a failed connection emits both `error` and `close`, so \
+         reconnect only on `close`.",
         "n2 a ouvert {count} connexions vers n1 en même temps, après quelques secondes de panne de n1. Ne lancez \
          qu'une seule nouvelle tentative après un échec. Avec Node, une connexion qui échoue émet à la fois `error` \
          et `close` : ne vous reconnectez donc que sur `close`."
@@ -256,7 +275,7 @@ fn require_one_attempt_at_a_time(run: &StageRun<'_>) -> Step {
     )
 }
 
-/// Listens on the port of n1, which is down, to time the attempts of n2. One of them succeeds, and ends as at Ctrl-C.
+/// Listens on the port of n1, which is down, and checks that n2 keeps reconnecting, even after a graceful close.
 fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
     let listener = listen_as_sequencer(run)?;
     let failure = text!(
@@ -265,14 +284,16 @@ fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
         "n2 n'a pas essayé de se connecter à n1 depuis {RETRY_S} secondes. Il doit essayer au moins une fois par \
          seconde, si longue que soit la panne, et même après une connexion qui s'est terminée sans erreur."
     );
+
     let next_attempt = || run.wait_for(RETRY_S, failure.clone(), || Ok(listener.accept().ok()));
     drop(next_attempt()?);
     let (stream, _) = next_attempt()?;
     run.say(text!(
-        "n1 comes back for a moment, and closes the connection without an error, as it does at Ctrl+C",
+        "n1 comes back for a moment, and closes the connection without an error, as it would after Ctrl+C",
         "n1 revient un instant, et ferme la connexion sans erreur, comme après Ctrl+C"
     ));
-    // If one of these calls fails, the connection merely ends like the one before.
+
+    // Errors can be ignored: the connection then ends abruptly, and n2 must still reconnect.
     let _ = stream.set_nonblocking(false);
     let _ = stream.set_read_timeout(Some(Duration::from_secs(1)));
     if let Ok(mut socket) = tungstenite::accept(stream) {
@@ -283,14 +304,16 @@ fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
     next_attempt().map(drop)
 }
 
+/// Kills both servers, and restarts n2 before n1.
 fn lose_both<'a>(chat: &'a Chat<'a>) -> Step {
     let run = chat.run;
     run.kill(&[0, 1]);
-    // A proxy would accept the connections that the port of a dead server refuses.
+    // Bypass the proxy, which would accept the connections that a dead server refuses.
     run.set_env(1, "PEERS", &format!("n1=127.0.0.1:{}", run.port(0)));
     run.restart(&[1])?;
     let mut bob = chat.enter("Bob", 1, ROOM)?;
     bob.expect_unavailable("B3")?;
+
     run.restart(&[0])?;
     let mut ada = chat.enter("Ada", 0, ROOM)?;
     meet(&mut ada, &mut bob)?;

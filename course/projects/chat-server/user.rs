@@ -1,4 +1,4 @@
-//! A user of the chat, as the check plays one. It judges each event that it reads, and acknowledges messages.
+//! [`User`]: a simulated chat client, which validates each event that it reads and acknowledges messages.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use crate::stage::{Step, WebSocket};
 
 /// How many messages a client may be sent beyond the last one that it has acknowledged.
 pub(super) const WINDOW: u64 = 20;
-/// How long a user waits for an event while only others arrive.
+/// How long a user waits for an expected event while unrelated events keep arriving.
 const WAIT_MAX: Duration = Duration::from_secs(5);
-/// A user who waits for nothing in particular reads until a silence of this length, and at most so many events.
+/// [`User::drain`] stops after a silence of this length, or after [`EVENTS_MAX`] events.
 const SILENCE: Duration = Duration::from_millis(60);
 const EVENTS_MAX: usize = 200;
 
@@ -22,23 +22,24 @@ pub(super) struct User<'a> {
     chat: &'a Chat<'a>,
     pub(super) name: &'static str,
     pub(super) node: usize,
-    /// It is empty before `join`.
+    /// The user's room, or an empty string before `join`.
     pub(super) room: &'static str,
     pub(super) socket: WebSocket<'a>,
-    /// The number of the last message, and that of the last `ack`. Both begin at `after`.
+    /// The number of the last message received. It starts at the `after` of the user's `join`.
     pub(super) last_number: u64,
+    /// The number of the last message acknowledged.
     acknowledged: u64,
     pub(super) is_acknowledging: bool,
-    /// True if a crash may have hit one of its posts.
+    /// True if a server has crashed, so that this user's posts may be answered with `unavailable`.
     pub(super) may_be_refused: bool,
     pub(super) messages: Vec<Message>,
     /// The names in the last `presence`, sorted.
     pub(super) users: Vec<String>,
-    /// Somebody whom every `presence` must list.
+    /// The name of a user whom every `presence` event must list.
     pub(super) stays: Option<&'static str>,
-    /// The reply that is due.
+    /// The expected reply to the last request, until it arrives.
     awaited: Option<Value>,
-    /// True if an event of an unknown type has come.
+    /// True if an event of an unknown type has arrived.
     has_stray_event: bool,
 }
 
@@ -61,9 +62,11 @@ impl<'a> Chat<'a> {
             awaited: None,
             has_stray_event: false,
         };
+
         user.socket.send_json(&json!({"type": "hello", "name": name}))?;
         user.awaited = Some(json!({"type": "welcome", "name": name, "server": node_name(node)}));
-        user.expect_reply().map(|()| user)
+        user.expect_reply()?;
+        Ok(user)
     }
 
     /// Connects, and joins a room from its first message on.
@@ -76,23 +79,25 @@ impl<'a> Chat<'a> {
         self.connect(name, node)?.join(room, 0)
     }
 
-    /// A new user must get all that anybody has received in this room.
+    /// Connects a new user, and checks that she receives every message that anybody has received in this room.
     pub(super) fn expect_history(&'a self, node: usize, room: &'static str) -> Step<User<'a>> {
         let mut zoe = self.enter("Zoé", node, room)?;
         let advice = text!(
-            "Zoé has joined with `after` 0, so she must get the whole history, with all that others have received \
-             before.",
+            "Zoé has joined with `after` set to 0, so she must receive the whole history, including every message \
+             that other users have already received.",
             "Zoé est entrée avec `after` à 0 : elle doit donc recevoir tout l'historique, avec tout ce que d'autres \
              ont déjà reçu."
         );
-        zoe.expect_messages(&self.messages(room)).map(|()| zoe).map_err(|stop| stop.advise(&advice))
+        zoe.expect_messages(&self.messages(room)).map_err(|stop| stop.advise(&advice))?;
+        Ok(zoe)
     }
 }
 
 impl User<'_> {
     pub(super) fn join(mut self, room: &'static str, after: u64) -> Step<Self> {
         self.send_join(room, after)?;
-        self.expect_reply().map(|()| self)
+        self.expect_reply()?;
+        Ok(self)
     }
 
     /// Sends a `join`, and does not wait.
@@ -107,7 +112,10 @@ impl User<'_> {
 
     /// Sends a `post`, and does not wait.
     pub(super) fn post(&mut self, text: &str) -> Step {
-        self.chat.record_post(self.room, (self.name.to_owned(), text.to_owned()));
+        self.chat.record_post(
+            self.room,
+            Message { author: self.name.to_owned(), text: text.to_owned() },
+        );
         self.socket.send_json(&json!({"type": "post", "text": text}))
     }
 
@@ -139,6 +147,7 @@ impl User<'_> {
         self.socket.send_json(event)?;
         self.chat.run.let_run(Duration::from_millis(200))?;
         self.drain()?;
+
         self.chat.run.ensure(
             !self.has_stray_event && !self.socket.is_closed(),
             text!(
@@ -172,11 +181,12 @@ impl User<'_> {
         )
     }
 
-    /// Waits for the message with this index among those of the connection.
+    /// Waits for this connection's message at `index`, and checks its author and text.
     fn expect_message(&mut self, index: usize, author: &str, text: &str) -> Step {
         self.read_until(&self.missing_message(author, text), |user| user.messages.len() > index)?;
+
         let name = self.name;
-        let (from, received) = &self.messages[index];
+        let Message { author: from, text: received } = &self.messages[index];
         let wanted = beginning(text);
         let found = beginning(received);
         self.chat.run.ensure(
@@ -190,24 +200,28 @@ impl User<'_> {
         )
     }
 
-    /// The connection must begin with these messages.
+    /// Checks that these are the first messages received on this connection.
     pub(super) fn expect_messages(&mut self, messages: &[Message]) -> Step {
-        let mut messages = messages.iter().enumerate();
-        messages.try_for_each(|(index, (author, text))| self.expect_message(index, author, text))
+        for (index, message) in messages.iter().enumerate() {
+            self.expect_message(index, &message.author, &message.text)?;
+        }
+        Ok(())
     }
 
-    /// Waits for a message that others may precede, and returns its index.
+    /// Reads until a message with this text has arrived, and returns its index.
     pub(super) fn wait_for_message(&mut self, author: &str, text: &str) -> Step<usize> {
         loop {
-            if let Some(index) = self.messages.iter().rposition(|it| it.1 == text) {
+            if let Some(index) = self.messages.iter().rposition(|message| message.text == text) {
                 return Ok(index);
             }
             let count = self.messages.len();
-            self.read_until(&self.missing_message(author, text), |it| it.messages.len() > count)?;
+            self.read_until(&self.missing_message(author, text), |user| {
+                user.messages.len() > count
+            })?;
         }
     }
 
-    /// Waits until the last `presence` has exactly these names, which are sorted.
+    /// Waits until the latest `presence` event lists exactly `users`, which must be sorted.
     pub(super) fn expect_users(&mut self, users: &[&str]) -> Step {
         let name = self.name;
         let room = self.room;
@@ -220,18 +234,21 @@ impl User<'_> {
         );
         self.read_until(&failure, |user| user.users == users).map_err(|stop| {
             let last = json!(self.users);
-            stop.advise(&text!("The last list is {last}.", "La dernière liste est {last}."))
+            stop.advise(&text!(
+                "The last list received was {last}.",
+                "La dernière liste reçue était {last}."
+            ))
         })
     }
 
-    /// The same, and the list must not be replaced by a wrong one right afterwards.
+    /// Like [`Self::expect_users`], but also checks that no wrong list follows right afterwards.
     pub(super) fn expect_users_at_rest(&mut self, users: &[&str]) -> Step {
         self.expect_users(users)?;
         self.drain()?;
         self.expect_users(users)
     }
 
-    /// Reads and judges the events that come without a pause.
+    /// Reads and validates events until the server falls silent.
     pub(super) fn drain(&mut self) -> Step {
         for _ in 0..EVENTS_MAX {
             let Some(text) = self.socket.poll(SILENCE) else { break };
@@ -258,7 +275,7 @@ impl User<'_> {
         match event["type"].as_str() {
             Some("presence") if !self.chat.has_presence() => Ok(()),
             Some("unavailable") if self.may_be_refused => Ok(()),
-            // A list without anybody in it gives nothing away.
+            // An empty list reveals nothing about any room, so it is allowed before `join`.
             Some("presence") if self.room.is_empty() && event["users"] == json!([]) => Ok(()),
             Some(kind @ ("message" | "presence")) if self.room.is_empty() => Err(run.fail(text!(
                 "{name} has joined no room, and yet has received a `{kind}`.",
@@ -278,25 +295,27 @@ impl User<'_> {
         }
     }
 
-    /// A reply may have more fields than the awaited one.
+    /// Checks a reply against the expected reply. Extra fields are allowed.
     fn handle_reply(&mut self, kind: &str, event: &Value) -> Step {
         let name = self.name;
         let run = self.chat.run;
         let failure = self.missing_reply();
-        let Some(awaited) = self.awaited.take_if(|it| it["type"] == kind) else {
+        let Some(awaited) = self.awaited.take_if(|reply| reply["type"] == kind) else {
             return Err(run.fail(match kind {
                 "unavailable" => text!(
-                    "{name} has received `unavailable`. That is only for the author of a `post`, while n1 is down.",
+                    "{name} has received `unavailable`. That reply is only for the author of a `post`, while n1 is \
+                     down.",
                     "{name} a reçu `unavailable`. Cette réponse ne va qu'à l'auteur d'un `post`, quand n1 est en panne."
                 ),
                 _ => text!(
-                    "{name} has received `{kind}` without asking. A reply is sent once, and only to the client that \
-                     has asked.",
+                    "{name} has received `{kind}` without asking. A reply must be sent once, and only to the client \
+                     that has asked.",
                     "{name} a reçu `{kind}` sans avoir rien demandé. Une réponse n'est envoyée qu'une fois, et \
                      seulement au client qui l'a demandée."
                 ),
             }));
         };
+
         let mut fields = awaited.as_object().into_iter().flatten();
         run.ensure(fields.all(|(key, value)| event[key] == *value), failure)
     }
@@ -311,10 +330,11 @@ impl User<'_> {
             ))
         })?;
         self.users.sort();
-        self.chat.judge_presence((name, self.room), &self.users)?;
+        self.chat.judge_presence(name, self.room, &self.users)?;
+
         let Some(other) = self.stays else { return Ok(()) };
         run.ensure(
-            self.users.iter().any(|it| it == other),
+            self.users.iter().any(|user| user == other),
             text!(
                 "{name} has received a `presence` without {other}, who still has a window open in this room.",
                 "{name} a reçu un événement `presence` sans {other}, qui a encore une fenêtre ouverte dans ce salon."
@@ -332,8 +352,9 @@ impl User<'_> {
                 "{name} a reçu un `message` auquel il manque la chaîne `from` ou `text`."
             )));
         };
-        let message = (beginning(author), text.to_owned());
-        self.chat.judge_message((name, room), &message, &self.messages)?;
+
+        let message = Message { author: beginning(author), text: text.to_owned() };
+        self.chat.judge_message(name, room, &message, &self.messages)?;
         run.ensure(
             event["room"] == room,
             text!(
@@ -341,16 +362,23 @@ impl User<'_> {
                 "{name} a reçu un `message` dont le champ `room` manque, ou ne vaut pas \"{room}\"."
             ),
         )?;
+
         if self.chat.has_numbers() {
             self.advance_to(&event["number"])?;
-            self.chat.judge_number((name, room), &message, self.last_number)?;
+            self.chat.judge_number(name, room, &message, self.last_number)?;
         }
         self.messages.push(message);
-        // Like `page.html`, also in the early stages: a finished server must pass them too.
-        let number = event["number"].as_u64().filter(|_| self.is_acknowledging);
-        number.map_or(Ok(()), |number| run.quietly(|| self.acknowledge(number)))
+
+        // Acknowledge even in the early stages, as `page.html` does. A finished server would otherwise stall in them.
+        if self.is_acknowledging
+            && let Some(number) = event["number"].as_u64()
+        {
+            run.quietly(|| self.acknowledge(number))?;
+        }
+        Ok(())
     }
 
+    /// Checks that a message's number is the next in sequence, and within the flow-control window.
     fn advance_to(&mut self, number: &Value) -> Step {
         let name = self.name;
         let next = self.last_number + 1;
@@ -363,16 +391,16 @@ impl User<'_> {
         } else if self.chat.has_window() && number.as_u64() > Some(limit) && !self.is_acknowledging
         {
             text!(
-                "{name} was sent more than the window allows: until the next `ack` on this connection, it ends at \
-                 message {limit}.",
+                "{name} was sent more than the window allows: until the next `ack` on this connection, the window \
+                 ends at message {limit}.",
                 "{name} a reçu plus que sa fenêtre ne le permet : jusqu'au prochain `ack` sur cette connexion, elle \
                  s'arrête au message {limit}."
             )
         } else if *number != next {
             let room = self.room;
             text!(
-                "In the room \"{room}\", {name} was waiting for message {next}, and has received one whose `number` is \
-                 {number}.",
+                "In the room \"{room}\", {name} was waiting for message {next}, but received a message whose `number` \
+                 is {number}.",
                 "Dans le salon \"{room}\", {name} attendait le message {next}, et en a reçu un dont le champ `number` \
                  vaut {number}."
             )

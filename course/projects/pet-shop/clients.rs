@@ -8,7 +8,7 @@ use crate::stage::{Request, Response, StageRun, Step};
 /// The card with which a client pays, unless it chooses another.
 const CARD: &str = "7001";
 
-/// A shop or a bank, as seen by one client.
+/// A client of one shop or bank, with its card and its login token.
 #[derive(Clone)]
 pub(super) struct Client<'a> {
     pub(super) run: &'a StageRun<'a>,
@@ -17,7 +17,7 @@ pub(super) struct Client<'a> {
     pub(super) token: Option<String>,
 }
 
-/// The protocol allows any status of success.
+/// True for any 2xx status, all of which the protocol allows.
 pub(super) fn is_success(response: &Response) -> bool {
     (200..300).contains(&response.status)
 }
@@ -39,7 +39,7 @@ impl<'a> Client<'a> {
         Self { run, node, card: CARD.to_owned(), token: None }
     }
 
-    /// The same client at another node.
+    /// Returns a copy of this client that talks to another node.
     pub(super) fn at(&self, node: usize) -> Self {
         Self { node, ..self.clone() }
     }
@@ -56,6 +56,7 @@ impl<'a> Client<'a> {
         json!({"id": id, "card": self.card, "amount": amount})
     }
 
+    /// Adds the client's token to a request, if the client has logged in.
     pub(super) fn sign(&self, request: Request) -> Request {
         match &self.token {
             Some(token) => request.header("Authorization", format!("Bearer {token}")),
@@ -81,6 +82,7 @@ impl<'a> Client<'a> {
         )
     }
 
+    /// Returns the JSON body of a response, and fails unless its status is a success.
     fn body(&self, route: &str, response: &Response) -> Step<Value> {
         let name = node_name(self.node);
         let status = response.status;
@@ -94,22 +96,26 @@ impl<'a> Client<'a> {
                 "`{route}` devrait réussir avec le statut 200, mais {name} a répondu {status}."
             ),
         };
-        self.run.ensure(is_success(response), failure).map(|()| response.json())
+        self.run.ensure(is_success(response), failure)?;
+        Ok(response.json())
     }
 
     fn call(&self, request: Request) -> Step<Value> {
         self.body(&format!("{} {}", request.method, request.path), &self.send(request)?)
     }
 
-    /// A token or an id, which must fit into a header or a path.
+    /// Extracts a token or an id from a response. The value must be usable in a header or a path.
     fn identifier(&self, body: &Value, field: &str) -> Step<String> {
         let word = body[field].as_str().unwrap_or_default();
-        let is_plain = word.chars().all(|it| it.is_ascii_graphic());
+        let is_plain = word.chars().all(|character| character.is_ascii_graphic());
         let failure = text!(
-            "The response needs the field `{field}`: a string without spaces or accents.",
-            "La réponse doit avoir le champ `{field}` : une chaîne sans espaces ni accents."
+            "The response's field `{field}` is missing or invalid. It must be a non-empty string without spaces or \
+             accents.",
+            "Le champ `{field}` de la réponse est absent ou invalide. Il doit contenir une chaîne non vide, sans \
+             espaces ni accents."
         );
-        self.run.ensure(is_plain && !word.is_empty(), failure).map(|()| word.to_owned())
+        self.run.ensure(is_plain && !word.is_empty(), failure)?;
+        Ok(word.to_owned())
     }
 
     pub(super) fn purchase_id(&self, response: &Response) -> Step<String> {
@@ -132,25 +138,26 @@ impl<'a> Client<'a> {
 
     /// The entries of the catalogue with this name.
     pub(super) fn offers(&self, name: &str) -> Step<Vec<Value>> {
-        Ok(self.animals("/animals")?.into_iter().filter(|it| it["name"] == name).collect())
+        Ok(self.animals("/animals")?.into_iter().filter(|animal| animal["name"] == name).collect())
     }
 
     pub(super) fn expect_for_sale(&self, name: &str, price: u64) -> Step {
         let offers = self.offers(name)?;
         let shop = node_name(self.node);
         let found = json!(offers);
-        Err(self.run.fail(match &offers[..] {
+        let reason = match &offers[..] {
             [offer] if offer["price"] == price && offer["species"] == "turtle" => return Ok(()),
             [] => text!(
                 "{name} is for sale, but is missing from the catalogue of {shop}.",
                 "{name} est à vendre, mais ne figure pas au catalogue de {shop}."
             ),
             _ => text!(
-                "The catalogue should list {name} once, as a \"turtle\" for {price} cents, but it has {found}.",
+                "The catalogue should list {name} once, as a \"turtle\" for {price} cents, but it lists {found}.",
                 "{name} devrait figurer une seule fois au catalogue, comme \"turtle\" à {price} centimes, mais on y \
                  trouve {found}."
             ),
-        }))
+        };
+        Err(self.run.fail(reason))
     }
 
     pub(super) fn expect_taken(&self, name: &str) -> Step {
@@ -176,10 +183,11 @@ impl<'a> Client<'a> {
 
     /// Adds an animal to the catalogue and to the basket.
     pub(super) fn choose_new(&self, animal: &str, price: u64) -> Step {
-        self.add_animal(animal, price).and_then(|()| self.choose(animal))
+        self.add_animal(animal, price)?;
+        self.choose(animal)
     }
 
-    /// `expected` is sorted, and the basket may have any order.
+    /// Checks the contents of the basket, in any order. `expected` must be sorted.
     pub(super) fn expect_basket(&self, owner: &str, expected: &[&str]) -> Step {
         let mut animals = self.animals("/basket")?;
         animals.sort_by_key(Value::to_string);
@@ -200,7 +208,8 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn buy_new(&self, animal: &str, price: u64) -> Step<String> {
-        self.choose_new(animal, price).and_then(|()| self.buy())
+        self.choose_new(animal, price)?;
+        self.buy()
     }
 
     pub(super) fn status(&self, id: &str) -> Step<Value> {
@@ -226,7 +235,10 @@ impl<'a> Client<'a> {
             "L'achat reste en attente, alors que la banque est joignable. La boutique lui envoie-t-elle tous les \
              achats en attente, et note-t-elle chaque décision ?"
         );
-        self.run.wait_for(10, failure, || Ok(Some(self.status(id)?).filter(|it| it != "pending")))
+        self.run.wait_for(10, failure, || {
+            let status = self.status(id)?;
+            Ok((status != "pending").then_some(status))
+        })
     }
 
     pub(super) fn expect_outcome(&self, id: &str, expected: &str) -> Step {
@@ -261,19 +273,19 @@ impl<'a> Client<'a> {
         )
     }
 
-    /// Repeats a payment until the bank tells its decision, as a shop does.
+    /// Retries a payment, as a shop does, until the bank returns a decision.
     pub(super) fn pay(&self, payment: &Value) -> Step<Value> {
         let failure = text!(
-            "The bank does not tell its decision about this payment.",
-            "La banque ne donne pas sa décision sur ce paiement."
+            "The bank has not returned a decision on this payment, despite repeated attempts.",
+            "La banque n'a pas rendu de décision sur ce paiement, malgré plusieurs tentatives."
         );
         self.run.wait_for(10, failure, || {
             let response = self.send(payment_request(payment))?;
             if response.status >= 500 {
                 return Ok(None);
             }
-            Ok(Some(self.body("POST /payments", &response)?["status"].clone())
-                .filter(|it| it != "pending"))
+            let status = self.body("POST /payments", &response)?["status"].clone();
+            Ok((status != "pending").then_some(status))
         })
     }
 

@@ -13,25 +13,29 @@ use crate::stage::{Fault, Node, StageRun, Step, Trap};
 
 const SHOPS: [usize; 2] = [SHOP, SECOND_SHOP];
 const BANKS: [usize; 2] = [BANK, SECOND_BANK];
-/// Of a request that takes more writes, only the first ones are followed by a crash.
+/// A crash is injected after each of a request's writes, up to this many.
 const WRITES_MAX: usize = 3;
 
 pub(super) fn shared_store(run: &StageRun<'_>) -> Step {
     run.step(1);
     start(run)?;
     let advice = text!(
-        "Is the whole state in the store, and does each request read it anew and write it before the response?",
+        "Is the whole state kept in the store? Does each request read the state afresh, and write it back before \
+         responding?",
         "Tout l'état est-il dans la base ? Chaque requête le relit-elle, et l'écrit-elle avant de répondre ?"
     );
     let (ada, bank) = share_requests(run).map_err(|stop| stop.advise(&advice))?;
+
     run.step(2);
     share_purchases(&ada, &bank)?;
+
     run.step(3);
     start(run)?;
     races::compare_and_set(run)?;
+
     run.step(4);
     let advice = text!(
-        "A bank has crashed in the middle of a payment. Does it take more than one write?",
+        "A bank has crashed in the middle of a payment. Does a payment take more than one write to the store?",
         "Une banque est tombée au milieu d'un paiement. Celui-ci demande-t-il plus d'une écriture ?"
     );
     crash_bank(run).map_err(|stop| stop.advise(&advice))?;
@@ -39,18 +43,22 @@ pub(super) fn shared_store(run: &StageRun<'_>) -> Step {
     crowd::fill_baskets(run, &SHOPS, 1)?;
     crowd::share_card(run, &BANKS, 4)?;
     crowd::repeat_payments(run, &BANKS, 4)?;
+
+    // Finally, kill everything but the store while purchases are pending, and erase the local files.
     let traps = lose_responses(run);
     let books = crowd::go_shopping(run, &SHOPS)?;
     run.kill(&[SHOP, BANK, SECOND_SHOP, SECOND_BANK]);
     drop(traps);
-    [SHOP, BANK].into_iter().try_for_each(|node| run.wipe(node))?;
+    for node in [SHOP, BANK] {
+        run.wipe(node)?;
+    }
     run.restart(&[SHOP, BANK])?;
     books.expect_balanced(&[SHOP])
 }
 
 fn start(run: &StageRun<'_>) -> Step {
     let node = |name, bank| role(name).env("STORE", "{n5}").env("BANK", bank).down();
-    // With `CLUSTER` from the learner's shell, the store would write to that of the class.
+    // Clear `CLUSTER`: if it were inherited from the learner's shell, the store would write to the class's cluster.
     let store = Node::supplied("store").env("CLUSTER", "");
     let [first, second] = ["{n2}", "{n4}"];
     run.start(&[
@@ -75,11 +83,12 @@ fn lose_responses(run: &StageRun<'_>) -> [Trap; 2] {
     [0, 1].map(|index| run.trap(&[SHOPS[index]], BANKS[index], Fault::LoseResponse, PAYMENT))
 }
 
-/// Returns Ada, whose basket costs 30 cents, and a client of the bank, whose card has 900.
+/// Checks that each process sees the other's changes. Returns Ada, whose basket costs 30 cents, and a client of the
+/// bank, whose card holds 900 cents.
 fn share_requests<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, Client<'a>)> {
     run.say(text!(
-        "What one process has confirmed, the other must find in the store at its next request.",
-        "Ce qu'un processus a confirmé, l'autre doit le trouver dans la base dès sa requête suivante."
+        "Once a process has confirmed a change, the other process must see that change on its next request.",
+        "Dès qu'un processus a confirmé une modification, l'autre doit la voir à sa requête suivante."
     ));
     let bank = Client::new(run, BANK);
     bank.set_balance(1000)?;
@@ -92,6 +101,7 @@ fn share_requests<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, Client<'a>)> {
         bank.expect_balance(5000)?;
         bank.set_balance(900)?;
     }
+
     let ada = Client::new(run, SHOP).log_in("Ada")?;
     let there = ada.at(SECOND_SHOP);
     there.expect_basket("Ada", &[])?;
@@ -104,6 +114,7 @@ fn share_requests<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, Client<'a>)> {
     Ok((ada, bank))
 }
 
+/// Checks that a shop finishes the pending purchase of another shop that has crashed.
 fn share_purchases(ada: &Client<'_>, bank: &Client<'_>) -> Step {
     let run = ada.run;
     let there = ada.at(SECOND_SHOP);
@@ -115,27 +126,31 @@ fn share_purchases(ada: &Client<'_>, bank: &Client<'_>) -> Step {
     there.expect_taken("Tom II")?;
     bob.expect_refusal(bob.purchase_request(), 409)?;
     bob.at(SECOND_SHOP).expect_basket("Bob", &[])?;
+
     let failure = text!(
         "No shop calls its bank. Does `settle` read the pending purchases from the store?",
         "Aucune boutique n'appelle sa banque. `settle` lit-elle les achats en attente dans la base ?"
     );
     run.wait_until(10, failure, || Ok(traps.iter().any(|trap| trap.hit_count() > 0)))?;
-    // n1 dies in the middle of a call, which it may have marked as its own.
+
+    // Kill n1 during its call to the bank, when it may have marked the purchase as in progress.
     let held = run.trap(&[SHOP], BANK, Fault::HoldResponse, PAYMENT);
     traps[0].release();
     races::wait_briefly(run, || Ok(held.hit_count() > 0))?;
     run.kill(&[SHOP]);
     drop((traps, held));
+
     run.say(text!(
         "The banks answer again. n3 must finish the purchase that n1 has recorded.",
         "Les banques répondent de nouveau. n3 doit terminer l'achat que n1 a enregistré."
     ));
     let advice = text!(
-        "That includes the purchases of a shop that has crashed.",
-        "Cela vaut aussi pour les achats d'une boutique tombée en panne."
+        "A shop must also finish the purchases of another shop that has crashed.",
+        "Une boutique doit aussi terminer les achats d'une autre boutique tombée en panne."
     );
     there.expect_outcome(&id, "paid").map_err(|stop| stop.advise(&advice))?;
     bank.expect_balance(870)?;
+
     run.wipe(SHOP)?;
     let _unanswered = run.trap(&[SHOP], BANK, Fault::LoseResponse, PAYMENT);
     run.restart(&[SHOP])?;
@@ -147,7 +162,7 @@ fn share_purchases(ada: &Client<'_>, bank: &Client<'_>) -> Step {
     ada.expect_taken("Tom II")
 }
 
-/// Wherever a payment is interrupted, its repetition leaves the card charged once.
+/// Crashes a bank after each write of a payment, and checks that a retry leaves the card charged exactly once.
 fn crash_bank(run: &StageRun<'_>) -> Step {
     let bank = Client::new(run, BANK);
     for write in 1..=WRITES_MAX {
@@ -156,6 +171,7 @@ fn crash_bank(run: &StageRun<'_>) -> Step {
         if !crash_after_write(&bank, &payment_request(&payment), write)? {
             break;
         }
+
         run.say(text!(
             "The payment is repeated at n4. The new balance and the decision must have been written together.",
             "Le paiement est répété sur n4. Le nouveau solde et la décision doivent avoir été écrits ensemble."
@@ -167,7 +183,7 @@ fn crash_bank(run: &StageRun<'_>) -> Step {
     Ok(())
 }
 
-/// Wherever a purchase is interrupted, the animal is either for sale or paid for.
+/// Crashes a shop after each write of a purchase, and checks that the animal ends up either for sale or paid for.
 fn crash_shop(run: &StageRun<'_>) -> Step {
     for write in 1..=WRITES_MAX {
         let animal = format!("Lucky {write}");
@@ -181,6 +197,7 @@ fn crash_shop(run: &StageRun<'_>) -> Step {
         }
         run.restart(&[SHOP])?;
         run.let_run(Duration::from_millis(600))?;
+
         let failure = text!(
             "After the crash, {animal} must be either for sale and not paid for, or sold and paid for once. Reserve \
              the animals and record the purchase in one write, and call the bank only afterwards.",
@@ -189,7 +206,8 @@ fn crash_shop(run: &StageRun<'_>) -> Step {
         );
         run.wait_until(10, failure, || {
             let is_sold = eve.offers(&animal)?.is_empty();
-            Ok(bank.balance()? == if is_sold { 900 } else { 1000 })
+            let expected_balance = if is_sold { 900 } else { 1000 };
+            Ok(bank.balance()? == expected_balance)
         })?;
     }
     Ok(())

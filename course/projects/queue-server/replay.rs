@@ -11,11 +11,12 @@ enum Change {
     Put,
     Take,
     Done(usize),
-    /// All leases end.
+    /// Waits until all leases have expired.
     Expire,
 }
 
-/// A restart follows each round. Tasks are finished in each state, and a log ends with the oldest or the newest one.
+/// The changes between restarts. They finish waiting, taken and expired tasks, and vary which task the log's last
+/// record refers to.
 const ROUNDS: [&[Change]; 4] = [
     &[Put, Put, Put, Put, Take, Take, Expire, Done(2), Take, Done(1)],
     &[Put, Put, Done(4), Done(2), Done(6)],
@@ -29,9 +30,11 @@ pub(super) fn every_change_survives(run: &StageRun<'_>) -> Step {
     let mut count = 0;
     let mut done = BTreeSet::new();
     let ids = text!(
-        "After a restart, every task keeps its id, and new ids go on after the greatest one.",
-        "Après un redémarrage, chaque tâche garde son identifiant, et les nouveaux reprennent après le plus grand."
+        "After a restart, every task must keep its id, and new ids must continue after the highest id so far.",
+        "Après un redémarrage, chaque tâche doit garder son identifiant, et les nouveaux doivent reprendre après le \
+         plus grand."
     );
+
     for round in ROUNDS {
         for change in round {
             match *change {
@@ -47,6 +50,7 @@ pub(super) fn every_change_survives(run: &StageRun<'_>) -> Step {
                 Expire => wait_for_stats(run, &mut ada, count, done.len())?,
             }
         }
+
         ada = reconnect(run)?;
         wait_for_stats(run, &mut ada, count, done.len())?;
     }
@@ -56,10 +60,10 @@ pub(super) fn every_change_survives(run: &StageRun<'_>) -> Step {
 fn wait_for_stats(run: &StageRun<'_>, ada: &mut Tcp<'_>, count: usize, done: usize) -> Step {
     let stats = format!("waiting={} taken=0 done={done}", count - done);
     let failure = text!(
-        "Once the leases are over, `STATS` should answer `{stats}`. Every `PUT` and `DONE` that got `OK` survives a \
-         restart, whatever the state of its task was.",
-        "Une fois les baux expirés, `STATS` devrait répondre `{stats}`. Tout `PUT` ou `DONE` qui a reçu `OK` survit à \
-         un redémarrage, quel qu'ait été l'état de sa tâche."
+        "Once the leases have expired, `STATS` should answer `{stats}`. Every `PUT` and `DONE` that got `OK` must \
+         survive a restart, whatever the state of its task was.",
+        "Une fois les baux expirés, `STATS` devrait répondre `{stats}`. Tout `PUT` ou `DONE` qui a reçu `OK` doit \
+         survivre à un redémarrage, quel qu'ait été l'état de sa tâche."
     );
     run.wait_until(RETURN_S, failure, || Ok(ada.ask("STATS")? == stats))
 }

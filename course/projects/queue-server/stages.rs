@@ -1,4 +1,4 @@
-//! The stages of a work queue that speaks in lines over TCP.
+//! The stages of a work queue with a line-based protocol over TCP.
 
 mod guarantees;
 mod replay;
@@ -19,14 +19,15 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("restart", restart),
 ];
 
-/// Lets the server read one piece of a request before the next one comes.
+/// The pause that lets the server read one piece of a request before the next piece arrives.
 const GAP: Duration = Duration::from_millis(150);
 const LEASE: Duration = Duration::from_secs(1);
-/// How long a task may take to come back. It is less than the lease of a program that does not read `LEASE`.
+/// How many seconds an expired task may take to be redelivered. This is shorter than the default lease, so a program
+/// that ignores `LEASE` fails.
 const RETURN_S: u64 = 4;
-/// More than the usual size of a pool of threads.
+/// The number of idle connections, chosen to exceed the size of a typical thread pool.
 const SILENT_CLIENTS: usize = 40;
-/// A file must keep these as they are, whatever separates its fields and its lines.
+/// Task texts that resemble commands or contain common separators. A server's file format must preserve them.
 const ODD_TEXTS: [&str; 4] =
     ["DONE 1", "DONE 1", "PUT a,b;c|d:e\t\"f\"  \\n 100%s", "pizza\u{2028}🍕 façon Zoé"];
 
@@ -82,8 +83,8 @@ fn lines(run: &StageRun<'_>) -> Step {
 
     send_in_pieces(run, &mut ada, &[b"ECHO caf\xc3", b"\xa9\n"])?;
     let letter = text!(
-        "The answer should be `café`. The letter é takes two bytes, and they arrived separately. Do not turn each \
-         piece into text by itself.",
+        "The answer should be `café`. The letter é takes two bytes, and they arrived separately. Decode whole lines, \
+         not individual pieces.",
         "La réponse devrait être `café`. La lettre é occupe deux octets, qui sont arrivés séparément. Ne convertissez \
          pas chaque morceau en texte isolément."
     );
@@ -110,15 +111,21 @@ fn unusual_lines(run: &StageRun<'_>, ada: &mut Tcp<'_>) -> Step {
         "Les réponses devraient être `a`, `b`, `c` et `PONG`. Un morceau peut s'arrêter n'importe où dans une \
          requête : gardez ce qui suit son dernier saut de ligne, et ne retirez le `\\r` que d'une ligne entière."
     );
-    ["a", "b", "c", "PONG"].iter().try_for_each(|it| expect_line(run, ada, it, &rest))?;
+    for answer in ["a", "b", "c", "PONG"] {
+        expect_line(run, ada, answer, &rest)?;
+    }
+
     ada.expect_answer("ECHO Say  ECHO twice", "Say  ECHO twice")?;
     let long = "0123456789".repeat(2000);
     let cut = text!(
-        "This request has 20 kB, which takes several reads.",
+        "This request is 20 kB long, so receiving it takes several reads.",
         "Cette requête fait 20 ko, ce qui demande plusieurs lectures."
     );
     expect(ada, &format!("ECHO {long}"), &long, &cut)?;
-    ["PINGS", "ECHOES x", ""].iter().try_for_each(|request| expect_error(run, ada, request))
+    for request in ["PINGS", "ECHOES x", ""] {
+        expect_error(run, ada, request)?;
+    }
+    Ok(())
 }
 
 fn clients(run: &StageRun<'_>) -> Step {
@@ -151,7 +158,7 @@ fn clients(run: &StageRun<'_>) -> Step {
     ada.reset();
     let mut cy = run.tcp("Cy", 0)?;
     cy.expect_answer("PING", "PONG")?;
-    // The server's writes fail for this one, and its read for Ada.
+    // Ada's reset made a read fail in the server. Cy's reset makes its writes fail.
     cy.send(&"PING\n".repeat(200))?;
     cy.reset();
     run.let_run(GAP)?;
@@ -161,6 +168,7 @@ fn clients(run: &StageRun<'_>) -> Step {
          erreur ?"
     );
     expect(&mut bo, "PING", "PONG", &broken)?;
+
     let _mute = run.tcp("Dan", 0)?;
     guarantees::connect(run, SILENT_CLIENTS)?;
     bo.close_and_wait(text!(
@@ -170,11 +178,13 @@ fn clients(run: &StageRun<'_>) -> Step {
          octet, sortez de la boucle et fermez la connexion."
     ))?;
     guarantees::answers_stay_apart(run)?;
-    // Earlier versions of the page allowed sending inside the lock.
+
+    // This is only advice, so that programs that followed older instructions and send inside the lock keep passing.
     let deaf = text!("A client can also stop reading.", "Un client peut aussi cesser de lire.");
     run.as_advice(&deaf, || deaf_client(run))
 }
 
+/// Checks that a client who never reads her answers does not block other clients.
 fn deaf_client(run: &StageRun<'_>) -> Step {
     let mut eve = run.tcp("Eve", 0)?;
     run.say(text!(
@@ -184,7 +194,7 @@ fn deaf_client(run: &StageRun<'_>) -> Step {
     eve.flood(&format!("ECHO {}\n", "pizza".repeat(3000)));
     let mut bo = run.tcp("Bo", 0)?;
     let blocked = text!(
-        "Eve does not read her answers, so sending to her waits. That must not hold up Bo: send outside the lock, \
+        "Eve does not read her answers, so sending to her blocks. That must not hold up Bo: send outside the lock, \
          and never wait for one client in a thread that serves the others.",
         "Eve ne lit pas ses réponses : les envois vers elle attendent donc. Cela ne doit pas bloquer Bo : envoyez \
          hors du verrou, et n'attendez jamais un client dans un thread qui sert les autres."
@@ -206,6 +216,7 @@ fn tasks(run: &StageRun<'_>) -> Step {
     bo.expect_answer("TAKE", "TASK 1 four cheeses")?;
     cy.expect_answer("TAKE", "TASK 2 calzone")?;
     ada.expect_answer("STATS", "waiting=1 taken=2 done=0")?;
+
     bo.expect_answer("DONE 1", "OK")?;
     bo.expect_answer("DONE 1", "OK")?;
     for request in ["DONE 99", "DONE pizza", "DONE 4", "DONE 0", "DONE -1", "DONE 2x", "DONE"] {
@@ -214,25 +225,29 @@ fn tasks(run: &StageRun<'_>) -> Step {
     bo.expect_answer("TAKE", "TASK 3 calzone")?;
     cy.expect_answer("TAKE", "EMPTY")?;
     ada.expect_answer("STATS", "waiting=0 taken=2 done=1")?;
+
     ada.expect_answer("PUT marinara", "OK 4")?;
     ada.expect_answer("PUT Extra  PUT cheese\r", "OK 5")?;
     let any_state = text!(
-        "`DONE` marks a task as done whatever its state, and whoever has taken it.",
-        "`DONE` marque une tâche comme finie quel que soit son état, et quel que soit le client qui l'a prise."
+        "`DONE` must mark a task as done whatever its state, and whoever has taken it.",
+        "`DONE` doit marquer une tâche comme finie quel que soit son état, et quel que soit le client qui l'a prise."
     );
     expect(&mut ada, "DONE 4", "OK", &any_state)?;
     expect(&mut ada, "DONE 2\r", "OK", &any_state)?;
     expect(&mut ada, "STATS", "waiting=1 taken=1 done=3", &any_state)?;
     cy.expect_answer("TAKE", "TASK 5 Extra  PUT cheese")?;
+
     cy.close();
     run.let_run(GAP)?;
     let left = text!(
-        "A task stays taken when its worker closes the connection.",
-        "Une tâche reste prise quand son worker ferme la connexion."
+        "A task must stay taken when its worker closes the connection.",
+        "Une tâche doit rester prise quand son worker ferme la connexion."
     );
     expect(&mut bo, "TAKE", "EMPTY", &left)?;
+
     leave_in_mid_request(run, Tcp::reset)?;
-    // The line readers of many languages return such a line, and the page does not rule them out.
+    // This is only advice: the line readers of many languages return an unterminated last line, and the instructions
+    // allow using them.
     let closed = text!(
         "A client can also close its connection in the middle of a request.",
         "Un client peut aussi fermer sa connexion au milieu d'une requête."
@@ -248,7 +263,8 @@ fn leave_in_mid_request<'a>(run: &'a StageRun<'a>, leave: fn(Tcp<'a>)) -> Step {
     leave(dan);
     run.let_run(GAP)?;
     let executed = text!(
-        "The server has executed a request without its newline. Drop it: `DONE 1` may be the beginning of `DONE 12`.",
+        "The server has executed a request without its newline. Discard an incomplete request: `DONE 1` may be the \
+         beginning of `DONE 12`.",
         "Le serveur a exécuté une requête sans son saut de ligne. Ignorez-la : `DONE 1` peut être le début \
          de `DONE 12`."
     );
@@ -263,20 +279,22 @@ fn leases(run: &StageRun<'_>) -> Step {
     let mut cy = run.tcp("Cy", 0)?;
     expect_empty_queue(run, &mut bo)?;
     ada.expect_answer("PUT calzone", "OK 1")?;
+
     let mut asked_at = Instant::now();
     bo.expect_answer("TAKE", "TASK 1 calzone")?;
     bo.reset();
-    // Cy keeps the connection and stays silent, as a worker does whose machine has lost power.
+
+    // Cy stays connected but sends nothing, like a worker whose machine has lost power.
     for worker in [&mut cy, &mut ada] {
         let lost = text!(
-            "A worker took task 1 and never finished it. Its lease of one second is over, so `TAKE` should deliver \
-             the task again. Does the program read the environment variable LEASE, in seconds?",
+            "A worker took task 1 and never finished it. Its lease of one second has expired, so `TAKE` should \
+             deliver the task again. Does the program read the environment variable LEASE, in seconds?",
             "Un worker a pris la tâche 1 et ne l'a jamais finie. Son bail d'une seconde a expiré : `TAKE` devrait donc \
              la redistribuer. Le programme lit-il la variable d'environnement LEASE, en secondes ?"
         );
         let asked_again_at = wait_for_task(run, worker, "TASK 1 calzone", lost)?;
         let early = text!(
-            "Task 1 was delivered again before its lease of one second was over. Each `TAKE` that delivers a task \
+            "Task 1 was delivered again before its lease of one second had expired. Each `TAKE` that delivers a task \
              begins a new lease, which lasts even if the connection ends.",
             "La tâche 1 a été redistribuée avant la fin de son bail d'une seconde. Chaque `TAKE` qui distribue une \
              tâche ouvre un nouveau bail, qui continue même si la connexion se termine."
@@ -285,15 +303,17 @@ fn leases(run: &StageRun<'_>) -> Step {
         run.ensure(asked_at.elapsed() >= LEASE / 2, early)?;
         asked_at = asked_again_at;
     }
+
     ada.expect_answer("DONE 1", "OK")?;
     run.sleep(LEASE + GAP);
     cy.send("TAKE\n")?;
     let finished = text!(
-        "The answer should be `EMPTY`. A task that is done never comes back, even when its lease is over.",
+        "The answer should be `EMPTY`. A task that is done never comes back, even when its lease has expired.",
         "La réponse devrait être `EMPTY`. Une tâche finie ne revient jamais, même quand son bail expire."
     );
     expect_line(run, &mut cy, "EMPTY", &finished)?;
     cy.expect_answer("STATS", "waiting=0 taken=0 done=1")?;
+
     guarantees::live_leases_hide_no_expired_ones(run)?;
     guarantees::each_task_has_its_own_lease(run)
 }
@@ -309,7 +329,7 @@ fn restart(run: &StageRun<'_>) -> Step {
     ada.send("TAKE\n")?;
     let lost = text!(
         "The server has confirmed two tasks, so after its restart the answer should be `TASK 1 four cheeses`. Write \
-         each task to a file in the folder DATA, and flush it, before you answer `OK`. Read that file at the start.",
+         each task to a file in the folder DATA, and flush it, before you answer `OK`. Read that file at startup.",
         "Le serveur a confirmé deux tâches : après son redémarrage, la réponse devrait donc être \
          `TASK 1 four cheeses`. Écrivez chaque tâche dans un fichier du dossier DATA, et videz le tampon, avant de \
          répondre `OK`. Relisez ce fichier au démarrage."
@@ -320,8 +340,8 @@ fn restart(run: &StageRun<'_>) -> Step {
 
     ada = reconnect(run)?;
     let unfinished = text!(
-        "Before the second restart, task 1 was done and task 2 was only taken. So `TAKE` should now deliver \
-         `TASK 2 crème brûlée`. Does the file still have every `PUT` and every `DONE`?",
+        "Before the second restart, task 1 was done and task 2 was only taken. So `TAKE` should now deliver `TASK 2 \
+         crème brûlée`. Does the file still contain every `PUT` and every `DONE`?",
         "Avant le second redémarrage, la tâche 1 était finie, et la tâche 2 seulement prise. `TAKE` devrait donc \
          renvoyer `TASK 2 crème brûlée`. Le fichier contient-il toujours chaque `PUT` et chaque `DONE` ?"
     );
@@ -330,6 +350,7 @@ fn restart(run: &StageRun<'_>) -> Step {
     ada.expect_answer("STATS", "waiting=0 taken=0 done=2")?;
     ada.expect_answer("PUT marinara", "OK 3")?;
     run.expect_files(0)?;
+
     replay::every_change_survives(run)?;
     unusual_log(run)?;
     guarantees::confirmed_tasks_survive(run)?;
@@ -337,7 +358,7 @@ fn restart(run: &StageRun<'_>) -> Step {
     run.advise_on_power_cuts(&[with_lease(LEASE.as_secs())], WORKLOAD)
 }
 
-/// The log gets requests that fail or repeat, odd texts, and half a line.
+/// Checks that the server's log survives failed and repeated requests, unusual texts and a torn write.
 fn unusual_log(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
     let mut ada = run.tcp("Ada", 0)?;
@@ -347,20 +368,22 @@ fn unusual_log(run: &StageRun<'_>) -> Step {
         ada.ask(request)?;
     }
     let replay = text!(
-        "A restart keeps exactly the changes that got `OK`, each text as it came, and the ids go on \
-         where they stopped.",
-        "Un redémarrage conserve exactement les changements qui ont reçu `OK`, chaque texte tel quel, et les \
-         identifiants reprennent là où ils en étaient."
+        "A restart must preserve exactly the changes that got `OK`, with each text unchanged. New ids must continue \
+         after the highest id so far.",
+        "Un redémarrage doit conserver exactement les changements qui ont reçu `OK`, chaque texte tel quel, et les \
+         identifiants doivent reprendre là où ils en étaient."
     );
+
     ada = reconnect(run)?;
     for (id, task) in (2..).zip(ODD_TEXTS) {
         expect(&mut ada, &format!("PUT {task}"), &format!("OK {id}"), &replay)?;
     }
     ada = reconnect(run)?;
     expect(&mut ada, "STATS", "waiting=4 taken=0 done=1", &replay)?;
+
     run.kill(&[0]);
     let torn = text!(
-        "No client got `OK` for the half line at the end of the file. Cut it off at the start, or the next line is \
+        "No client got `OK` for the half line at the end of the file. Remove it at startup, or the next line will be \
          joined to it.",
         "Aucun client n'a reçu `OK` pour la demi-ligne à la fin du fichier. Coupez-la au démarrage, sinon la ligne \
          suivante s'y colle."
@@ -386,16 +409,20 @@ fn with_lease(seconds: u64) -> Node {
     Node::new().env("LEASE", seconds.to_string())
 }
 
-/// Sends a request, and adds the advice to a failure.
+/// Sends a request and checks its answer. A failure is reported with `advice`.
 fn expect(client: &mut Tcp<'_>, request: &str, answer: &str, advice: &Translated) -> Step {
     client.expect_answer(request, answer).map_err(|stop| stop.advise(advice))
 }
 
 fn send_in_pieces(run: &StageRun<'_>, client: &mut Tcp<'_>, pieces: &[&[u8]]) -> Step {
-    pieces.iter().try_for_each(|piece| client.send_bytes(piece).and_then(|()| run.let_run(GAP)))
+    for piece in pieces {
+        client.send_bytes(piece)?;
+        run.let_run(GAP)?;
+    }
+    Ok(())
 }
 
-/// Fails for this reason if another line comes, or none.
+/// Fails with `reason` unless the next line is `expected`.
 fn expect_line(
     run: &StageRun<'_>,
     client: &mut Tcp<'_>,
@@ -414,13 +441,14 @@ fn expect_error(run: &StageRun<'_>, client: &mut Tcp<'_>, request: &str) -> Step
     run.ensure(answer.starts_with("ERROR"), reason)
 }
 
-/// A program that keeps its file outside `DATA` finds the tasks of earlier stages in it.
+/// Checks that the queue starts empty. A program that keeps its file outside `DATA` would load the tasks of earlier
+/// stages.
 fn expect_empty_queue(run: &StageRun<'_>, client: &mut Tcp<'_>) -> Step {
     let answer = client.ask("TAKE")?;
     let reason = match answer.starts_with("TASK") {
         true => text!(
-            "The server has a task that nobody has put in this stage. Keep your file in the folder that the \
-             environment variable DATA names: each stage begins with an empty one.",
+            "The server has a task that nobody has put in this stage. Keep your file in the folder given by the \
+             environment variable DATA: each stage begins with an empty one.",
             "Le serveur a une tâche que personne n'a déposée pendant cette étape. Placez votre fichier dans le dossier \
              donné par la variable d'environnement DATA : chaque étape commence avec un dossier vide."
         ),
@@ -432,7 +460,7 @@ fn expect_empty_queue(run: &StageRun<'_>, client: &mut Tcp<'_>) -> Step {
     run.ensure(answer == "EMPTY", reason)
 }
 
-/// Asks until a task comes, which must be this one. Returns when the last request was sent.
+/// Repeats `TAKE` until it delivers a task, which must be `expected`. Returns when the successful request was sent.
 fn wait_for_task(
     run: &StageRun<'_>,
     worker: &mut Tcp<'_>,
@@ -444,5 +472,6 @@ fn wait_for_task(
         let answer = worker.ask("TAKE")?;
         Ok((answer != "EMPTY").then_some((asked_at, answer)))
     })?;
-    run.ensure(answer == expected, reason).map(|()| asked_at)
+    run.ensure(answer == expected, reason)?;
+    Ok(asked_at)
 }

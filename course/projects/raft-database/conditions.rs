@@ -12,7 +12,7 @@ use crate::{
 
 const CLIENTS: usize = 6;
 const RACES: usize = 3;
-/// With this delay, all clients read before any has written.
+/// A link delay that makes all racing clients read before any of them has written.
 const DELAY: Duration = Duration::from_millis(20);
 
 pub(super) fn conditions(run: &StageRun<'_>) -> Step {
@@ -20,7 +20,7 @@ pub(super) fn conditions(run: &StageRun<'_>) -> Step {
     start_cluster(run)?;
     let first = tag(run, 0, "table1")?;
     let differs = text!(
-        "All nodes must give the same ETag for the same value, also after a restart.",
+        "All nodes must return the same ETag for the same value, even after a restart.",
         "Tous les nœuds doivent donner le même ETag pour une même valeur, y compris après un redémarrage."
     );
     run.ensure(
@@ -30,15 +30,16 @@ pub(super) fn conditions(run: &StageRun<'_>) -> Step {
 
     run.step(2);
     let stale = text!(
-        "The key does not have the ETag in If-Match, so the write must get 412 and change nothing.",
+        "The ETag in If-Match is not the key's current ETag, so the write must get 412 and change nothing.",
         "La clé n'a pas l'ETag donné par If-Match : l'écriture doit donc recevoir 412, et ne rien changer."
     );
     expect_refusal(run, &put("table1", "Eve").header("if-match", "\"0\""), &stale)?;
     expect_refusal(run, &put("table9", "Eve").header("If-Match", &first), &stale)?;
     expect_value(run, 1, "table1", "Ada")?;
-    run.slow_down(wait_for_leader(run, &ALL)?.0, DELAY);
+
+    run.slow_down(wait_for_leader(run, &ALL)?.node, DELAY);
     for round in 0..RACES {
-        race(run, "table1", round, ("If-Match", &tag(run, 0, "table1")?))?;
+        race(run, "table1", round, "If-Match", &tag(run, 0, "table1")?)?;
     }
     expect_refusal(run, &put("table1", "Eve").header("If-Match", &first), &stale)?;
 
@@ -49,8 +50,9 @@ pub(super) fn conditions(run: &StageRun<'_>) -> Step {
     );
     expect_refusal(run, &put("table1", "Eve").header("If-None-Match", "*"), &exists)?;
     for round in 0..RACES {
-        race(run, &format!("seat{round}"), round, ("If-None-Match", "*"))?;
+        race(run, &format!("seat{round}"), round, "If-None-Match", "*")?;
     }
+
     let before = tag(run, 0, "seat0")?;
     run.kill(&ALL);
     run.heal();
@@ -80,25 +82,26 @@ fn expect_refusal(run: &StageRun<'_>, request: &Request, failure: &Translated) -
     run.ensure(retry(run, 0, request)?.status == 412, failure.clone())
 }
 
-/// Clients at all nodes write with the same condition, which holds for exactly one of them.
-fn race(run: &StageRun<'_>, key: &str, round: usize, (name, condition): (&str, &str)) -> Step {
+/// Sends concurrent writes with the same conditional header to all nodes, and checks that exactly one succeeds.
+fn race(run: &StageRun<'_>, key: &str, round: usize, name: &str, condition: &str) -> Step {
     let value = |client| format!("guest{round}-{client}");
-    let statuses = run.in_parallel(CLIENTS, |client| {
+    let results = run.in_parallel(CLIENTS, |client| {
         let request = put(key, &value(client)).header(name, condition);
         retry_with_certainty(run, client % ALL.len(), &request)
-            .map(|(it, is_certain)| (it.status, is_certain))
     })?;
-    let is_certain = statuses.iter().all(|(_, is_certain)| *is_certain);
-    let statuses = Vec::from_iter(statuses.into_iter().map(|(status, _)| status));
+    let is_certain = results.iter().all(|result| result.is_certain);
+    let statuses = Vec::from_iter(results.iter().map(|result| result.response.status));
+
     let failure = text!(
         "{CLIENTS} clients have written {key} at once with the same {name}. One must get 200 and the others 412, but \
          they got {statuses:?}. Let Raft compare and write in one step, with `cas`.",
         "{CLIENTS} clients ont écrit {key} en même temps avec le même {name}. Un seul doit recevoir 200 et les autres \
          412, mais ils ont reçu {statuses:?}. Laissez Raft comparer et écrire d'un seul coup, avec `cas`."
     );
-    match Vec::from_iter((0..CLIENTS).filter(|client| statuses[*client] != 412))[..] {
+    let not_refused = Vec::from_iter((0..CLIENTS).filter(|client| statuses[*client] != 412));
+    match not_refused[..] {
         [winner] if statuses[winner] == 200 => expect_value(run, 0, key, &value(winner)),
-        // The winner's first attempt has timed out.
+        // The winner's first attempt may have timed out and still taken effect, so that its retry got 412.
         [] if !is_certain => Ok(()),
         _ => Err(run.fail(failure)),
     }

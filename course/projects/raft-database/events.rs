@@ -1,4 +1,4 @@
-//! Raft expects one event at a time. These checks find a library whose threads enter it together.
+//! Raft must handle one event at a time. These checks detect a library that calls it from several threads at once.
 
 use std::time::Duration;
 
@@ -14,13 +14,14 @@ use crate::{
 const CLIENTS: usize = 6;
 const WRITES_PER_CLIENT: usize = 4;
 const ATTEMPTS: usize = 3;
-/// Well below the page's shortest election timeout.
+/// The longest gap between heartbeats that counts as regular. It is well below the shortest election timeout.
 const HEARTBEAT_GAP_MAX: Duration = Duration::from_millis(350);
 
-/// Concurrent clients get their own results, and the leader stays. A race often leaves a timer that nobody cancels.
+/// Checks that concurrent clients get their own results and cause no election. A race condition often leaves an
+/// election timer running that should have been canceled.
 pub(super) fn load_causes_no_election(run: &StageRun<'_>) -> Step {
     for attempt in 0..ATTEMPTS {
-        let (leader, _) = wait_for_leader(run, &ALL)?;
+        let leader = wait_for_leader(run, &ALL)?.node;
         let before = terms(run)?;
         let began = run.elapsed();
         run.say(text!(
@@ -30,46 +31,49 @@ pub(super) fn load_causes_no_election(run: &StageRun<'_>) -> Step {
         run.in_parallel(CLIENTS, |client| {
             (0..WRITES_PER_CLIENT).try_for_each(|number| {
                 let [key, value] =
-                    ["seat", "guest"].map(|it| format!("{it}{attempt}-{client}-{number}"));
-                // All begin at one node, and then spread out.
+                    ["seat", "guest"].map(|prefix| format!("{prefix}{attempt}-{client}-{number}"));
+                // All clients begin at the same node, and then spread out.
                 write(run, client * number % ALL.len(), &key, &value)?;
-                // The status shows the log, which the other clients are changing.
+                // Reading the status accesses the Raft log while the other clients are changing it.
                 run.briefly(|| read_status(run, client % ALL.len()))?;
                 expect_value(run, number % ALL.len(), &key, &value)
             })
         })?;
+
         run.sleep(STABLE_TIME);
         if terms(run)? == before || !has_campaigned_despite_heartbeats(run, leader, began) {
             return Ok(());
         }
     }
     Err(run.fail(text!(
-        "Whenever several clients are at work, a follower starts an election, although the heartbeats reach it. Call \
-         Raft for one event at a time, inside one lock, and let no cancelled timer fire.",
+        "Whenever several clients are active, a follower starts an election, although the heartbeats reach it. Call \
+         Raft for one event at a time, inside one lock, and never let a cancelled timer fire.",
         "Dès que plusieurs clients travaillent, un suiveur lance une élection, alors que les battements de cœur lui \
          parviennent. Appelez Raft pour un seul événement à la fois, sous un même verrou, et ne laissez aucun \
          minuteur annulé se déclencher."
     )))
 }
 
-/// An election on a slow machine follows a pause in the leader's messages, or in the responses to them.
+/// True if a follower started an election although it was receiving regular heartbeats. If a busy machine had caused
+/// the election, a gap in the heartbeats would precede it.
 fn has_campaigned_despite_heartbeats(run: &StageRun<'_>, leader: usize, since: Duration) -> bool {
     let sent = others(leader).into_iter().flat_map(|follower| run.exchanges(follower, leader));
-    let campaigns = sent.filter(|it| it.time > since && it.body.contains("request_vote"));
-    campaigns.min_by_key(|it| it.time).is_some_and(|campaign| {
-        let period = campaign.time.saturating_sub(STABLE_TIME)..campaign.time;
-        let heard =
-            run.exchanges(leader, campaign.from).into_iter().filter_map(|it| it.answered_at);
-        let mut times = Vec::from_iter(
-            heard.filter(|it| period.contains(it)).chain([period.start, period.end]),
-        );
-        times.sort();
-        times.windows(2).all(|pair| pair[1] < pair[0] + HEARTBEAT_GAP_MAX)
-    })
+    let campaigns =
+        sent.filter(|exchange| exchange.time > since && exchange.body.contains("request_vote"));
+    let Some(campaign) = campaigns.min_by_key(|exchange| exchange.time) else { return false };
+
+    let period = campaign.time.saturating_sub(STABLE_TIME)..campaign.time;
+    let heartbeats = run.exchanges(leader, campaign.from);
+    let mut times = Vec::from_iter(heartbeats.iter().filter_map(|exchange| exchange.answered_at));
+    times.retain(|time| period.contains(time));
+    // A gap at either end of the period counts too.
+    times.extend([period.start, period.end]);
+    times.sort();
+    times.windows(2).all(|pair| pair[1] < pair[0] + HEARTBEAT_GAP_MAX)
 }
 
-/// Threads rarely interleave by themselves, so the program `probe` runs the library with slow handlers. A library
-/// that cannot run it is not to blame: the page only asks it to run Raft.
+/// Runs the learner's library with the program `probe`, whose slow handlers make overlapping events likely. A library
+/// that cannot run the probe passes, because it is only required to run Raft.
 pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
     let Some(probe) = run.on_learners_library("probe") else { return Ok(()) };
     let status = run.aside(|| {
@@ -80,12 +84,18 @@ pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
         ));
         let vote = json!({"src": "n2", "dest": "n1", "body": {"type": "vote", "term": 0, "granted": false}});
         let requests = [Request::post("/raft").json(&vote), get("table1")];
-        run.in_parallel(4, |client| Ok([(); 3].map(|()| run.try_http(0, &requests[client % 2], RESPONSE_TIMEOUT))))?;
+        run.in_parallel(4, |client| {
+            for _ in 0..3 {
+                run.try_http(0, &requests[client % 2], RESPONSE_TIMEOUT);
+            }
+            Ok(())
+        })?;
         run.let_run(Duration::from_millis(100))?;
         read_status(run, 0)
     })?;
+
     let status: Value = status.unwrap_or_default();
-    if let Some(events) = status["overlap"].as_str().map(|it| quote(it.as_bytes())) {
+    if let Some(events) = status["overlap"].as_str().map(|events| quote(events.as_bytes())) {
         return Err(run.fail(text!(
             "Your library has called Raft for several events at once: {events}. Call every handler and every timer's \
              action while you hold the lock, with one lock for the whole program.",
@@ -93,11 +103,14 @@ pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
              gestionnaire et chaque action de minuteur sous le verrou, avec un seul verrou pour tout le programme."
         )));
     }
+
     let failure = text!(
-        "A timer has fired although Raft cancelled it during the event that was running. `cancel` sets a flag, and \
-         the timer tests that flag right before it calls its action. With threads, it takes the lock first.",
-        "Un minuteur s'est déclenché alors que Raft l'a annulé pendant l'événement en cours. `cancel` lève un \
-         drapeau, que le minuteur teste juste avant d'appeler son action. Avec des threads, il prend d'abord le verrou."
+        "A timer has fired although Raft cancelled it during the event that was running. `cancel` must set a flag, \
+         and the timer must test that flag right before it calls its action. With threads, the timer must take the \
+         lock first.",
+        "Un minuteur s'est déclenché alors que Raft l'a annulé pendant l'événement en cours. `cancel` doit lever un \
+         drapeau, que le minuteur doit tester juste avant d'appeler son action. Avec des threads, il doit d'abord \
+         prendre le verrou."
     );
     run.ensure(status["fired_after_cancel"] != true, failure)
 }

@@ -1,4 +1,4 @@
-//! [`Case`]: a program whose verdict is known, which so tests the stages of its project.
+//! [`Case`]: a program with a known verdict, which is used to test the stages of its project.
 
 use std::{
     collections::BTreeMap,
@@ -17,27 +17,27 @@ use crate::{Check, Project, Server, StageResult, StageVerdict, manifest::join_li
 pub struct Case {
     /// Such as "solution.py", "starter.ts", "mistake: NAME" or "alternative: NAME".
     pub name: String,
-    /// The language of its program.
+    /// The programming language.
     pub code: CodeLanguage,
-    /// What a check must find.
+    /// The expected result of checking the program.
     pub expectation: Expectation,
-    /// Runs it in place of the interpreter on the path.
+    /// The interpreter to use instead of the default from `PATH`.
     pub interpreter: Option<PathBuf>,
     files: Vec<(String, String)>,
 }
 
-/// What a check must find.
+/// The expected result of checking a [`Case`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expectation {
     /// All stages pass.
     Passes,
     /// One stage fails, and those before it pass.
     Fails {
-        /// Its index.
+        /// The index of the failing stage.
         stage: usize,
         /// The number of the step that fails, if that matters.
         step: Option<usize>,
-        /// A part of its English story.
+        /// A phrase that the English story of the failure must contain.
         told: String,
     },
 }
@@ -62,7 +62,7 @@ pub(crate) struct Edit {
 }
 
 impl Project {
-    /// Its solutions, starters, mistakes and alternatives.
+    /// Returns the project's solutions, starters, mistakes and alternatives.
     ///
     /// # Errors
     /// If a file is malformed, an edit does not fit the solution, or a stage has no mistake.
@@ -71,6 +71,7 @@ impl Project {
         let mut add = |name, code, expectation, files| {
             cases.push(Case { name, code, expectation, interpreter: None, files });
         };
+
         for code in CodeLanguage::ALL {
             let ending = code.extension();
             let language = Language::English;
@@ -85,32 +86,39 @@ impl Project {
             let fails = Expectation::Fails { stage: 0, step: None, told: String::new() };
             add(format!("starter.{ending}"), code, fails, self.starter_files(code, language));
         }
+
         let mistakes = self.read_patches("mistakes")?;
         for patch in &mistakes {
             let name = format!("mistake: {}", patch.name);
-            let stage = self.stages.iter().position(|it| Some(&it.name) == patch.stage.as_ref());
-            let stage = stage.ok_or_else(|| format!("{name}: `stage` must name a stage."))?;
+            let stage =
+                self.stages.iter().position(|stage| Some(&stage.name) == patch.stage.as_ref());
+            let stage = stage
+                .ok_or_else(|| format!("{name}: `stage` is missing or names an unknown stage."))?;
             let fails =
                 Expectation::Fails { stage, step: patch.step, told: join_lines(&patch.told) };
             add(name, CodeLanguage::Python, fails, self.apply(patch)?);
         }
+
         for patch in &self.read_patches("alternatives")? {
             let name = format!("alternative: {}", patch.name);
             add(name, CodeLanguage::Python, Expectation::Passes, self.apply(patch)?);
         }
+
+        // Only a mistake shows that a stage is able to fail.
         let mut names = self.stages.iter().map(|stage| &stage.name);
-        match names.find(|name| mistakes.iter().all(|it| it.stage.as_ref() != Some(name))) {
+        match names.find(|name| mistakes.iter().all(|patch| patch.stage.as_ref() != Some(name))) {
             Some(name) => {
-                Err(format!("{}/mistakes.toml has none for the stage {name}.", self.name))
+                Err(format!("{}/mistakes.toml lists no mistake for the stage {name}.", self.name))
             }
             None => Ok(cases),
         }
     }
 
-    /// Copies the packages for Node that a folder lacks from `./node_modules` or `NODE_PATH`. Python finds its own.
+    /// Copies the required Node packages into `folder`, from `./node_modules` or `NODE_PATH`. Python's packages need no
+    /// copying.
     ///
     /// # Errors
-    /// If one is not installed, or cannot be copied.
+    /// If a package is not installed, or cannot be copied.
     pub fn provide_packages(&self, code: CodeLanguage, folder: &Path) -> Result<(), String> {
         let Some(packages) = Toolchain::of(code).packages_folder else { return Ok(()) };
         let is_missing = |name: &&String| !folder.join(packages).join(name).exists();
@@ -120,10 +128,10 @@ impl Project {
             .try_for_each(|name| copy_package(name, folder))
     }
 
-    /// Checks a case, perhaps at one stage only.
+    /// Checks that a case gets its expected verdict at each stage, or just at the stage `only`.
     ///
     /// # Errors
-    /// How the result differs from the expectation. Stories are compared only in English.
+    /// If a result differs from the expectation. Stories are compared only in English.
     pub fn verify(
         &self,
         case: &Case,
@@ -132,6 +140,7 @@ impl Project {
     ) -> Result<Vec<StageResult>, String> {
         let server = Server::from_files(&case.files, case.interpreter.as_deref())?;
         self.provide_packages(case.code, &server.folder)?;
+
         let mut results = Vec::new();
         for index in only.map_or(0..self.stages.len(), |only| only..only + 1) {
             let check =
@@ -145,12 +154,15 @@ impl Project {
                 }
                 _ => (StageVerdict::Passed, None, ""),
             };
+
             if *verdict != expected {
                 return Err(format!(
                     "{name}: the verdict of {stage} is {verdict:?}, not {expected:?}.\n{story}"
                 ));
             }
-            if let Some(step) = step.filter(|_| step != result.step) {
+            if let Some(step) = step
+                && result.step != Some(step)
+            {
                 return Err(format!("{name}: {stage} does not fail at step {step}.\n{story}"));
             }
             if language == Language::English && !join_lines(story).contains(told) {
@@ -164,22 +176,27 @@ impl Project {
         Ok(results)
     }
 
-    /// Reads the list in the file that is named like its only key. The file may be missing.
+    /// Reads the `[[KEY]]` entries of `KEY.toml`. A missing file counts as empty.
     fn read_patches(&self, key: &str) -> Result<Vec<Patch>, String> {
         let file = format!("{key}.toml");
         let Some(text) = self.file(&file) else { return Ok(Vec::new()) };
         let mut lists: BTreeMap<String, Vec<Patch>> =
             toml::from_str(text).map_err(|error| format!("{}/{file}: {error}", self.name))?;
-        let list = lists.remove(key).filter(|_| lists.is_empty());
-        list.ok_or_else(|| format!("{}/{file}: each entry begins with [[{key}]].", self.name))
+        match lists.remove(key) {
+            Some(patches) if lists.is_empty() => Ok(patches),
+            _ => Err(format!(
+                "{}/{file} is empty or contains entries other than [[{key}]].",
+                self.name
+            )),
+        }
     }
 
-    /// The files of the solution in Python, with these edits.
+    /// Returns the files of the Python solution with a patch applied.
     fn apply(&self, Patch { name, edits, .. }: &Patch) -> Result<Vec<(String, String)>, String> {
         let mut files = self.solution_files(CodeLanguage::Python, Language::English);
         let own = self.own_file(CodeLanguage::Python);
         let (_, program) =
-            files.iter_mut().find(|it| it.0 == own).expect("a solution has this file");
+            files.iter_mut().find(|(file, _)| *file == own).expect("a solution has this file");
         for Edit { old, new } in edits {
             *program = labs::edit_solution(program, old, new)
                 .map_err(|message| format!("{name}: old = {old:?}: {message}"))?;
@@ -188,7 +205,7 @@ impl Project {
     }
 }
 
-/// `import` does not look in `NODE_PATH`, so a package must be beside the program.
+/// Copies a Node package next to a program, because `import` does not search `NODE_PATH`.
 fn copy_package(name: &str, folder: &Path) -> Result<(), String> {
     let listed = env::var_os("NODE_PATH").unwrap_or_default();
     let places = [PathBuf::from("node_modules")].into_iter().chain(env::split_paths(&listed));

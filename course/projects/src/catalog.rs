@@ -1,4 +1,4 @@
-//! The projects that the build has found.
+//! The catalog of the projects that are built into the program.
 
 use std::{collections::BTreeMap, fs, path::Path, sync::LazyLock};
 
@@ -37,7 +37,7 @@ fn built_in(project: &str, file: &str) -> Option<String> {
     folder.files.iter().find(|(name, _)| *name == file).map(|(_, bytes)| decode(bytes))
 }
 
-/// A text without a byte order mark and carriage returns.
+/// Decodes a file as UTF-8, removes any byte order mark, and normalizes the line endings.
 fn decode(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).trim_start_matches('\u{feff}').replace("\r\n", "\n")
 }
@@ -49,14 +49,15 @@ impl Project {
         projects().iter().find(|project| project.name == name)
     }
 
-    /// A project of the course with its files as they are on disk now, so that its author needs no new build.
+    /// Reads a built-in project's files from disk, so that its author can try changes without rebuilding.
     ///
     /// # Errors
-    /// If the build has no stages for a folder with this name, or what is wrong in it.
+    /// If no built-in project has the folder's name, or if the folder's files are unreadable or invalid.
     pub fn read(path: &Path) -> Result<Self, String> {
         let known = FOLDERS.iter().find(|folder| path.ends_with(folder.name));
         let known =
             known.ok_or_else(|| format!("This build has no stages for {}.", path.display()))?;
+
         let unreadable = |error| format!("{} cannot be read: {error}.", path.display());
         let mut files = BTreeMap::new();
         for entry in folder_listing::read_dir(path).map_err(unreadable)?.flatten() {
@@ -65,6 +66,7 @@ impl Project {
                 files.insert(entry.file_name().to_string_lossy().into_owned(), text);
             }
         }
+
         let read_other = |other: &str, file: &str| {
             Some(decode(&fs::read(path.with_file_name(other).join(file)).ok()?))
         };

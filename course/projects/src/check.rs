@@ -1,4 +1,4 @@
-//! [`Project::check`]: plays a stage with a program.
+//! [`Project::check`]: checks a program against one stage.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Partner, Project, Server, stage::StageRun};
 
-/// What is checked, and how.
+/// The program to check, and the options of the check.
 #[derive(Clone, Copy, Debug)]
 pub struct Check<'a> {
     /// The learner's program.
@@ -16,51 +16,51 @@ pub struct Check<'a> {
     pub partner: Option<&'a Partner>,
     /// The language of the stories.
     pub language: Language,
-    /// False if the parts that only give advice are left out.
+    /// Whether to run the extra tests that can give advice, but cannot fail the stage.
     pub gives_advice: bool,
-    /// Gets a folder with the nodes' logs for each stage.
+    /// Where to save the nodes' logs, in a subfolder for each stage.
     pub logs: Option<&'a Path>,
 }
 
-/// What a stage says about a program.
+/// The verdict of a stage on a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StageVerdict {
-    /// It does what the stage asks for.
+    /// The program meets the stage's requirements.
     Passed,
-    /// It does not.
+    /// The program violates a requirement of the stage.
     Failed,
     /// The machine was too slow to tell, or something other than the program has failed.
     Undecided,
 }
 
-/// A stage that has ended. Control characters in its texts are escaped.
+/// The result of checking one stage. Control characters in its texts are escaped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StageResult {
     /// The name of the stage.
     pub stage: String,
-    /// Its verdict.
+    /// Whether the program passed the stage.
     pub verdict: StageVerdict,
     /// The number of the last step that has begun, if the stage has steps.
     pub step: Option<usize>,
     /// What is wrong, on one line. It is empty if the stage has passed.
     pub summary: String,
-    /// The summary, then what was sent and received, then the ends of the logs.
+    /// The explanation of a failure: the summary, the messages exchanged, and excerpts of the logs.
     pub story: String,
-    /// The story of a failure that does not count.
+    /// The story of a problem that does not affect the verdict.
     pub advice: Option<String>,
-    /// The end of the log, if the learner's program has ended by itself.
+    /// The end of the log, if the learner's program exited unexpectedly.
     pub crash: Option<String>,
     /// The folder with the whole logs, if they were kept.
     #[serde(skip)]
     pub logs: Option<PathBuf>,
-    /// How long it took.
+    /// How long the check took, in milliseconds.
     pub time_ms: u64,
 }
 
 impl Project {
-    /// Plays the stage with this index. It has its own ports and data folders, so several checks can run at once.
+    /// Checks the stage with this index. Each check gets its own ports and data folders, so several can run at once.
     #[must_use]
     pub fn check(&self, index: usize, check: &Check<'_>) -> StageResult {
         StageRun::play(self, &self.stages[index], *check)

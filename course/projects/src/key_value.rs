@@ -1,4 +1,4 @@
-//! What the stages of the store and of the Raft database share: three nodes that serve `/status` and `/kv/KEY`.
+//! Code shared by the store and the Raft database, which both run three nodes that serve `/status` and `/kv/KEY`.
 
 use chaos::node_name;
 use serde_json::Value;
@@ -6,10 +6,18 @@ use serde_json::Value;
 use crate::stage::{Node, Request, StageRun, Step};
 
 pub(crate) const ALL: [usize; 3] = [0, 1, 2];
-/// How long an election or a copy may take.
+/// How many seconds an election or the replication of a write may take.
 pub(crate) const TIMEOUT_S: u64 = 10;
 
-/// The first stage of both projects.
+/// A node's claim, in `/status`, to be the leader.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Leader {
+    pub(crate) node: usize,
+    /// Null if the status shows no epoch.
+    pub(crate) epoch: Value,
+}
+
+/// The first stage of both projects: a node reports its name at `/status`.
 pub(crate) fn status(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
     let status = read_status(run, 0)?;
@@ -23,15 +31,20 @@ pub(crate) fn status(run: &StageRun<'_>) -> Step {
     for path in ["/nowhere", "/statuses"] {
         run.expect_http(0, &Request::get(path), 404)?;
     }
+
+    // Running the program as n2 exposes a hard-coded name.
     run.start(&[Node::new().down(), Node::new()])?;
     let failure = text!(
-        "This node is n2. Take its name from the environment variable NAME.",
-        "Ce nœud est n2. Prenez son nom dans la variable d'environnement NAME."
+        "This node was started as n2, but /status does not show that name. Read the name from the environment \
+         variable NAME.",
+        "Ce nœud a été lancé sous le nom n2, mais /status n'affiche pas ce nom. Lisez-le dans la variable \
+         d'environnement NAME."
     );
     run.ensure(read_status(run, 1)?["name"] == "n2", failure)
 }
 
-/// Keys that are easily confused with each other or with a program's own names, and values that are easily changed.
+/// Returns edge cases: keys that may collide with each other or with a program's internal names, and values that
+/// careless parsing would corrupt.
 pub(crate) fn odd_entries() -> Vec<(&'static str, String)> {
     let entries = [
         ("note", ""),
@@ -50,19 +63,20 @@ pub(crate) fn odd_entries() -> Vec<(&'static str, String)> {
         .collect()
 }
 
-/// The nodes that say that they lead, each with its epoch if it has one.
-pub(crate) fn leaders(run: &StageRun<'_>, nodes: &[usize]) -> Step<Vec<(usize, Value)>> {
+/// Asks each node for its status, and returns the nodes that claim to be the leader.
+pub(crate) fn leaders(run: &StageRun<'_>, nodes: &[usize]) -> Step<Vec<Leader>> {
     let mut leaders = Vec::new();
     for &node in nodes {
         let status = read_status(run, node)?;
         if status["role"] == "leader" {
-            leaders.push((node, status["epoch"].clone()));
+            leaders.push(Leader { node, epoch: status["epoch"].clone() });
         }
     }
     Ok(leaders)
 }
 
-pub(crate) fn wait_for_leader(run: &StageRun<'_>, nodes: &[usize]) -> Step<(usize, Value)> {
+/// Waits until exactly one of these nodes claims to be the leader.
+pub(crate) fn wait_for_leader(run: &StageRun<'_>, nodes: &[usize]) -> Step<Leader> {
     let names = names(nodes);
     let failure = text!(
         "The check has waited {TIMEOUT_S} seconds for exactly one of {names} to show \"role\": \"leader\".",
@@ -71,14 +85,16 @@ pub(crate) fn wait_for_leader(run: &StageRun<'_>, nodes: &[usize]) -> Step<(usiz
     );
     let find = || {
         let mut leaders = leaders(run, nodes)?;
-        Ok(leaders.pop().filter(|_| leaders.is_empty()))
+        if leaders.len() == 1 { Ok(leaders.pop()) } else { Ok(None) }
     };
-    // The statuses would crowd out the writes, so a story has them only if they are the failure.
+
+    // Status polls would crowd the writes out of the story, so they are omitted. After a timeout, one more poll is
+    // recorded as evidence.
     let found = run.quietly(|| run.wait_for(TIMEOUT_S, failure, find));
-    let (leader, epoch) = found.or_else(|stop| find()?.ok_or(stop))?;
-    let name = node_name(leader);
+    let leader = found.or_else(|stop| find()?.ok_or(stop))?;
+    let name = node_name(leader.node);
     run.say(text!("{name} is the leader", "{name} est le leader"));
-    Ok((leader, epoch))
+    Ok(leader)
 }
 
 pub(crate) fn get(key: &str) -> Request {
@@ -87,7 +103,7 @@ pub(crate) fn get(key: &str) -> Request {
 
 pub(crate) fn put(key: &str, value: &str) -> Request {
     let request = Request::put(format!("/kv/{key}")).body(value);
-    // Otherwise it would be sent as JSON or as a form, which frameworks parse.
+    // Without the header, such a value would be labeled as JSON or as a form, and frameworks would parse it.
     if value.contains(['{', '=']) { request.header("Content-Type", "text/plain") } else { request }
 }
 

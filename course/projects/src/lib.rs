@@ -2,7 +2,7 @@
 //! folder beside `src/`, which `README.md` describes.
 //!
 //! ```text
-//!   NAME/manifest.toml ─▶ manifest ─▶ Project            catalog has those of the course
+//!   NAME/manifest.toml ─▶ manifest ─▶ Project            catalog lists the built-in projects
 //!   Project, Server ─▶ check ─▶ StageResult              one stage with one program
 //!   NAME/stages.rs ─▶ StageRun ─▶ chaos                  what a stage can do, and the story of its failure
 //!   NAME/solution.*, mistakes.toml ─▶ Case ─▶ verify     tests a project itself

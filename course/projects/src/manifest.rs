@@ -21,7 +21,7 @@ struct Manifest {
     partner: bool,
     #[serde(default)]
     files: Vec<String>,
-    /// [`System::of_project`] reads it.
+    /// This table is parsed separately, by [`System::of_project`].
     #[serde(rename = "system")]
     _system: IgnoredAny,
     stages: Vec<StageEntry>,
@@ -47,7 +47,7 @@ struct StageEntry {
 struct Text {
     en: String,
     fr: String,
-    /// Only for a hint.
+    /// The step to which a hint applies. Other texts do not use this field.
     step: Option<usize>,
 }
 
@@ -57,12 +57,12 @@ impl Text {
     }
 }
 
-/// A text on one line, with single spaces.
+/// Joins the lines of a text, and collapses each run of whitespace into one space.
 pub(crate) fn join_lines(text: &str) -> String {
     text.split_ascii_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// `read_other` gives a file of another project, by their names.
+/// Builds a project from the files of its folder. `read_other(project, file)` reads a file of another project.
 pub(crate) fn read(
     name: &str,
     mut files: BTreeMap<String, String>,
@@ -73,15 +73,21 @@ pub(crate) fn read(
     let text = files.get("manifest.toml").ok_or_else(|| format!("{path} is missing."))?;
     let mut manifest: Manifest =
         toml::from_str(text).map_err(|error| format!("{path}: {error}"))?;
+
     let names: Vec<&str> = functions.iter().map(|(name, _)| *name).collect();
     if !manifest.stages.iter().map(|stage| &stage.name).eq(&names) {
-        return Err(format!("{path} must have the stages of stages.rs: {}.", names.join(", ")));
+        return Err(format!(
+            "{path} does not list the same stages as stages.rs: {}.",
+            names.join(", ")
+        ));
     }
     if let Some(lab) = manifest.library_of.as_ref().filter(|lab| Lab::named(lab).is_none()) {
         return Err(format!("{path}: there is no lab {lab}."));
     }
+
+    // An entry of the form `../PROJECT/FILE` shares a file of another project.
     for listed in &mut manifest.files {
-        let Some((other, file)) = listed.strip_prefix("../").and_then(|it| it.split_once('/'))
+        let Some((other, file)) = listed.strip_prefix("../").and_then(|path| path.split_once('/'))
         else {
             continue;
         };
@@ -90,6 +96,7 @@ pub(crate) fn read(
         *listed = file.to_owned();
         files.insert(listed.clone(), text);
     }
+
     let mut needs = BTreeMap::new();
     for code in CodeLanguage::ALL {
         let tag = code.tag();
@@ -107,9 +114,12 @@ pub(crate) fn read(
         }
         needs.insert(tag, own);
     }
+
+    // The loop above has removed all valid keys.
     if let Some(key) = manifest.lists.keys().next() {
         return Err(format!("{path}: the key `{key}` is unknown."));
     }
+
     let stages = manifest.stages.into_iter().zip(functions);
     let folder = as_lab_folder(name, &files);
     Ok(Project {
@@ -132,14 +142,18 @@ fn to_stage(entry: StageEntry, play: StageFn) -> ProjectStage {
     ProjectStage {
         name: entry.name,
         title: entry.title.translated(),
-        hints: entry.hints.iter().map(|it| Hint { text: it.translated(), step: it.step }).collect(),
+        hints: entry
+            .hints
+            .iter()
+            .map(|hint| Hint { text: hint.translated(), step: hint.step })
+            .collect(),
         steps: entry.steps.iter().map(Text::translated).collect(),
         is_optional: entry.optional,
         play,
     }
 }
 
-/// The files that are read like those of a lab.
+/// Wraps the manifest and the comment translations as a lab's folder, so that the labs' parsers can read them.
 fn as_lab_folder(name: &str, files: &BTreeMap<String, String>) -> LabFolder {
     let read = |file: &str| Some((file.to_owned(), files.get(file)?.clone().into_bytes()));
     let files = [MANIFEST, Comments::FILE].into_iter().filter_map(read).collect();

@@ -1,4 +1,4 @@
-//! [`Partner`]: a classmate's program, which the check starts or finds running.
+//! [`Partner`]: a classmate's program, which is either started by the check or already running.
 
 use std::{
     io,
@@ -15,14 +15,14 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 /// A classmate's program.
 #[derive(Clone, Debug)]
 pub enum Partner {
-    /// The check starts it on this machine.
+    /// A program that the check starts on this machine.
     Program(Box<Server>),
-    /// It listens at this address.
+    /// A server that is already listening at this address.
     Running(SocketAddr),
 }
 
 impl Partner {
-    /// The `HOST:PORT` in a text, which may have been copied from a browser.
+    /// Extracts `HOST:PORT` from an address, or from a URL that was copied from a browser.
     #[must_use]
     pub fn address_in(text: &str) -> Option<&str> {
         let address = match text.trim().strip_prefix("http://") {
@@ -30,27 +30,32 @@ impl Partner {
             None => text.trim().trim_end_matches('/'),
         };
         let (host, port) = address.rsplit_once(':')?;
-        let is_plain = |it: char| it.is_ascii_alphanumeric() || ".-_:[]".contains(it);
-        (!host.is_empty() && host.chars().all(is_plain) && port.parse::<u16>().is_ok())
-            .then_some(address)
+        let is_plain =
+            |character: char| character.is_ascii_alphanumeric() || ".-_:[]".contains(character);
+        let is_valid =
+            !host.is_empty() && host.chars().all(is_plain) && port.parse::<u16>().is_ok();
+        is_valid.then_some(address)
     }
 
-    /// The program that listens at `HOST:PORT`.
+    /// Checks that a server accepts connections at `HOST:PORT`, and returns it as a partner.
     ///
     /// # Errors
-    /// Why it cannot be reached, and what to look at.
+    /// If the server is unreachable. The message suggests likely causes.
     pub fn reach(address: &str, language: Language) -> Result<Self, String> {
-        let connect =
-            |it| TcpStream::connect_timeout(&it, CONNECT_TIMEOUT).map(|_| Self::Running(it));
+        let connect = |address| {
+            TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).map(|_| Self::Running(address))
+        };
         let mut reached = Err(io::ErrorKind::NotFound.into());
         match address.to_socket_addrs() {
             Ok(candidates) => {
+                // A host name may resolve to several addresses. The first that accepts a connection is used.
                 for candidate in candidates {
                     reached = reached.or_else(|_| connect(candidate));
                 }
             }
             Err(error) => reached = Err(error),
         }
+
         reached.map_err(|error| {
             translate!(
                 language,

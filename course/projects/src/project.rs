@@ -10,27 +10,27 @@ use crate::{cases::Edit, stage::StageFn};
 /// A server that a learner builds from a nearly empty file.
 #[derive(Debug)]
 pub struct Project {
-    /// The name of its folder.
+    /// The name of the project's folder.
     pub name: String,
-    /// Its place among the projects, from 1.
+    /// The project's position in the course, from 1.
     pub number: usize,
-    /// Its title.
+    /// The title that learners see.
     pub title: Translated,
-    /// The chapter of the book that it belongs to.
+    /// The chapter of the book that the project belongs to.
     pub chapter: String,
-    /// If the learner writes a new library for the unchanged program of a lab, the name of that lab.
+    /// The name of a lab, if the project consists of writing a new library for that lab's program.
     pub library_of: Option<String>,
     /// True if a stage can use a classmate's program.
     pub has_partner: bool,
     /// The processes that `archipel lab up` starts, and their page.
     pub system: System,
-    /// Its stages, in their order.
+    /// The stages, in the order in which learners complete them.
     pub stages: Vec<ProjectStage>,
-    /// The French text of the comments in its files.
+    /// The French translations of the comments in the project's files.
     pub comments: Comments,
-    /// What the solution changes in the program of its lab.
+    /// The edits that the solution makes to the program of the lab `library_of`.
     pub(crate) main_edits: Vec<Edit>,
-    /// By the tag of each language.
+    /// The extra files and packages for each programming language, keyed by its tag.
     pub(crate) needs: BTreeMap<String, Needs>,
     pub(crate) files: BTreeMap<String, String>,
 }
@@ -38,15 +38,15 @@ pub struct Project {
 /// One part of a project, with a check of its own.
 #[derive(Debug)]
 pub struct ProjectStage {
-    /// Its name in commands and files.
+    /// The name that identifies the stage in commands and files.
     pub name: String,
-    /// Its title.
+    /// The title that learners see.
     pub title: Translated,
-    /// Its hints, the smallest first.
+    /// The hints, from the least to the most revealing.
     pub hints: Vec<Hint>,
-    /// The titles of its steps, if it is divided.
+    /// The titles of the stage's steps. Empty if the stage is not divided into steps.
     pub steps: Vec<Translated>,
-    /// True if it is only checked on request, and gives no points. Such stages come last.
+    /// True if the stage is only checked on request, and gives no points. Such stages come last.
     pub is_optional: bool,
     pub(crate) play: StageFn,
 }
@@ -54,13 +54,13 @@ pub struct ProjectStage {
 /// A hint for a stage.
 #[derive(Debug)]
 pub struct Hint {
-    /// What it says.
+    /// The text of the hint.
     pub text: Translated,
-    /// The number of the only step that it is for.
+    /// The step to which the hint applies, or `None` if it applies to the whole stage.
     pub step: Option<usize>,
 }
 
-/// What a program in one language needs beside it.
+/// The extra files and packages that a project requires in one programming language.
 #[derive(Debug)]
 pub(crate) struct Needs {
     pub(crate) files: Vec<String>,
@@ -74,13 +74,13 @@ impl Project {
         &self.stages[..self.stages.iter().take_while(|stage| !stage.is_optional).count()]
     }
 
-    /// The text of a file in its folder.
+    /// Returns the contents of a file in the project's folder.
     #[must_use]
     pub fn file(&self, name: &str) -> Option<&str> {
         self.files.get(name).map(String::as_str)
     }
 
-    /// The packages that its solution imports.
+    /// Returns the packages that the solution imports.
     #[must_use]
     pub fn packages(&self, code: CodeLanguage) -> &[String] {
         &self.needs(code).packages
@@ -93,27 +93,28 @@ impl Project {
         format!("{stem}.{}", code.extension())
     }
 
-    /// The names and texts of the files that a learner begins with. The first one is started.
+    /// Returns the names and contents of the files that a learner starts with. The first file is the entry point.
     #[must_use]
     pub fn starter_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
-        self.files_around("starter", code, language)
+        self.program_files("starter", code, language)
     }
 
-    /// True if it has a solution in this language. The one in Go is optional.
+    /// True if the project has a solution in this language. A solution in Go is optional.
     #[must_use]
     pub fn has_solution(&self, code: CodeLanguage) -> bool {
         self.file(&format!("solution.{}", code.extension())).is_some()
     }
 
-    /// The files of the finished project, with its Dockerfile and Compose file. The starter stands in for a
-    /// missing solution.
+    /// Returns the files of the finished project, with its Dockerfile and Compose file. If there is no solution in this
+    /// language, the starter is used instead.
     #[must_use]
     pub fn solution_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
         let stem = if self.has_solution(code) { "solution" } else { "starter" };
-        let mut files = self.files_around(stem, code, language);
+        let mut files = self.program_files(stem, code, language);
         for Edit { old, new } in &self.main_edits {
             files[0].1 = files[0].1.replacen(old, new, 1);
         }
+
         for name in ["Dockerfile", "compose.yaml"] {
             let own = self.translated_file(&format!("{}.{name}", code.tag()), language);
             let text = own.or_else(|| self.translated_file(name, language));
@@ -130,7 +131,8 @@ impl Project {
         Some(self.comments.translate(self.file(name)?, language))
     }
 
-    fn files_around(
+    /// Returns the program `stem` and all files that it needs to run, with the entry point first.
+    fn program_files(
         &self,
         stem: &str,
         code: CodeLanguage,
@@ -144,6 +146,7 @@ impl Project {
             Vec::from_iter(main.map(|main| (format!("main.{}", code.extension()), main)));
         files.push((self.own_file(code), text(&format!("{stem}.{}", code.extension()))));
         files.extend(self.needs(code).files.iter().map(|name| (name.clone(), text(name))));
+
         // The first companion is the labs' library, which no project uses.
         for (name, text) in &code.companions()[1..] {
             if files.iter().all(|(own, _)| own != name) {

@@ -18,20 +18,22 @@ use crate::stacks::DUMP_EXTENSION;
 pub struct Server {
     pub(crate) program: Program,
     pub(crate) folder: PathBuf,
-    /// Keeps the folder of a program that was given as texts.
+    /// Keeps the temporary folder of [`Self::from_files`] alive.
     _scratch: Option<Arc<ScratchFolder>>,
 }
 
 impl Server {
-    /// Finds the program of a command whose paths count from `folder`. A file in Python gets the interpreter of the
-    /// virtual environment `.venv` in that folder, if there is one.
+    /// Resolves a command whose paths are relative to `folder`. A Python file runs in the folder's virtual environment
+    /// `.venv`, if that exists.
     ///
     /// # Errors
-    /// A sentence that says what is missing.
+    /// If the program or its runtime cannot be found.
     pub fn new(command: &[String], folder: &Path) -> Result<Self, String> {
         let folder = path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
         let locate = |(index, word): (usize, &String)| -> OsString {
             let path = folder.join(word);
+
+            // An argument such as `run` is not a path, even if a file happens to have that name.
             let is_path = if index == 0 {
                 path.is_file()
             } else {
@@ -39,6 +41,7 @@ impl Server {
             };
             if is_path { path.into() } else { word.into() }
         };
+
         let local =
             command.first().and_then(|word| Toolchain::of_file(Path::new(word))?.local_interpreter);
         let python = local.map(|path| folder.join(path)).filter(|path| path.is_file());
@@ -47,16 +50,16 @@ impl Server {
         Ok(Self::of(&Program::native(&words.collect::<Vec<_>>())?, &folder))
     }
 
-    /// A program that has been found already.
+    /// Creates a server from a program that is already resolved.
     #[must_use]
     pub fn of(program: &Program, folder: &Path) -> Self {
         Self { program: program.clone(), folder: folder.to_owned(), _scratch: None }
     }
 
-    /// Writes files with these names and texts into a temporary folder. The first one is the program.
+    /// Writes files, given by name and contents, into a temporary folder. The first file is the entry point.
     ///
     /// # Errors
-    /// A sentence that says why they cannot be written, or what is missing.
+    /// If the files cannot be written, or the program's runtime cannot be found.
     pub fn from_files(
         files: &[(String, String)],
         interpreter: Option<&Path>,
@@ -67,26 +70,27 @@ impl Server {
         for (name, text) in files {
             fs::write(folder.join(name), text).map_err(unwritable)?;
         }
+
         let main = files.first().map(|(name, _)| folder.join(name).into());
-        let program = Program::native(&Vec::from_iter(
-            interpreter.map(OsString::from).into_iter().chain(main),
-        ))?;
+        let command = Vec::from_iter(interpreter.map(OsString::from).into_iter().chain(main));
+        let program = Program::native(&command)?;
         Ok(Self { program, folder, _scratch: Some(Arc::new(scratch)) })
     }
 
-    /// The same server with Go's race detector, if it is in Go and this machine has one. The first race ends a node.
+    /// Returns this server built with Go's race detector, which terminates a node at its first data race. Returns
+    /// `None` for other languages, or if the detector is unavailable.
     #[must_use]
     pub fn with_race_detector(&self) -> Option<Self> {
         Some(Self { program: self.program.with_race_detector()?, ..self.clone() })
     }
 
-    /// What it runs.
+    /// The program that this server runs.
     #[must_use]
     pub const fn program(&self) -> &Program {
         &self.program
     }
 
-    /// How a cluster starts it, with the variables that each node of a project gets.
+    /// Returns the configuration for starting this server as a node, with the environment that all projects share.
     #[must_use]
     pub fn node_config(&self, name: &str, peers: &str) -> NodeConfig {
         let env = [
@@ -95,13 +99,15 @@ impl Server {
             ("NAME", name),
             ("PEERS", peers),
             ("DATA", "{folder}"),
-            // Otherwise Python sends its requests for other nodes to the proxy of a school's network.
+            // Otherwise Python would send requests for other nodes through any configured HTTP proxy.
             ("no_proxy", "*"),
             ("GORACE", "halt_on_error=1"),
             ("PYTHONBREAKPOINT", "0"),
             ("PYTHONDONTWRITEBYTECODE", "1"),
         ];
         let env = env.map(|(name, value)| (name.to_owned(), value.to_owned()));
+
+        // The reporter lets the check ask a hanging node for its stack traces.
         let reporter = Reporter::new(&self.program, &format!("{{folder}}.{DUMP_EXTENSION}"));
         let mut command = self.words();
         command.splice(1..1, reporter.options);
@@ -113,7 +119,7 @@ impl Server {
         }
     }
 
-    /// Its language, if it is one of the course.
+    /// Returns the server's programming language, if the course supports it.
     pub(crate) fn code(&self) -> Option<CodeLanguage> {
         self.program.toolchain().map(|toolchain| toolchain.language)
     }

@@ -1,4 +1,4 @@
-//! [`Stacks`]: where the threads or goroutines of a server are, in the lines of the learner's own files.
+//! [`Stacks`]: the stack traces of a server's threads or goroutines, reduced to the learner's own code.
 
 use std::{
     collections::BTreeMap,
@@ -26,7 +26,7 @@ const PACKAGE_FOLDERS: [&str; 3] = ["node_modules", "site-packages", "vendor"];
 /// The stacks of a server at one moment.
 #[derive(Clone, Debug)]
 pub struct Stacks {
-    /// How many threads have each stack. Those that wait for a lock come first.
+    /// The number of threads with each distinct stack. Stacks that wait for a lock sort first.
     counts: BTreeMap<Stack, usize>,
     /// A stack that was blocked or busy in two dumps in a row.
     stuck: Option<Stack>,
@@ -35,7 +35,7 @@ pub struct Stacks {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Stack {
     activity: Activity,
-    /// The innermost comes first. There is at least one.
+    /// The frames, innermost first. The list is never empty.
     frames: Vec<Frame>,
 }
 
@@ -56,8 +56,8 @@ pub(crate) struct Frame {
 }
 
 impl Server {
-    /// Asks a running node where its threads are. The node was started with [`Self::node_config`], has this data
-    /// folder, and keeps running. The call usually takes less than half a second.
+    /// Asks a running node for its stack traces, without stopping it. The node must have been started with
+    /// [`Self::node_config`] and `data_folder`. The call usually takes less than half a second.
     ///
     /// Returns `None` unless the program runs on Python, Node or Go, and after five seconds if it is paused or down.
     #[must_use]
@@ -69,6 +69,7 @@ impl Server {
         if first.keys().all(|stack| stack.activity == Activity::Other) {
             return Some(Stacks { counts: first, stuck: None });
         }
+
         // A healthy server also computes and waits for locks, but only for a moment.
         let counts = sample()?;
         let stuck = counts.keys().find(|stack| match stack.activity {
@@ -105,7 +106,7 @@ impl Stacks {
         }
     }
 
-    /// A line for each stack, followed by indented lines for its callers. They quote the program, and are not escaped.
+    /// Formats one line for each stack, followed by indented lines for its callers. Quoted source code is not escaped.
     #[must_use]
     pub fn lines(&self, language: Language) -> Vec<String> {
         if self.counts.is_empty() {
@@ -115,6 +116,7 @@ impl Stacks {
                 "Votre code n'est pas en cours d'exécution : chaque gestionnaire a terminé, ou attend sur un `await`."
             )];
         }
+
         let mut lines = Vec::new();
         for (stack, count) in self.counts.iter().take(STACKS_MAX) {
             let Frame { location, source } = &stack.frames[0];
@@ -131,7 +133,7 @@ impl Stacks {
 }
 
 impl Frame {
-    /// The learner's frames among the lines of one stack, for a program in `folder`.
+    /// Parses one stack trace, and keeps only the frames in the learner's code in `folder`.
     pub(crate) fn parse_all(lines: &[&str], folder: &Path) -> Vec<Self> {
         let Ok(folder) = Path::new(".").join(folder).canonicalize() else { return Vec::new() };
         let calls = lines.iter().take_while(|line| !line.starts_with("created by "));
@@ -141,16 +143,18 @@ impl Frame {
     fn parse(line: &str, folder: &Path) -> Option<Self> {
         let (file, rest) = line.trim().rsplit_once(':')?;
         let number: usize = rest.split(' ').next()?.parse().ok()?;
-        // Go's compiler gives this number to the jump of an empty loop.
+        // Go's compiler attributes an empty loop to line 1, which would mislead the learner.
         if number == 1 && file.ends_with(".go") {
             return None;
         }
+
         let path = PathBuf::from(file).canonicalize().ok()?;
         let name = path.strip_prefix(folder).ok()?;
         let is_package = name.iter().any(|part| PACKAGE_FOLDERS.iter().any(|known| part == *known));
         if is_package || !path.is_file() || path.metadata().ok()?.len() > SOURCE_BYTES_MAX {
             return None;
         }
+
         let text = fs::read(&path).ok()?;
         let source = text.split(|byte| *byte == b'\n').nth(number.checked_sub(1)?)?;
         Some(Self {
@@ -169,6 +173,7 @@ impl Frame {
     }
 }
 
+/// Counts the threads with each stack. A dump contains one paragraph for each thread.
 fn parse_dump(dump: &str, folder: &Path) -> BTreeMap<Stack, usize> {
     let mut counts = BTreeMap::new();
     let lines: Vec<&str> = dump.lines().collect();
@@ -187,7 +192,7 @@ fn classify(heading: &str, source: &str) -> Activity {
         Some((_, state)) if state.contains("Mutex") => Activity::WaitsForLock,
         Some((_, state)) if state.starts_with("chan send") => Activity::SendsToChannel,
         Some((_, state)) if state.starts_with("runn") => Activity::Runs,
-        // Python does not report what a thread waits for, so its line has to show that.
+        // Python does not report what a thread waits for, so guess from the source line.
         None if takes_python_lock(&source.to_lowercase()) => Activity::WaitsForLock,
         _ => Activity::Other,
     }

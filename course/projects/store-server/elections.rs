@@ -11,19 +11,26 @@ use super::{
     read, replicate, start_cluster, wait_for_value, write,
 };
 use crate::{
-    key_value::{ALL, TIMEOUT_S, leaders, others, put, read_status, wait_for_leader},
+    key_value::{ALL, Leader, TIMEOUT_S, leaders, others, put, read_status, wait_for_leader},
     stage::{Fault, Node, StageRun, Step, Stop},
 };
 
-/// Longer than a follower of the page's design waits for its leader, with its requests to two silent peers.
+/// Enough time for a follower of the suggested design to take over, even if its requests to both peers time out.
 const ISOLATION: Duration = Duration::from_secs(4);
-/// Longer than it waits if no peer is silent.
+/// Enough time for a follower to take over if none of its requests time out.
 const ELECTION: Duration = Duration::from_millis(2200);
-/// Far shorter than that.
+/// An interruption that is far too short to justify an election.
 const GLITCH: Duration = Duration::from_millis(400);
-/// How long a cluster whose leader keeps changing is watched, and how many needless elections then fail it.
+/// How long to watch a cluster whose leader keeps changing.
 const WATCH_TIME: Duration = Duration::from_secs(25);
+/// How many elections without a cause fail the stage.
 const NEEDLESS_ELECTIONS: usize = 3;
+
+/// A leader and an epoch on which the nodes agree.
+struct Agreement {
+    leader: usize,
+    epoch: u64,
+}
 
 pub(super) fn failover(run: &StageRun<'_>) -> Step {
     run.step(1);
@@ -32,12 +39,14 @@ pub(super) fn failover(run: &StageRun<'_>) -> Step {
 
     run.step(2);
     require_stable_leader(run)?;
-    let (first, epoch) = settle(run, &ALL)?;
+    let Agreement { leader: first, epoch } = settle(run, &ALL)?;
     run.kill(&[first]);
-    let (_, next) = settle(run, &others(first))?;
+    let next = settle(run, &others(first))?.epoch;
     let failure = text!(
-        "The old leader had the epoch {epoch}, and its successor has {next}. A node adds 1 when it takes over.",
-        "L'ancien leader avait l'époque {epoch}, et son successeur a {next}. Un nœud ajoute 1 en prenant le relais."
+        "The old leader was in epoch {epoch}, and its successor is in epoch {next}. A node must add 1 to the epoch \
+         when it takes over.",
+        "L'ancien leader était à l'époque {epoch}, et son successeur est à l'époque {next}. Un nœud doit ajouter 1 à \
+         l'époque en prenant le relais."
     );
     run.ensure(next > epoch, failure)?;
     let second = replicate(run, &others(first), "table2", "Ben")?;
@@ -45,22 +54,24 @@ pub(super) fn failover(run: &StageRun<'_>) -> Step {
 
     run.step(3);
     let empty = text!(
-        "A node that has just restarted is empty. It starts as a follower, and the greatest position wins \
-         the election.",
-        "Un nœud qui vient de redémarrer est vide. Il démarre comme suiveur, et la plus grande position gagne \
-         l'élection."
+        "A node that has just restarted holds no data. Make sure that it starts as a follower, and that the node with \
+         the greatest position wins the election.",
+        "Un nœud qui vient de redémarrer n'a aucune donnée. Il doit démarrer comme suiveur, et c'est le nœud de plus \
+         grande position qui doit gagner l'élection."
     );
     let has_data = |nodes: &[usize], key, value| {
         wait_for_leader(run, nodes)?;
         wait_for_value(run, nodes, key, value).map_err(|stop| stop.advise(&empty))
     };
+
     run.kill(&[second]);
     run.restart(&[first])?;
     has_data(&others(second), "table1", "Ada")?;
     has_data(&others(second), "table2", "Ben")?;
     run.restart(&[second])?;
     replicate(run, &ALL, "table3", "Cleo")?;
-    // The first leader of a cluster returns before anybody has missed it.
+
+    // Restart the leader so quickly that no follower notices. It must not keep leading with an empty state.
     let leader = start_cluster(run)?;
     agree_after(run, || {
         run.kill(&[leader]);
@@ -71,13 +82,14 @@ pub(super) fn failover(run: &StageRun<'_>) -> Step {
 
 pub(super) fn partition(run: &StageRun<'_>) -> Step {
     start_cluster(run)?;
-    // Once can be chance: the follower may have reached a majority just before the cut.
+    // A single takeover proves nothing: the follower may have reached a majority just before the partition.
     if does_isolated_follower_lead(run)? && does_isolated_follower_lead(run)? {
         return Err(run.fail(text!(
             "A follower that was cut off has made itself leader. It may only do so if it reaches a majority.",
             "Un suiveur isolé s'est proclamé leader. Il ne peut le faire que s'il joint une majorité."
         )));
     }
+
     write_on_both_sides(run)?;
     elect_most_recent(run)?;
     agree_after(run, || outlive_successor(run))?;
@@ -86,32 +98,41 @@ pub(super) fn partition(run: &StageRun<'_>) -> Step {
     half_is_no_majority(run)
 }
 
-/// Waits until one of these nodes leads, and all have its name and its epoch. Returns both.
-fn settle(run: &StageRun<'_>, nodes: &[usize]) -> Step<(usize, u64)> {
+/// Waits until one of these nodes is the leader, and all of them report its name and the same epoch.
+fn settle(run: &StageRun<'_>, nodes: &[usize]) -> Step<Agreement> {
     wait_for_leader(run, nodes)?;
     let failure = text!(
-        "In /status, every node must show the same number as \"epoch\", and the leader's name as \"leader\". A \
-         follower takes both from the snapshot of a leader with a greater position.",
-        "Dans /status, tous les nœuds doivent afficher le même nombre pour \"epoch\", et le nom du leader pour \
-         \"leader\". Un suiveur prend les deux dans l'instantané d'un leader de position supérieure."
+        "The nodes do not agree on a leader and an epoch. In /status, every node must show the same number in \
+         \"epoch\", and the leader's name in \"leader\". A follower must adopt both from the snapshot of a leader with \
+         a greater position.",
+        "Les nœuds ne s'accordent pas sur un leader et une époque. Dans /status, tous les nœuds doivent afficher le \
+         même nombre pour \"epoch\", et le nom du leader pour \"leader\". Un suiveur doit reprendre ces deux valeurs \
+         dans l'instantané d'un leader de position supérieure."
     );
     let find = || {
-        let statuses = nodes.iter().map(|it| read_status(run, *it)).collect::<Step<Vec<_>>>()?;
-        let leader = statuses.iter().position(|it| it["role"] == "leader").map(|at| nodes[at]);
-        Ok(leader.zip(statuses[0]["epoch"].as_u64()).filter(|(leader, epoch)| {
-            statuses.iter().all(|it| it["epoch"] == *epoch && it["leader"] == node_name(*leader))
-        }))
+        let statuses =
+            nodes.iter().map(|node| read_status(run, *node)).collect::<Step<Vec<_>>>()?;
+        let Some(index) = statuses.iter().position(|status| status["role"] == "leader") else {
+            return Ok(None);
+        };
+        let Some(epoch) = statuses[0]["epoch"].as_u64() else { return Ok(None) };
+        let leader = nodes[index];
+        let all_agree = statuses
+            .iter()
+            .all(|status| status["epoch"] == epoch && status["leader"] == node_name(leader));
+        Ok(all_agree.then_some(Agreement { leader, epoch }))
     };
     run.briefly(|| run.wait_for(TIMEOUT_S, failure, find))
 }
 
-/// A leader stays while all is well, and through a short interruption. A slow machine may cause a single change.
+/// Checks that the leader stays the same without faults, and through a short interruption. A busy machine can cause an
+/// election, so the program gets several attempts.
 fn require_stable_leader(run: &StageRun<'_>) -> Step {
     let mut was_slow = false;
     for _ in 0..ATTEMPTS {
-        let (leader, epoch) = settle(run, &ALL)?;
+        let Agreement { leader, epoch } = settle(run, &ALL)?;
         let name = node_name(leader);
-        let stays = || Ok(leaders(run, &ALL)? == [(leader, epoch.into())]);
+        let stays = || Ok(leaders(run, &ALL)? == [Leader { node: leader, epoch: epoch.into() }]);
         let began = Instant::now();
         run.sleep(ELECTION);
         if stays()? {
@@ -131,14 +152,16 @@ fn require_stable_leader(run: &StageRun<'_>) -> Step {
     Err(if was_slow { judge_leader_changes(run, &ALL)? } else { endless_elections(run) })
 }
 
-/// The leader has changed in each attempt at a step. A busy machine can cause that too, but it also delays the nodes'
-/// responses. So only those elections count before which all nodes have responded promptly for a whole timeout.
+/// Decides whether the program or a busy machine has caused repeated leader changes. A busy machine also delays the
+/// nodes' responses, so an election counts against the program only if it follows a whole election timeout of prompt
+/// responses.
 pub(super) fn judge_leader_changes(run: &StageRun<'_>, nodes: &[usize]) -> Step<Stop> {
     let mut known = run.briefly(|| leaders(run, nodes))?;
     let began = Instant::now();
     let mut prompt_since = began;
     let mut polled_at = began;
     let mut election_count = 0;
+
     while began.elapsed() < WATCH_TIME {
         run.sleep(GLITCH / 8);
         let current = run.briefly(|| leaders(run, nodes))?;
@@ -146,8 +169,9 @@ pub(super) fn judge_leader_changes(run: &StageRun<'_>, nodes: &[usize]) -> Step<
             prompt_since = Instant::now();
         }
         polled_at = Instant::now();
-        if let Some((leader, epoch)) = current.iter().find(|claim| !known.contains(claim)) {
-            let name = node_name(*leader);
+
+        if let Some(Leader { node, epoch }) = current.iter().find(|claim| !known.contains(claim)) {
+            let name = node_name(*node);
             let epoch = quote(epoch.to_string().as_bytes());
             run.say(text!(
                 "{name} takes over with the epoch {epoch}",
@@ -162,9 +186,10 @@ pub(super) fn judge_leader_changes(run: &StageRun<'_>, nodes: &[usize]) -> Step<
         }
         known = current;
     }
+
     Ok(run.undecided(text!(
-        "The leader has changed several times. Either this computer is very busy, or your followers give up on it \
-         too soon.",
+        "The leader has changed several times. Either this computer is very busy, or your followers replace their \
+         leader too soon.",
         "Le leader a changé plusieurs fois. Soit cet ordinateur est très occupé, soit vos suiveurs le remplacent trop \
          tôt."
     )))
@@ -172,11 +197,12 @@ pub(super) fn judge_leader_changes(run: &StageRun<'_>, nodes: &[usize]) -> Step<
 
 fn endless_elections(run: &StageRun<'_>) -> Stop {
     run.fail(text!(
-        "The leader or its epoch keeps changing, although it has not failed. Take over only after 1.5 seconds \
-         without a leader: check the unit, and note the time whenever you lead or a leader responds.",
-        "Le leader ou son époque change sans cesse, alors qu'il n'est pas en panne. Ne prenez le relais qu'après \
-         1,5 seconde sans leader : vérifiez l'unité, et notez l'heure chaque fois que vous êtes leader ou qu'un \
-         leader répond."
+        "The leader or its epoch keeps changing, although the leader has not failed. Take over only after 1.5 seconds \
+         without a leader. Check the unit of your timeout, and restart the timeout whenever a leader responds or the \
+         node itself is the leader.",
+        "Le leader ou son époque change sans cesse, alors qu'il n'est pas en panne. Ne prenez le relais qu'après 1,5 \
+         seconde sans leader. Vérifiez l'unité de ce délai, et relancez-le chaque fois que le nœud est lui-même leader \
+         ou qu'un leader répond."
     ))
 }
 
@@ -184,16 +210,18 @@ fn leads_within(run: &StageRun<'_>, nodes: &[usize], time: Duration) -> Step<boo
     run.wait_at_most(time, || Ok(!leaders(run, nodes)?.is_empty()))
 }
 
-/// Cuts a follower off during a write. If it stays a follower, it must catch up afterwards.
+/// Isolates a follower during a write, and returns whether it made itself leader. If not, it must catch up afterwards.
 fn does_isolated_follower_lead(run: &StageRun<'_>) -> Step<bool> {
-    // This one would win against old statuses of its peers.
-    let follower = others(settle(run, &ALL)?.0)[1];
+    // Choose the follower with the greater name, which would win an election based on stale statuses of its peers.
+    let follower = others(settle(run, &ALL)?.leader)[1];
     run.cut_off(&[follower]);
     let silent = text!(
-        "One node is silent, which must not hold up the others. Does every request to a peer have a timeout?",
-        "Un nœud se tait, ce qui ne doit pas bloquer les autres. Chaque requête à un pair a-t-elle un délai limite ?"
+        "One node is unreachable, which must not hold up the others. Does every request to a peer have a timeout?",
+        "Un nœud est injoignable, ce qui ne doit pas bloquer les autres. Chaque requête à un pair a-t-elle un délai \
+         limite ?"
     );
     replicate(run, &others(follower), "table2", "Ben").map_err(|stop| stop.advise(&silent))?;
+
     let leads = leads_within(run, &[follower], ISOLATION)?;
     run.heal();
     if !leads {
@@ -202,9 +230,10 @@ fn does_isolated_follower_lead(run: &StageRun<'_>) -> Step<bool> {
     Ok(leads)
 }
 
-/// The old leader has more writes than its successor, and their copies arrive in the next epoch.
+/// Writes on both sides of a partition. The new epoch must win, although the old leader has a higher version and its
+/// copies arrive late.
 fn write_on_both_sides(run: &StageRun<'_>) -> Step {
-    let (old, _) = settle(run, &ALL)?;
+    let old = settle(run, &ALL)?.leader;
     let polls = run.trap(&others(old), old, Fault::RejectRequest, "");
     let hold_requests = || -> Vec<_> {
         others(old).into_iter().map(|to| run.trap(&[old], to, Fault::HoldRequest, "")).collect()
@@ -214,24 +243,30 @@ fn write_on_both_sides(run: &StageRun<'_>) -> Step {
         "requests to the leader from its followers fail, and its next copies are held back",
         "les requêtes des suiveurs au leader échouent, et ses prochaines copies sont retenues"
     ));
-    // The old leader may accept or refuse these.
+
+    // The old leader may accept or refuse these writes.
     run.http(old, &put("table7", "Dan"))?;
     run.http(old, &put("table8", "Dan"))?;
-    copies.iter().try_for_each(|trap| wait_for_hit(run, trap).map(drop))?;
+    for trap in &copies {
+        wait_for_hit(run, trap)?;
+    }
     run.sleep(GLITCH / 2);
+
     run.cut_off(&[old]);
     polls.release();
     run.http(old, &put("table9", "Dan"))?;
     replicate(run, &others(old), "table7", "Eve")?;
+
     let late = text!(
-        "A node of the new epoch has applied a late copy of the old leader. Apply a copy only if it has your epoch \
-         and your leader.",
+        "A node of the new epoch has applied a late copy from the old leader. Apply a copy only if it carries your \
+         epoch and your leader.",
         "Un nœud de la nouvelle époque a appliqué une copie tardive de l'ancien leader. N'appliquez une copie que si \
          elle porte votre époque et votre leader."
     );
     let table8 =
-        || others(old).into_iter().map(|it| read(run, it, "table8")).collect::<Step<Vec<_>>>();
+        || others(old).into_iter().map(|node| read(run, node, "table8")).collect::<Step<Vec<_>>>();
     let before = table8()?;
+
     run.say(text!("the old leader's copies arrive", "les copies de l'ancien leader arrivent"));
     // A copy's body may follow its headers in another packet, which the cut would hold back. So traps replace the cut
     // in this direction: they let the copies arrive whole, and hold only the requests that begin later.
@@ -242,28 +277,33 @@ fn write_on_both_sides(run: &StageRun<'_>) -> Step {
     }
     run.sleep(GLITCH / 2);
     run.ensure(table8()? == before, late)?;
+
     drop(later_requests);
     run.heal();
     let advice = text!(
-        "The later epoch wins, whatever the versions. The old leader replaces its whole state by the snapshot of \
-         the new one, and keeps none of its own keys.",
+        "The later epoch must win, regardless of the versions. The old leader must replace its whole state with the \
+         new leader's snapshot, and keep none of its own keys.",
         "L'époque la plus récente l'emporte, quelles que soient les versions. L'ancien leader remplace tout son état \
          par l'instantané du nouveau, sans garder aucune de ses propres clés."
     );
     let rejoined =
         wait_for_leader(run, &ALL).and_then(|_| wait_for_value(run, &ALL, "table7", "Eve"));
     rejoined.map_err(|stop| stop.advise(&advice))?;
-    ["table8", "table9"].iter().try_for_each(|key| wait_for_agreement(run, key, &advice).map(drop))
+    for key in ["table8", "table9"] {
+        wait_for_agreement(run, key, &advice)?;
+    }
+    Ok(())
 }
 
 /// Kills the leader while the follower with the greater name lacks a key. Returns the leader and that key.
 fn kill_leader_ahead_of_follower(run: &StageRun<'_>) -> Step<(usize, String)> {
     for attempt in 0..ATTEMPTS {
-        // As texts, the version 10 would come before 9.
-        for number in version(run, settle(run, &ALL)?.0)?..9 {
+        // Bring the version to 9, which exposes programs that compare versions as strings: "10" sorts before "9".
+        for number in version(run, settle(run, &ALL)?.leader)?..9 {
             run.briefly(|| replicate(run, &ALL, "table4", &number.to_string()))?;
         }
-        let (leader, epoch) = settle(run, &ALL)?;
+
+        let Agreement { leader, epoch } = settle(run, &ALL)?;
         let key = format!("seat{attempt}");
         let ahead = others(leader)[0];
         let behind = others(leader)[1];
@@ -273,8 +313,9 @@ fn kill_leader_ahead_of_follower(run: &StageRun<'_>) -> Step<(usize, String)> {
         run.say(text!("{name} misses the next write", "{name} manque la prochaine écriture"));
         let written = write(run, leader, &key, "Gus")
             .and_then(|()| wait_for_value(run, &[ahead], &key, "Gus"));
+
         // On a slow machine, the follower may have taken over before the write.
-        if run.quietly(|| leaders(run, &ALL))? == [(leader, epoch.into())] {
+        if run.quietly(|| leaders(run, &ALL))? == [Leader { node: leader, epoch: epoch.into() }] {
             written?;
             run.kill(&[leader]);
             return Ok((leader, key));
@@ -283,11 +324,12 @@ fn kill_leader_ahead_of_follower(run: &StageRun<'_>) -> Step<(usize, String)> {
     Err(judge_leader_changes(run, &ALL)?)
 }
 
+/// Checks that the follower with the most recent data wins the election.
 fn elect_most_recent(run: &StageRun<'_>) -> Step {
     let (leader, key) = kill_leader_ahead_of_follower(run)?;
     let advice = text!(
-        "The follower with the greatest position must win. Compare the versions too, as numbers, and the nodes' \
-         names only among equals.",
+        "The follower with the greatest position must win. Compare the versions too, as numbers, and use the nodes' \
+         names only to break a tie.",
         "Le suiveur de plus grande position doit gagner. Comparez aussi les versions, comme des nombres, et les noms \
          des nœuds seulement à égalité."
     );
@@ -297,16 +339,17 @@ fn elect_most_recent(run: &StageRun<'_>) -> Step {
     run.restart(&[leader])
 }
 
-/// A leader returns from a partition after its successor has died. The third node has the latest data.
+/// Reconnects an old leader after its successor has died. The third node holds the latest data, which must survive.
 fn outlive_successor(run: &StageRun<'_>) -> Step {
-    let (old, _) = settle(run, &ALL)?;
+    let old = settle(run, &ALL)?.leader;
     run.cut_off(&[old]);
     let new = replicate(run, &others(old), "table6", "Hal")?;
     run.kill(&[new]);
     run.heal();
+
     let advice = text!(
-        "A leader of an earlier epoch does not count: do not copy its data, and take over although it responds. An \
-         election compares the epochs before the versions.",
+        "Ignore a leader of an earlier epoch: do not copy its data, and take over even if it responds. An election \
+         must compare the epochs before the versions.",
         "Un leader d'une époque antérieure ne compte pas : ne copiez pas ses données, et prenez le relais même s'il \
          répond. Une élection compare les époques avant les versions."
     );
@@ -315,8 +358,8 @@ fn outlive_successor(run: &StageRun<'_>) -> Step {
     settle(run, &ALL).map(drop)
 }
 
-/// A node takes over unnoticed, and then another. A design with votes does not let that happen, and passes.
-/// Returns both. The first has the greater name, and is still cut off.
+/// Tries to make both followers take over in the same epoch, which a design with votes prevents. Returns both nodes.
+/// The first has the greater name, and is still partitioned from the others.
 fn elect_rivals(run: &StageRun<'_>, old: usize) -> Step<(usize, usize)> {
     let second = others(old)[0];
     let first = others(old)[1];
@@ -325,6 +368,7 @@ fn elect_rivals(run: &StageRun<'_>, old: usize) -> Step<(usize, usize)> {
     run.say(text!("the requests of {from} to {to} fail", "les requêtes de {from} à {to} échouent"));
     run.kill(&[old]);
     leads_within(run, &[first], ISOLATION)?;
+
     run.cut_off(&[first]);
     trap.release();
     run.restart(&[old])?;
@@ -332,15 +376,17 @@ fn elect_rivals(run: &StageRun<'_>, old: usize) -> Step<(usize, usize)> {
     Ok((first, second))
 }
 
-/// Both leaders have the same version too, so that only their names can decide.
+/// Checks that the names break the tie between two leaders with the same epoch and the same version.
 fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
     let old = replicate(run, &ALL, "table10", "Ida")?;
     let (first, second) = elect_rivals(run, old)?;
     run.http(first, &put("table11", "Jo"))?;
     run.http(second, &put("table11", "Kim"))?;
     run.heal();
+
     let advice = text!(
-        "Two nodes can take over with the same epoch. The leader's name in the position then decides which one stays.",
+        "Two nodes can take over with the same epoch. The leader's name, which is part of the position, must then \
+         decide which node remains leader.",
         "Deux nœuds peuvent prendre le relais avec la même époque. Le nom du leader, dans la position, décide alors \
          lequel reste."
     );
@@ -349,7 +395,8 @@ fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
     wait_for_value(run, &ALL, "table10", "Ida")
 }
 
-/// A copy has the right epoch and the next version, but comes from the leader that has given way.
+/// Checks that nodes ignore a late copy from a deposed leader, even if it carries the current epoch and the next
+/// version.
 fn ignore_copy_of_rival(run: &StageRun<'_>) -> Step {
     let old = replicate(run, &ALL, "table12", "Lou")?;
     let (winner, loser) = elect_rivals(run, old)?;
@@ -362,6 +409,7 @@ fn ignore_copy_of_rival(run: &StageRun<'_>) -> Step {
     ));
     run.http(loser, &put("table13", "Max"))?;
     run.heal();
+
     let find_holder = || {
         for node in ALL {
             if read(run, node, "table13")?.is_some() {
@@ -377,25 +425,30 @@ fn ignore_copy_of_rival(run: &StageRun<'_>) -> Step {
             && follows_winner(old)?
             && find_holder()?.is_none())
     };
+
     // With another design, or after another election, the write may rightly survive.
     if !run.wait_at_most(ISOLATION, is_discarded)? {
         return Ok(());
     }
+
     let before = run.briefly(|| leaders(run, &ALL))?;
     run.say(text!(
-        "all nodes have the leader {winner_name}, and none has table13; now the copies of {loser_name} arrive",
+        "all nodes follow {winner_name}, and no node stores table13; now the copies from {loser_name} arrive",
         "tous les nœuds ont pour leader {winner_name}, et aucun n'a table13 ; les copies de {loser_name} arrivent"
     ));
     drop(copies);
     run.wait_at_most(2 * GLITCH, || Ok(find_holder()?.is_some()))?;
+
     let Some(holder) = find_holder()? else { return Ok(()) };
     let name = node_name(holder);
     let failure = text!(
-        "{name} has table13 from a late copy of {loser_name}, although the leader is {winner_name}. Two leaders can \
-         have the same epoch. Apply a copy only if it has both your epoch and your leader.",
+        "{name} stored table13 from a late copy sent by {loser_name}, although the leader is {winner_name}. Two \
+         leaders can have the same epoch. Apply a copy only if it carries both your epoch and your leader.",
         "{name} tient table13 d'une copie tardive de {loser_name}, alors que le leader est {winner_name}. Deux leaders \
          peuvent avoir la même époque. N'appliquez une copie que si elle porte à la fois votre époque et votre leader."
     );
+
+    // If the leader has changed again, the write may have come back legitimately.
     run.ensure(!follows_winner(holder)? || leaders(run, &ALL)? != before, failure)
 }
 

@@ -1,4 +1,5 @@
-//! The stages of the replicated store. They use only `/status` and `/kv/`, so the messages between nodes are free.
+//! The stages of the replicated store. They use only `/status` and `/kv/`, so learners may choose their own protocol
+//! between the nodes.
 //!
 //! Replication is asynchronous, and a slow machine can cause a failover at any moment. So a write must survive only
 //! once the check has read it at every node that the leader reaches.
@@ -25,7 +26,7 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("partition", elections::partition),
 ];
 
-/// How often a step is tried, if the leader changes during it.
+/// How many times a step is attempted if the leader keeps changing during it.
 const ATTEMPTS: usize = 4;
 
 fn values(run: &StageRun<'_>) -> Step {
@@ -39,21 +40,29 @@ fn values(run: &StageRun<'_>) -> Step {
         ),
         || Ok(run.http(0, &put("table1", "Ada"))?.status != 503),
     )?;
+
     let writes = [("table1", "Ada"), ("table1", "Ben"), ("dessert", "crème brûlée")];
     for (key, value) in writes {
         run.expect_http(0, &put(key, value), 200)?;
         expect_value(run, key, value)?;
     }
     expect_value(run, "table1", "Ben")?;
+
     let entries = odd_entries();
-    entries.iter().try_for_each(|(key, value)| write(run, 0, key, value))?;
-    entries.iter().try_for_each(|(key, value)| expect_value(run, key, value))?;
+    for (key, value) in &entries {
+        write(run, 0, key, value)?;
+    }
+    for (key, value) in &entries {
+        expect_value(run, key, value)?;
+    }
+
     run.say(text!(
         "the next body arrives in two pieces",
         "le prochain corps arrive en deux morceaux"
     ));
     run.http_in_pieces(0, &put("drink", "café"))?;
     expect_value(run, "drink", "café")?;
+
     // Many frameworks refuse a slash in a key. A program that accepts it must keep the whole key.
     for path in ["/kv/table1/a", "/kv/a/table1", "/xy/table1"] {
         run.http(0, &Request::put(path).body("Eve"))?;
@@ -68,26 +77,33 @@ fn replicas(run: &StageRun<'_>) -> Step {
     start_cluster(run)?;
     replicate(run, &ALL, "table1", "Zoé")?;
     let leader = with_leader(run, &ALL, |leader| {
-        others(leader).into_iter().try_for_each(|follower| require_refusal(run, follower))?;
+        for follower in others(leader) {
+            require_refusal(run, follower)?;
+        }
         odd_entries().iter().try_for_each(|(key, value)| {
-            write(run, leader, key, value).and_then(|()| wait_for_value(run, &ALL, key, value))
+            write(run, leader, key, value)?;
+            wait_for_value(run, &ALL, key, value)
         })
     })?;
+
     let dead = others(leader)[0];
     run.kill(&[dead]);
     replicate(run, &others(dead), "table3", "Cleo")?;
     let leader = replicate(run, &others(dead), "table3", "Dan")?;
-    let follower = others(dead).into_iter().find(|it| *it != leader).expect("two nodes are left");
+    let follower =
+        others(dead).into_iter().find(|node| *node != leader).expect("two nodes are left");
     copies::nobody_waits_for_peers(run, leader, follower)?;
+
     let own = text!(
-        "Every node responds to GET from its own copy, also without a leader.",
-        "Chaque nœud répond à GET avec sa propre copie, même sans leader."
+        "Every node must answer GET from its own data, even without a leader.",
+        "Chaque nœud doit répondre à GET avec ses propres données, même sans leader."
     );
     wait_for_value(run, &[follower], "table3", "Dan").map_err(|stop| stop.advise(&own))
 }
 
+/// Checks that a follower refuses a client's write, and does not store it.
 fn require_refusal(run: &StageRun<'_>, follower: usize) -> Step {
-    // An earlier attempt may have met a leader.
+    // Use a fresh value: in an earlier attempt, this node may have been the leader and accepted the write.
     let value = format!("guest{}", run.elapsed().as_millis());
     let status = run.http(follower, &put("table2", &value))?.status;
     let failure = text!(
@@ -95,11 +111,13 @@ fn require_refusal(run: &StageRun<'_>, follower: usize) -> Step {
         "Un suiveur doit refuser l'écriture d'un client par 503, mais le statut était {status}."
     );
     run.ensure(status == 503, failure)?;
+
     let failure = text!(
         "A follower has refused a write with 503, and yet it has stored the value.",
         "Un suiveur a refusé une écriture par 503, et pourtant il a stocké la valeur."
     );
     run.ensure(read(run, follower, "table2")? != Some(value), failure)?;
+
     let failure = text!(
         "A node that does not lead must show \"role\": \"follower\" in /status.",
         "Un nœud qui n'est pas leader doit afficher \"role\": \"follower\" dans /status."
@@ -114,25 +132,30 @@ fn catch_up(run: &StageRun<'_>) -> Step {
     run.restart(&[follower])?;
     wait_for_value(run, &ALL, "table1", "Ada")?;
     wait_for_value(run, &ALL, "table2", "Ben")?;
+
     with_leader(run, &ALL, |leader| copies::survive_gaps(run, leader))?;
     with_leader(run, &ALL, |leader| copies::ignore_late_snapshot(run, leader))?;
     with_leader(run, &ALL, |leader| copies::count_concurrent_writes(run, leader))?;
     with_leader(run, &ALL, |leader| copies::catch_up_under_load(run, leader))?;
+
     let entries = odd_entries();
     let has_entries =
         || entries.iter().try_for_each(|(key, value)| wait_for_value(run, &ALL, key, value));
     let leader = with_leader(run, &ALL, |leader| {
-        entries.iter().try_for_each(|(key, value)| write(run, leader, key, value))?;
+        for (key, value) in &entries {
+            write(run, leader, key, value)?;
+        }
         has_entries()
     })?;
+
     copies::agree_after(run, || {
         run.kill(&[follower]);
         let trap = run.trap(&[follower], leader, Fault::LoseResponse, "GET /snapshot");
         run.restart(&[follower])?;
         if copies::wait_for_hit(run, &trap)? {
             run.say(text!(
-                "its first request for a snapshot fails",
-                "sa première demande d'instantané échoue"
+                "the follower's first request for a snapshot fails",
+                "la première demande d'instantané du suiveur échoue"
             ));
         }
         trap.release();
@@ -141,20 +164,22 @@ fn catch_up(run: &StageRun<'_>) -> Step {
     large_snapshot(run, follower)
 }
 
-/// Frameworks often limit a message to 1 MiB or less.
+/// Checks that a follower can catch up on more than 1 MiB of data, which is a common size limit in frameworks.
 fn large_snapshot(run: &StageRun<'_>, follower: usize) -> Step {
     let value = "Pizza for everybody!".repeat(1000);
-    let keys = (0..55).map(|it| format!("menu{it}"));
+    let keys = (0..55).map(|index| format!("menu{index}"));
     let advice = text!(
         "The store now holds 1.1 MB. Does something limit the size of a message between the nodes?",
         "La base contient maintenant 1,1 Mo. Quelque chose limite-t-il la taille d'un message entre les nœuds ?"
     );
+
     run.kill(&[follower]);
     with_leader(run, &others(follower), |leader| {
         run.briefly(|| keys.clone().try_for_each(|key| write(run, leader, &key, &value)))?;
         wait_for_value(run, &others(follower), "menu54", &value)
             .map_err(|stop| stop.advise(&advice))
     })?;
+
     run.restart(&[follower])?;
     let mut sample = keys.step_by(27);
     sample
@@ -162,13 +187,13 @@ fn large_snapshot(run: &StageRun<'_>, follower: usize) -> Step {
         .map_err(|stop| stop.advise(&advice))
 }
 
-/// Starts three nodes that all have Ada at table1, and returns their leader.
+/// Starts three nodes, replicates `table1 = Ada` to all of them, and returns their leader.
 fn start_cluster(run: &StageRun<'_>) -> Step<usize> {
     run.start(&three_nodes())?;
     replicate(run, &ALL, "table1", "Ada")
 }
 
-/// Writes at the leader of these nodes, and returns it when they all have the value.
+/// Writes a value to the leader of `nodes`, waits until they all store it, and returns the leader.
 fn replicate(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Step<usize> {
     with_leader(run, nodes, |leader| {
         write(run, leader, key, value)?;
@@ -176,28 +201,30 @@ fn replicate(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Ste
     })
 }
 
-/// Takes a step whose failure counts only if the leader has stayed the same, and returns that leader.
+/// Runs `step` with the current leader, and returns that leader. A failed step is retried if the leader has changed.
 fn with_leader(run: &StageRun<'_>, nodes: &[usize], step: impl Fn(usize) -> Step) -> Step<usize> {
     for _ in 0..ATTEMPTS {
-        let (leader, epoch) = wait_for_leader(run, nodes)?;
-        let result = step(leader);
-        if result.is_ok() || run.quietly(|| leaders(run, nodes))? == [(leader, epoch)] {
-            return result.map(|()| leader);
+        let leader = wait_for_leader(run, nodes)?;
+        let node = leader.node;
+        let Err(stop) = step(node) else { return Ok(node) };
+        if run.quietly(|| leaders(run, nodes))? == [leader] {
+            return Err(stop);
         }
     }
     Err(elections::judge_leader_changes(run, nodes)?)
 }
 
 fn wait_for_value(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
-    nodes.iter().try_for_each(|&node| {
+    for &node in nodes {
         let name = node_name(node);
         let shown = quote(value.as_bytes());
         let failure = text!(
             "After {TIMEOUT_S} seconds, {name} still does not return \"{shown}\" for {key}.",
             "Après {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {shown} » pour {key}."
         );
-        run.wait_until(TIMEOUT_S, failure, || Ok(read(run, node, key)?.as_deref() == Some(value)))
-    })
+        run.wait_until(TIMEOUT_S, failure, || Ok(read(run, node, key)?.as_deref() == Some(value)))?;
+    }
+    Ok(())
 }
 
 fn expect_value(run: &StageRun<'_>, key: &str, value: &str) -> Step {

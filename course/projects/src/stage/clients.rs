@@ -1,4 +1,4 @@
-//! Clients that work at the same time.
+//! Runs several clients of a stage concurrently.
 
 use std::{
     panic,
@@ -12,7 +12,8 @@ use std::{
 use super::{StageRun, Step};
 
 impl StageRun<'_> {
-    /// Runs so many clients, which start together. The transcript keeps the messages of the first one that fails.
+    /// Runs `count` clients, which start together and get their index as an argument. The transcript keeps only the
+    /// messages of the first client that fails.
     pub fn in_parallel<T: Send>(
         &self,
         count: usize,
@@ -22,13 +23,18 @@ impl StageRun<'_> {
         let failure = OnceLock::new();
         let client = |index| {
             start.wait();
-            let result = act(index).map_err(|stop| failure.set(stop));
-            if !matches!(result, Err(Ok(()))) {
+            let (value, is_first_failure) = match act(index) {
+                Ok(value) => (Some(value), false),
+                Err(stop) => (None, failure.set(stop).is_ok()),
+            };
+            if !is_first_failure {
                 self.state().forget_messages_from(0);
             }
-            result.ok()
+            value
         };
+
         let results = thread::scope(|scope| {
+            // All threads must be spawned before the first is joined, because they wait for each other.
             let threads =
                 Vec::from_iter((0..count).map(|index| scope.spawn(move || client(index))));
             threads.into_iter().filter_map(join).collect()
@@ -36,7 +42,7 @@ impl StageRun<'_> {
         failure.into_inner().map_or(Ok(results), Err)
     }
 
-    /// Takes two steps concurrently. The transcript has the messages of both.
+    /// Runs two functions concurrently. The transcript keeps the messages of both.
     pub fn at_once<A, B: Send>(
         &self,
         first: impl FnOnce() -> Step<A>,
@@ -50,8 +56,8 @@ impl StageRun<'_> {
         })
     }
 
-    /// Plays a script while so many clients repeat a request, which gets the numbers of its client and its round.
-    /// Returns the results of the requests.
+    /// Runs `script` while `count` clients call `request(client, round)` in a loop, each at least once. Returns the
+    /// results of all requests.
     pub fn under_load<T: Send>(
         &self,
         count: usize,
@@ -60,15 +66,19 @@ impl StageRun<'_> {
     ) -> Step<Vec<T>> {
         let is_over = AtomicBool::new(false);
         let client = |index| -> Step<Vec<T>> {
-            let rounds =
-                (0..usize::MAX).take_while(|it| *it == 0 || !is_over.load(Ordering::Relaxed));
-            rounds.map(|round| request(index, round)).collect()
+            let mut results = Vec::new();
+            while results.is_empty() || !is_over.load(Ordering::Relaxed) {
+                let round = results.len();
+                results.push(request(index, round)?);
+            }
+            Ok(results)
         };
         let play = || {
             let result = script();
             is_over.store(true, Ordering::Relaxed);
             result
         };
+
         let ((), results) = self.at_once(play, || self.in_parallel(count, client))?;
         Ok(results.into_iter().flatten().collect())
     }

@@ -8,10 +8,11 @@ use node_tester::language::CodeLanguage;
 
 use super::{State, Stop};
 
-/// A correct node may fill the proxies with a burst of requests, but not for this long on the fair clock.
+/// How long the proxies may stay at their connection limit, on the fair clock. A correct node can reach that limit
+/// briefly with a burst of requests.
 const BURST_MAX: Duration = Duration::from_secs(3);
 
-/// A period in which the proxies have had no room for more connections.
+/// A period during which the proxies are at their connection limit.
 #[derive(Clone, Copy)]
 pub(super) struct Overload {
     excess: ExcessConnections,
@@ -20,11 +21,13 @@ pub(super) struct Overload {
 }
 
 impl State {
+    /// Records whether the proxies are at their connection limit, and since when.
     pub(super) fn observe_connections(&mut self) {
         let Some(cluster) = &self.cluster else { return };
         if self.has_lasting_overload() {
             return;
         }
+
         let now = cluster.fair_time();
         let began = self.overload.map_or(now, |overload| overload.began);
         let is_lasting = now >= began + BURST_MAX;
@@ -44,10 +47,11 @@ impl State {
         let name = node_name(node);
         let reason = text!(
             "{name} has opened {count} connections to other servers, and has not closed them. Close each connection \
-             after use, and start only one new attempt when one fails.",
+             after use, and start only one new attempt after a failed attempt.",
             "{name} a ouvert {count} connexions vers d'autres serveurs, sans les refermer. Fermez chaque connexion \
              après usage, et ne lancez qu'une seule nouvelle tentative après un échec."
         );
+
         let stop = self.blame(node, reason);
         if self.members[node].server.code() != Some(CodeLanguage::TypeScript) {
             return Some(stop);

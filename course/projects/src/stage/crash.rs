@@ -1,4 +1,4 @@
-//! [`Crash`]: a node that has ended by itself, with advice for the usual causes.
+//! [`Crash`]: a node that exited unexpectedly, with advice for the usual causes.
 
 use std::process::ExitStatus;
 
@@ -12,41 +12,48 @@ use crate::StageVerdict;
 #[derive(Clone, Copy)]
 pub(super) struct Crash {
     pub(super) node: usize,
-    /// A trial does not report it.
+    /// `None` for a crash during a trial, because trials do not report exit statuses.
     pub(super) status: Option<ExitStatus>,
 }
 
 impl State {
-    /// A crash is told in place of any other failure, which most likely follows from it.
+    /// Explains the crash of a node, if there was one. Callers prefer this explanation to any other failure, which the
+    /// crash has most likely caused.
     pub(super) fn explain_crash(&self) -> Option<Stop> {
         let Crash { node, status } = self.crash?;
         if self.data_race().is_some() {
             return Some(self.blame(node, DataRace::reason(&node_name(node))));
         }
+
         let name = node_name(node);
         let log = self.log(node).join("\n");
         let [english, french] = Language::ALL.map(|language| match status {
             Some(status) => describe_exit(status, language),
-            None => language.choose(["has ended by itself", "s'est arrêté tout seul"]).to_owned(),
+            None => language.choose(["exited unexpectedly", "s'est arrêté tout seul"]).to_owned(),
         });
         let ended = text!("{name} {english}.", "{name} {french}.");
+
+        // An exhausted machine, or a signal from another process, is not the learner's fault.
         if status.and_then(outside_signal).is_some() || is_symptom(&log) {
             let cause = text!(
-                "The cause seems to be this machine, which may lack memory or disk space. Check again.",
+                "The cause seems to be this machine, which may lack memory or disk space. Run the check again.",
                 "La cause semble être cette machine, qui manque peut-être de mémoire ou d'espace disque. Relancez la \
                  vérification."
             );
             return Some(Stop::new(StageVerdict::Undecided, join(&ended, &cause)));
         }
+
         let has_listened = self.members[node].has_listened;
         let advice = if status.is_some_and(|status| status.success()) {
             advise_on_end(has_listened)
         } else if self.has_torn_log {
             text!(
-                "The check has left half a line at the end of its file. Cut that off at the start, counting in bytes, \
-                 before you decode the file or append to it.",
-                "La vérification a laissé une demi-ligne à la fin de son fichier. Coupez-la au démarrage, en comptant \
-                 en octets, avant de décoder le fichier ou d'y ajouter quoi que ce soit."
+                "The check simulated a crash that left half a line at the end of the server's file. At startup, \
+                 remove the incomplete line before you decode the file or append to it. Measure its length in bytes, \
+                 not characters.",
+                "La vérification a simulé une panne qui laisse une demi-ligne à la fin du fichier du serveur. Au \
+                 démarrage, supprimez cette ligne incomplète avant de décoder le fichier ou d'y écrire. Mesurez sa \
+                 longueur en octets, et non en caractères."
             )
         } else {
             advise_on_package(&log).unwrap_or_else(|| advise_on_error(&log, has_listened))
@@ -54,7 +61,8 @@ impl State {
         Some(self.blame(node, join(&ended, &advice)))
     }
 
-    /// A node has failed. That is a verdict only if it runs the learner's program.
+    /// Attributes a failure to `node`. The stage fails if the node runs the learner's program, and is undecided
+    /// otherwise.
     pub(super) fn blame(&self, node: usize, reason: Translated) -> Stop {
         let name = node_name(node);
         let whose = match self.members[node].author {
@@ -64,7 +72,7 @@ impl State {
                 "Le problème vient du programme de votre camarade, lancé sous le nom {name}."
             ),
             Author::Course => text!(
-                "The problem is in a program of the course, which runs as {name}.",
+                "The problem is in a program that the course supplies, which runs as {name}.",
                 "Le problème vient d'un programme du cours, lancé sous le nom {name}."
             ),
         };
@@ -72,29 +80,33 @@ impl State {
     }
 }
 
+/// Concatenates two texts in each language, with a space between them.
 pub(super) fn join(first: &Translated, second: &Translated) -> Translated {
-    let [english, french] = Language::ALL.map(|it| format!("{} {}", first.get(it), second.get(it)));
+    let [english, french] =
+        Language::ALL.map(|language| format!("{} {}", first.get(language), second.get(language)));
     Translated { english, french }
 }
 
+/// Returns advice for a server that exited without an error.
 fn advise_on_end(has_listened: bool) -> Translated {
     if has_listened {
         return text!(
-            "A server keeps running: when a client leaves, it waits for the next one. The check's first connection \
-             only tests that the port is open, and closes without sending anything.",
+            "A server must keep running: when a client leaves, it waits for the next one. The check's first \
+             connection only tests that the port is open, and closes without sending anything.",
             "Un serveur ne s'arrête pas : quand un client part, il attend le suivant. La première connexion de la \
              vérification sert juste à voir si le port est ouvert, et se ferme sans rien envoyer."
         );
     }
     text!(
-        "The program has reached its end before any client could connect. A server listens on the port in the \
-         environment variable PORT, and then keeps waiting for clients.",
+        "The program exited before any client could connect. A server must listen on the port in the environment \
+         variable PORT, and then keep waiting for clients.",
         "Le programme est arrivé à sa fin avant qu'un client ait pu se connecter. Un serveur écoute sur le port donné \
          par la variable d'environnement PORT, puis attend des clients sans s'arrêter."
     )
 }
 
-/// Names no command with the missing name: installing a mistyped one could run a stranger's code.
+/// Returns advice if the log shows a failed import. It suggests no install command, because installing a mistyped
+/// package name could run a stranger's code.
 fn advise_on_package(log: &str) -> Option<Translated> {
     let signs = ["No module named '", "Cannot find package '", "Cannot find module '"];
     let (name, _) = signs.iter().find_map(|sign| log.split_once(sign)?.1.split_once('\''))?;
@@ -111,14 +123,14 @@ fn advise_on_error(log: &str, has_listened: bool) -> Translated {
     let is_in_use = has(&["ddress already in use", "EADDRINUSE", "WinError 10048", "Errno 10048"]);
     if is_in_use && has_listened {
         text!(
-            "After a server ends, the system keeps its port reserved for a while. To listen on it again at once, set \
+            "After a server exits, the system keeps its port reserved for a while. To listen on it again at once, set \
              the option SO_REUSEADDR. In Python, `socket.create_server` does that for you.",
             "Après l'arrêt d'un serveur, le système garde son port réservé un moment. Pour le réutiliser aussitôt, \
              activez l'option SO_REUSEADDR. En Python, `socket.create_server` le fait pour vous."
         )
     } else if is_in_use {
         text!(
-            "The port that it asks for is taken. Listen only once, on the port in the environment variable PORT. If \
+            "The server's port is already in use. Listen only once, on the port in the environment variable PORT. If \
              you do so already, set the option SO_REUSEADDR, as Python's `socket.create_server` does.",
             "Le port qu'il demande est déjà pris. N'écoutez qu'une fois, sur le port donné par la variable \
              d'environnement PORT. Si c'est déjà le cas, activez l'option SO_REUSEADDR, comme le fait \
@@ -145,9 +157,6 @@ fn advise_on_error(log: &str, has_listened: bool) -> Translated {
              autres clients."
         )
     } else {
-        text!(
-            "Look for the error in what it has printed.",
-            "Cherchez l'erreur dans ce qu'il a affiché."
-        )
+        text!("Look for the error in its output.", "Cherchez l'erreur dans ce qu'il a affiché.")
     }
 }

@@ -1,4 +1,5 @@
-//! The faults that a stage can inject. Each goes into the transcript. None affects the links to the stage's clients.
+//! The faults that a stage can inject. Each fault is noted in the transcript. Network faults affect only the links
+//! between nodes, never the connections of clients.
 
 use std::{fs, time::Duration};
 
@@ -8,7 +9,7 @@ use fault_proxy::Network;
 use super::{StageRun, Step, broken};
 
 impl StageRun<'_> {
-    /// Kills these nodes at the same moment, without a warning.
+    /// Kills these nodes simultaneously, without letting them shut down.
     pub fn kill(&self, nodes: &[usize]) {
         // The kill must not hide an earlier crash.
         self.observe();
@@ -16,18 +17,20 @@ impl StageRun<'_> {
         self.say(sentences::killed(nodes));
     }
 
-    /// Makes power cuts possible for the nodes that start from now on.
+    /// Tracks the disk writes of all nodes that start from now on, which [`Self::cut_power`] requires.
     pub fn observe_disks(&self) -> Step {
         let began = self.state().began;
         self.state().cluster().observe_disks(began).map_err(broken)
     }
 
-    /// Kills a node after `last_moment`, in which none of its flushes returns, and undoes its unflushed writes.
+    /// Simulates a power cut: stalls the node's flushes, runs `last_moment`, kills the node and discards its unflushed
+    /// writes.
     pub fn cut_power(&self, node: usize, last_moment: impl FnOnce() -> Step) -> Step {
         self.state().cluster().stall_flushes(node);
         last_moment()?;
         self.state().cluster().kill(&[node]);
         self.say(sentences::power_cut(&[node]));
+
         let unflushed = self.state().cluster().drop_unflushed(&[node]).map_err(broken)?;
         for line in sentences::losses(&unflushed.losses, self.check.language) {
             self.state().add(line, false);
@@ -43,10 +46,11 @@ impl StageRun<'_> {
         let name = node_name(node);
         let folder = self.data(node);
         self.say(text!("the files of {name} are erased", "les fichiers de {name} sont effacés"));
-        fs::remove_dir_all(&folder).and_then(|()| fs::create_dir(&folder)).map_err(broken)
+        fs::remove_dir_all(&folder).map_err(broken)?;
+        fs::create_dir(&folder).map_err(broken)
     }
 
-    /// Separates these nodes from the others, in place of any earlier partition.
+    /// Partitions these nodes from the others, replacing any earlier partition.
     pub fn cut_off(&self, nodes: &[usize]) {
         let count = self.state().members.len();
         let others: Vec<usize> = (0..count).filter(|node| !nodes.contains(node)).collect();
@@ -54,7 +58,7 @@ impl StageRun<'_> {
         self.say(sentences::cut_off(nodes, &others, false));
     }
 
-    /// Delays everything between a node and the others.
+    /// Delays all traffic between `node` and the other nodes.
     pub fn slow_down(&self, node: usize, delay: Duration) {
         self.with_network(|network| network.slow_down(node, delay));
         self.say(sentences::slowed_down(node, delay.as_millis()));
@@ -66,7 +70,7 @@ impl StageRun<'_> {
         self.say(sentences::repaired(FaultKind::Partition, &[]));
     }
 
-    /// Gives access to the proxies. The function must not use this run.
+    /// Calls `act` with the network of proxies. `act` must not call back into this run, whose state is locked.
     pub fn with_network<T>(&self, act: impl FnOnce(&Network) -> T) -> T {
         act(&self.state().cluster().network)
     }

@@ -1,4 +1,4 @@
-//! The files in a node's data folder, and the half line that a crash can leave in a log.
+//! Inspects a node's data folder, and simulates the torn write that a crash can leave in a log.
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
@@ -6,18 +6,21 @@ use chaos::node_name;
 
 use super::{StageRun, Step, broken};
 
-/// Larger files, and further ones, are not read.
+/// Limits on the size and the number of the files that are read from a data folder.
 const FILE_BYTES_MAX: u64 = 8 << 20;
 const FILES_MAX: usize = 16;
 
-/// The files of a node that consist of lines of text, at one moment.
+/// A snapshot of the line-based text files in a node's data folder.
 pub struct TextFiles(BTreeMap<PathBuf, String>);
 
 impl StageRun<'_> {
-    /// Reads them.
+    /// Reads the line-based text files in a node's data folder.
     pub fn text_files(&self, node: usize) -> TextFiles {
         let read = |entry: fs::DirEntry| {
-            entry.metadata().ok().filter(|it| it.is_file() && it.len() <= FILE_BYTES_MAX)?;
+            let metadata = entry.metadata().ok()?;
+            if !metadata.is_file() || metadata.len() > FILE_BYTES_MAX {
+                return None;
+            }
             let text = fs::read_to_string(entry.path()).ok()?;
             (text.ends_with('\n') && !text.contains('\0')).then(|| (entry.path(), text))
         };
@@ -25,16 +28,18 @@ impl StageRun<'_> {
         TextFiles(entries.take(FILES_MAX).filter_map(read).collect())
     }
 
-    /// Adds half a line to each file that has only grown since `earlier`. A file that the program replaces as a whole
-    /// cannot be torn in this way. The node must be down. Returns whether there was such a file.
+    /// Simulates a torn write: appends half a line to each file that was only appended to since `earlier`. The node
+    /// must be down. Returns whether any file was torn.
     pub fn tear_logs(&self, node: usize, earlier: &TextFiles) -> Step<bool> {
+        // A crash cannot tear a file that the program replaces as a whole, so such files are left alone.
         let mut logs = self.text_files(node).0;
         logs.retain(|path, text| {
             earlier.0.get(path).is_some_and(|old| old != text && text.starts_with(old))
         });
+
         for (path, text) in &logs {
             let last = text.lines().next_back().unwrap_or_default().as_bytes();
-            // If possible, the cut is between the bytes of one letter.
+            // Cut inside a multi-byte character if possible, so that the file is no longer valid UTF-8.
             let end =
                 last.iter().position(|byte| !byte.is_ascii()).map_or(last.len() / 2, |at| at + 1);
             fs::write(path, [text.as_bytes(), &last[..end]].concat()).map_err(broken)?;
@@ -45,6 +50,7 @@ impl StageRun<'_> {
                 "la panne laisse une demi-ligne à la fin du fichier {file} de {name}"
             ));
         }
+
         self.state().has_torn_log |= !logs.is_empty();
         Ok(!logs.is_empty())
     }
@@ -54,11 +60,12 @@ impl StageRun<'_> {
         let name = node_name(node);
         let entries = folder_listing::read_dir(self.data(node));
         let failure = text!(
-            "A write was confirmed, but the folder that the environment variable DATA names for {name} is empty. \
-             Keep your file there.",
+            "A write was confirmed, but the data folder of {name} is empty. Keep your file in the folder given by \
+             the environment variable DATA.",
             "Une écriture a été confirmée, mais le dossier que la variable d'environnement DATA donne à {name} est \
              vide. Placez-y votre fichier."
         );
-        self.ensure(entries.is_ok_and(|mut it| it.next().is_some()), failure)
+        let has_files = entries.is_ok_and(|mut entries| entries.next().is_some());
+        self.ensure(has_files, failure)
     }
 }

@@ -13,7 +13,7 @@ pub(super) struct Hang {
 }
 
 impl StageRun<'_> {
-    /// Blames a node for a timeout. `guess` is advice for the case that its stacks show no cause.
+    /// Blames a node for a timeout. `guess` is the advice to give if neither its stacks nor its traffic show a cause.
     ///
     /// The client must still be connected, or the thread that serves it may have ended.
     pub(super) fn blame_for_timeout(
@@ -30,12 +30,13 @@ impl StageRun<'_> {
         Stop { hang, ..self.state().blame(node, reason) }
     }
 
-    /// Adds stacks to a failure that has none, if a node has left its latest optional request unanswered.
+    /// Adds a node's stack traces to a failure, if that node never answered its latest [`Self::try_http`] request.
     pub(super) fn add_stacks(&self, stop: Stop) -> Stop {
         if !stop.is_failure() || stop.hang.is_some() {
             return stop;
         }
         let silent = self.state().members.iter().position(|member| member.is_silent);
+
         let Some(hang) = silent.and_then(|node| self.inspect(node)) else { return stop };
         let stop = match hang.stacks.diagnosis(&node_name(hang.node)) {
             Some(diagnosis) => stop.advise(&diagnosis),
@@ -53,7 +54,8 @@ impl StageRun<'_> {
         Some(Box::new(Hang { node, stacks }))
     }
 
-    /// A cut can fall between the head of a request and its body, as on a real network.
+    /// Explains a hang that began when a partition separated a request's headers from its body, as can happen on a real
+    /// network.
     fn find_partial_request(&self, node: usize) -> Option<Translated> {
         let mut state = self.state();
         let exchanges = state.traffic.exchanges(|recording| recording.to == node);
@@ -71,10 +73,12 @@ impl StageRun<'_> {
                 && exchange.fault.is_none()
                 && network.direction(exchange.from, node).is_cut()
         })?;
+
         let [sender, name] = [partial.from, node].map(node_name);
         Some(text!(
-            "The link from {sender} was cut in the middle of a request: {name} has its headers, but not its body. A \
-             server that handles one request at a time then waits forever. Handle each request in its own thread.",
+            "The link from {sender} was cut in the middle of a request: {name} received its headers, but not its \
+             body. A server that handles one request at a time then waits forever. Handle each request in its own \
+             thread.",
             "La liaison depuis {sender} a été coupée au milieu d'une requête : {name} en a reçu les en-têtes, mais \
              pas le corps. Un serveur qui traite une seule requête à la fois attend alors indéfiniment. Traitez \
              chaque requête dans son propre thread."

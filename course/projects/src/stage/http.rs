@@ -1,4 +1,4 @@
-//! A stage's requests over HTTP. Each has a connection of its own.
+//! The HTTP client of the stages. Each request uses a new connection.
 
 use std::{
     io::{self, ErrorKind, Write},
@@ -16,7 +16,7 @@ use super::{
 const CLIENT: &str = "client";
 /// The headers of a response that the transcript shows.
 const SHOWN_HEADERS: [&str; 3] = ["Location", "ETag", "Set-Cookie"];
-/// Lets the server read one piece of a request before the next one comes.
+/// The pause that lets the server read one piece of a request before the next piece arrives.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// How the body of a request is sent.
@@ -28,29 +28,29 @@ enum Framing {
 }
 
 impl StageRun<'_> {
-    /// Sends a request, and fails if no response comes. It follows no redirect.
+    /// Sends a request, and fails if no response arrives. Redirects are not followed.
     pub fn http(&self, node: usize, request: &Request) -> Step<Response> {
         self.exchange(node, request, Limit::for_response(self), Framing::Whole)
     }
 
-    /// The same with `Transfer-Encoding: chunked`, which clients use for a body whose length they do not know yet.
+    /// Like [`Self::http`], but sends the body with `Transfer-Encoding: chunked`.
     pub fn http_chunked(&self, node: usize, request: &Request) -> Step<Response> {
         let request = request.clone().header("Transfer-Encoding", "chunked");
         self.exchange(node, &request, Limit::for_response(self), Framing::Chunked)
     }
 
-    /// The same with a pause before the last byte of the body.
+    /// Like [`Self::http`], but pauses before the last byte of the body.
     pub fn http_in_pieces(&self, node: usize, request: &Request) -> Step<Response> {
         self.exchange(node, request, Limit::for_response(self), Framing::Pieces)
     }
 
-    /// Sends a request that need not get a response, and gives it up after this much real time.
+    /// Sends a request that may go unanswered. Returns `None` if no response arrives within `time`, in real time.
     pub fn try_http(&self, node: usize, request: &Request, time: Duration) -> Option<Response> {
         let response =
             self.exchange(node, request, Limit::Real(Instant::now() + time), Framing::Whole).ok();
         if response.is_none() {
             let name = node_name(node);
-            self.note(&text!("no response comes from {name}", "aucune réponse ne vient de {name}"));
+            self.note(&text!("{name} does not respond", "{name} ne répond pas"));
         }
         response
     }
@@ -65,7 +65,8 @@ impl StageRun<'_> {
             "{name} should answer `{method} {path}` with the status {status}, but the status was {found}.",
             "{name} devrait répondre à `{method} {path}` avec le statut {status}, mais le statut était {found}."
         );
-        self.ensure(found == status, reason).map(|()| response)
+        self.ensure(found == status, reason)?;
+        Ok(response)
     }
 
     fn exchange(
@@ -82,10 +83,13 @@ impl StageRun<'_> {
             node,
             show(&line, request.headers.iter(), &request.body).as_bytes(),
         );
+
         let mut stream = Stream::open(self, CLIENT, node, limit)?;
         let sent = send(&mut stream, request, framing);
         let response = sent.and_then(|()| Response::read(&mut stream)).map_err(|error| {
             let reason = explain(&stream, &quote(line.as_bytes()), error.kind());
+
+            // Show the learner the bytes that could not be parsed as a response.
             if !stream.head.is_empty() {
                 stream.record('←', &stream.head);
                 return stream.fail(reason);
@@ -96,8 +100,10 @@ impl StageRun<'_> {
             );
             stream.fail_with_guess(reason, Some(guess))
         })?;
+
         self.state().members[node].is_silent = false;
-        let is_shown = |name: &str| SHOWN_HEADERS.iter().any(|it| it.eq_ignore_ascii_case(name));
+        let is_shown =
+            |name: &str| SHOWN_HEADERS.iter().any(|header| header.eq_ignore_ascii_case(name));
         let headers = response.headers.iter().filter(|(name, _)| is_shown(name));
         stream.record('←', show(&response.status.to_string(), headers, &response.body).as_bytes());
         Ok(response)
@@ -113,12 +119,15 @@ fn send(stream: &mut Stream<'_>, request: &Request, framing: Framing) -> io::Res
             let (first, last) = text.as_bytes().split_at(text.len() - 1);
             stream.write_all(first)?;
             stream.run.sleep(PAUSE);
-            // A server that has responded too early may have closed the connection. Its response tells more.
+            // A server that responded too early may have closed the connection. Its response explains more than the
+            // write error would.
             stream.write_all(last).or(Ok(()))
         }
         Framing::Chunked => {
             let length = format!("Content-Length: {}\r\n", body.len());
             let mut bytes = text[..text.len() - body.len()].replace(&length, "").into_bytes();
+
+            // Send the body in two chunks, followed by the empty chunk that marks its end.
             for chunk in body.chunks(body.len() / 2 + 1).chain([&[][..]]) {
                 bytes
                     .extend([format!("{:x}\r\n", chunk.len()).as_bytes(), chunk, b"\r\n"].concat());
@@ -128,6 +137,7 @@ fn send(stream: &mut Stream<'_>, request: &Request, framing: Framing) -> io::Res
     }
 }
 
+/// Formats a request or a response as one line of the transcript.
 fn show<'a>(
     start: &str,
     headers: impl Iterator<Item = &'a (String, String)>,
@@ -137,6 +147,7 @@ fn show<'a>(
     format!("{start}{}{}{body}", headers.concat(), if body.is_empty() { "" } else { " " })
 }
 
+/// Explains why no valid response could be read.
 fn explain(stream: &Stream<'_>, request: &str, error: ErrorKind) -> Translated {
     let name = node_name(stream.node);
     match error {

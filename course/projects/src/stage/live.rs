@@ -1,4 +1,4 @@
-//! [`LiveTraffic`]: the traffic that the checks record, as observations for the diagram of `archipel lab up`.
+//! [`LiveTraffic`]: reports the traffic between nodes to the live diagram of `archipel lab up`.
 
 use std::{
     mem,
@@ -15,16 +15,16 @@ use super::{
     traffic::{Link, Traffic, lock},
 };
 
-/// A head and its body may arrive apart, so a message is read this long after its first byte.
+/// How long after its first byte a message is parsed. The delay lets a body arrive after its headers.
 const SETTLING_TIME: Duration = Duration::from_millis(60);
-/// Beyond this number, the oldest exchanges are no longer watched for a response.
+/// How many exchanges may await a response. The oldest are dropped first.
 const OPEN_MAX: usize = 1024;
 
 /// Watches all links of a network.
 #[derive(Debug)]
 pub struct LiveTraffic {
     passed: Arc<Traffic>,
-    /// The pieces that a cut holds back, each as a request of its sender.
+    /// The data that a partition is holding back. Each piece is recorded as a separate request.
     held: Arc<Traffic>,
     began: Instant,
     open: Vec<OpenExchange>,
@@ -46,7 +46,7 @@ struct LiveLink {
 }
 
 impl LiveTraffic {
-    /// Begins to watch.
+    /// Starts recording the traffic on all links of `network`.
     #[must_use]
     pub fn watch(network: &Network) -> Self {
         let passed = Arc::<Traffic>::default();
@@ -59,12 +59,13 @@ impl LiveTraffic {
         Self { passed, held, began, open: Vec::new(), last_id: 0 }
     }
 
-    /// The messages since the last call. `now_us` is the time since 1970.
+    /// Returns the messages since the last call. `now_us` is the current Unix time in microseconds.
     pub fn take(&mut self, now_us: u64) -> Vec<Observation> {
         for (traffic, is_held) in [(&self.passed, false), (&self.held, true)] {
             let open = |recording| OpenExchange { recording, is_held, request_id: None };
             self.open.extend(traffic.take_recordings().into_iter().map(open));
         }
+
         let elapsed = self.began.elapsed();
         let has_settled = |time: Duration| time + SETTLING_TIME <= elapsed;
         let mut observations = Vec::new();
@@ -72,6 +73,7 @@ impl LiveTraffic {
             let at = now_us - (elapsed - time).as_micros() as u64;
             observations.push(Observation { at, process, event: Event::Proxied(message) });
         };
+
         for mut open in mem::take(&mut self.open) {
             let recording = lock(&open.recording);
             let is_held = open.is_held;
@@ -88,10 +90,13 @@ impl LiveTraffic {
                     is_held,
                 };
                 observe(exchange.time, exchange.from, request);
+
+                // These messages get no response, so there is nothing more to wait for.
                 if is_held || exchange.is_one_way {
                     continue;
                 }
             }
+
             if let Some(answered_at) = recording.answered_at.filter(|time| has_settled(*time)) {
                 let exchange = recording.parse();
                 let head = exchange.status.map(|status| status.to_string()).unwrap_or_default();
@@ -106,6 +111,8 @@ impl LiveTraffic {
                 observe(answered_at, exchange.to, response);
                 continue;
             }
+
+            // The exchange is incomplete, so the next call looks at it again.
             drop(recording);
             self.open.push(open);
         }
@@ -132,10 +139,12 @@ impl Tap for LiveLink {
         } else {
             Recording::new(from, to, time)
         };
+
+        // HTTP begins with an ASCII letter, whereas an unfragmented WebSocket frame has its top bit set.
         if piece.first().is_some_and(u8::is_ascii) {
             recording.add(piece, false, time);
         } else {
-            // A compressed WebSocket frame may refer to earlier ones, and is then readable only once it passes.
+            // A compressed frame may refer to earlier frames, so it cannot be decoded on its own.
             let is_compressed = piece.first().is_some_and(|flags| flags & 0x40 != 0);
             let decoded =
                 if is_compressed { None } else { Frames::default().push(piece).into_iter().next() };

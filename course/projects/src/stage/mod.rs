@@ -1,4 +1,4 @@
-//! [`StageRun`]: all that a stage can do with a learner's program.
+//! [`StageRun`]: the operations with which a stage tests a learner's program.
 //!
 //! ```text
 //!   nodes, faults ─▶ chaos::Cluster        starts and kills nodes, and cuts their links
@@ -66,10 +66,10 @@ pub use self::{
 };
 use crate::{Check, Project, ProjectStage, StageResult, StageVerdict};
 
-/// The check of one stage.
+/// The function that checks one stage.
 pub type StageFn = fn(&StageRun<'_>) -> Step;
 
-/// The result of something that can end a stage.
+/// The result of an operation in a stage. An error ends the stage.
 pub type Step<T = ()> = Result<T, Stop>;
 
 /// Why a stage does not pass.
@@ -94,53 +94,54 @@ impl Stop {
         }
     }
 
-    /// True if it blames the learner's program.
+    /// True if the learner's program is at fault, and false if the stage is undecided.
     #[must_use]
     pub fn is_failure(&self) -> bool {
         self.verdict == StageVerdict::Failed
     }
 }
 
-/// One stage, played with one program. Several threads can use it at once.
+/// One run of a stage against a program. It can be shared between threads.
 pub struct StageRun<'a> {
     project: &'a Project,
     check: Check<'a>,
     /// The folder for the logs of this stage.
     folder: PathBuf,
-    /// The number of the current step, or 0.
+    /// The number of the current step, or 0 if no step has begun.
     step: AtomicUsize,
-    /// The first advice.
+    /// The story of the first failure that was reported as advice.
     advice: OnceLock<String>,
     state: Mutex<State>,
 }
 
-/// What belongs to the latest cluster.
+/// The state of the current cluster. It is replaced whenever the stage starts a new cluster.
 struct State {
     cluster: Option<Cluster>,
     members: Vec<Member>,
     began: Instant,
-    /// The folder with its logs, and the time up to which the story shows them.
-    logs: (PathBuf, Duration),
+    log_folder: PathBuf,
+    /// The story omits log lines that were printed after this time.
+    log_cutoff: Duration,
     transcript: Vec<Line>,
     /// How many lines were ever added to the transcript.
     line_count: usize,
     traffic: Arc<Traffic>,
-    /// The first node that has ended by itself.
+    /// The first node that exited unexpectedly.
     crash: Option<Crash>,
     overload: Option<Overload>,
-    /// True once the check has left half a line in a log.
+    /// True once the check has simulated a torn write in a node's file.
     has_torn_log: bool,
 }
 
 impl State {
-    fn new(members: Vec<Member>, logs: PathBuf) -> Self {
+    fn new(members: Vec<Member>, log_folder: PathBuf) -> Self {
         let began = Instant::now();
-        let logs = (logs, Duration::MAX);
         Self {
             cluster: None,
             members,
             began,
-            logs,
+            log_folder,
+            log_cutoff: Duration::MAX,
             transcript: Vec::new(),
             line_count: 0,
             traffic: Arc::default(),
@@ -156,6 +157,7 @@ impl State {
 }
 
 impl<'a> StageRun<'a> {
+    /// Runs a stage in a temporary folder, and returns its verdict.
     pub(crate) fn play(
         project: &'a Project,
         stage: &ProjectStage,
@@ -163,7 +165,8 @@ impl<'a> StageRun<'a> {
     ) -> StageResult {
         let began = Instant::now();
         let scratch = ScratchFolder::new();
-        let folder = scratch.as_ref().map(|it| it.path().join(&stage.name)).unwrap_or_default();
+        let folder =
+            scratch.as_ref().map(|scratch| scratch.path().join(&stage.name)).unwrap_or_default();
         let state = Mutex::new(State::new(Vec::new(), folder.clone()));
         let run = Self {
             project,
@@ -173,22 +176,29 @@ impl<'a> StageRun<'a> {
             advice: OnceLock::new(),
             state,
         };
-        let stop = scratch.as_ref().map_err(broken).and_then(|_| (stage.play)(&run)).err();
+
+        let stop = match &scratch {
+            Ok(_) => (stage.play)(&run).err(),
+            Err(error) => Some(broken(error)),
+        };
         let ended = run.elapsed();
-        // While the proxies are full, any other failure most likely follows from that.
+
+        // If the proxies are at their connection limit, that has most likely caused the failure.
         let overload = run.state().explain_overload();
         let stop = stop.map(|stop| overload.unwrap_or_else(|| run.add_stacks(stop)));
         if stop.is_some() {
-            run.wait_for_last_words();
+            run.wait_for_final_output();
         }
         run.observe();
+
         let mut state = run.state();
         // This ends the processes, after which their logs are complete.
         state.cluster = None;
         let stop = state.explain_crash().or(stop);
+
         let verdict = stop.as_ref().map_or(StageVerdict::Passed, |stop| stop.verdict);
         let story = stop.map(|stop| state.story(&stop, ended, check.language)).unwrap_or_default();
-        let crash = state.crash.filter(|_| verdict == StageVerdict::Failed);
+        let crash = if verdict == StageVerdict::Failed { state.crash } else { None };
         let logs = check.logs.map(|folder| folder.join(&stage.name));
         StageResult {
             stage: stage.name.clone(),
@@ -203,7 +213,7 @@ impl<'a> StageRun<'a> {
         }
     }
 
-    /// Begins the step with this number, from 1. The manifest has its title.
+    /// Begins a step of the stage. Steps are numbered from 1, and their titles are in the manifest.
     pub fn step(&self, number: usize) {
         self.step.store(number, Ordering::Relaxed);
     }
@@ -212,12 +222,12 @@ impl<'a> StageRun<'a> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The program is wrong. The reason says what was expected; the transcript and the logs are added to it.
+    /// Creates a failure of the program. `reason` begins the story, followed by the transcript and the logs.
     pub const fn fail(&self, reason: Translated) -> Stop {
         Stop::new(StageVerdict::Failed, reason)
     }
 
-    /// The stage cannot tell whether the program is right.
+    /// Creates the outcome of a stage that cannot tell whether the program is correct.
     pub const fn undecided(&self, reason: Translated) -> Stop {
         Stop::new(StageVerdict::Undecided, reason)
     }
@@ -228,10 +238,10 @@ impl<'a> StageRun<'a> {
     }
 }
 
-/// The check itself has failed.
+/// Reports an error of the check itself, which leaves the stage undecided.
 fn broken(cause: impl std::fmt::Display) -> Stop {
     let reason = text!(
-        "The check cannot go on, and gives no verdict on your program: {cause}",
+        "The check cannot continue, so it gives no verdict on your program: {cause}",
         "La vérification ne peut pas continuer, et ne juge pas votre programme : {cause}"
     );
     Stop::new(StageVerdict::Undecided, reason)

@@ -1,4 +1,4 @@
-//! [`Node`]: a program and its environment; and how a stage starts its nodes.
+//! [`Node`]: a program and its environment. This module also starts the nodes of a stage.
 
 use std::{
     collections::BTreeMap,
@@ -16,18 +16,18 @@ use process_runner::{Toolchain, go};
 use super::{StageRun, State, Step, broken};
 use crate::{Partner, Server};
 
-/// How long a script may take to listen, and a command that may have to compile its program first.
+/// How many seconds a program may take to open its port. A custom command gets longer, as it may compile first.
 const START_S: u64 = 6;
 const START_WITH_BUILD_S: u64 = 30;
-/// Windows takes two seconds to refuse a connection.
+/// The timeout for probing a port. Without it, Windows would take two seconds to refuse each connection.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// How a node is started. It gets `PORT`, `HOST`, `NAME`, `PEERS` and `DATA`.
+/// Describes how to start a node. Every node gets the variables `PORT`, `HOST`, `NAME`, `PEERS` and `DATA`.
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct Node {
     supplied: Option<String>,
-    /// Files of the learner that are compiled with the supplied program, with their names.
+    /// The names and contents of the learner's files that are compiled together with the supplied program.
     companions: Vec<(String, String)>,
     is_partner: bool,
     env: BTreeMap<String, String>,
@@ -35,22 +35,22 @@ pub struct Node {
 }
 
 impl Node {
-    /// The learner's program.
+    /// A node that runs the learner's program.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The program `STEM.py`, `.ts` or `.go` of the project's folder, in the learner's language if possible.
+    /// A node that runs the course's program `STEM.py`, `.ts` or `.go`, in the learner's language if possible.
     pub fn supplied(stem: &str) -> Self {
         Self { supplied: Some(stem.to_owned()), ..Self::default() }
     }
 
-    /// The classmate's program. The check must [have one](StageRun::has_partner).
+    /// A node that runs a classmate's program. Requires [`StageRun::has_partner`].
     pub fn partner() -> Self {
         Self { is_partner: true, ..Self::default() }
     }
 
-    /// Sets a variable. In its value, `{n2}` is the address at which this node reaches n2, through a proxy.
+    /// Sets an environment variable. In `value`, `{n2}` stands for the address of this node's proxy to n2.
     pub fn env(mut self, name: &str, value: impl AsRef<str>) -> Self {
         self.env.insert(name.to_owned(), value.as_ref().to_owned());
         self
@@ -75,20 +75,21 @@ pub(super) struct Member {
     pub(super) server: Server,
     pub(super) author: Author,
     pub(super) has_listened: bool,
-    /// True if a client has given up a request to it, and no response has come from it since.
+    /// True if a request to this node timed out, and the node has not responded since.
     pub(super) is_silent: bool,
-    /// If it runs elsewhere, this leads there from its port.
+    /// For a classmate's running server: the proxy that forwards this node's local port to that server.
     pub(super) remote: Option<Link>,
 }
 
 impl StageRun<'_> {
-    /// Starts a new cluster in place of the former one, and waits until its nodes listen.
+    /// Replaces the current cluster with a new one, and waits until its nodes listen.
     pub fn start(&self, nodes: &[Node]) -> Step {
         let config = self.prepare(nodes)?;
         let began = self.state().began;
         let cluster = Cluster::new(config, &self.folder, began).map_err(broken)?;
         self.state().traffic.watch(&cluster.network, began);
         self.state().cluster = Some(cluster);
+
         if let Some(Partner::Running(address)) = self.check.partner
             && let Some(node) = nodes.iter().position(|node| node.is_partner)
         {
@@ -100,10 +101,12 @@ impl StageRun<'_> {
                 "{name} est le programme à l'adresse {address}"
             ));
         }
-        self.restart(&(0..nodes.len()).filter(|node| !nodes[*node].is_down).collect::<Vec<_>>())
+
+        let to_start = Vec::from_iter((0..nodes.len()).filter(|node| !nodes[*node].is_down));
+        self.restart(&to_start)
     }
 
-    /// Starts those of the nodes that are down, and waits until they listen.
+    /// Starts each of these nodes that is down, and waits until they all listen.
     pub fn restart(&self, nodes: &[usize]) -> Step {
         let down: Vec<usize> = nodes.iter().copied().filter(|node| !self.is_up(*node)).collect();
         for &node in &down {
@@ -138,7 +141,8 @@ impl StageRun<'_> {
         self.check.partner.is_some()
     }
 
-    /// Plays with a cluster whose failure or crash says nothing about the learner's program. It ends that cluster.
+    /// Runs `play` and then stops the cluster. A failure or a crash yields `None`, and does not count against the
+    /// learner.
     pub fn aside<T>(&self, play: impl FnOnce() -> Step<T>) -> Step<Option<T>> {
         self.require_no_crash()?;
         let result = play().ok();
@@ -148,8 +152,8 @@ impl StageRun<'_> {
         Ok(result)
     }
 
-    /// A node that runs the supplied program `stem` on the learner's library, whose folder it gets as `LIBRARY`.
-    /// Returns `None` unless the learner's `main` uses such a library, and leaves threads and locks to it.
+    /// Returns a node that runs the supplied program `stem` on top of the learner's library, whose folder is passed as
+    /// `LIBRARY`. Returns `None` if the learner's `main` does not use that library, or does its own locking.
     pub fn on_learners_library(&self, stem: &str) -> Option<Node> {
         let code = self.check.server.code()?;
         let folder = path::absolute(&self.check.server.folder).ok()?;
@@ -159,7 +163,10 @@ impl StageRun<'_> {
         if main.contains("threading") || !Toolchain::of(code).imports_library(&main) {
             return None;
         }
+
         let mut node = Node::supplied(stem).env("LIBRARY", folder.to_str()?);
+
+        // Go cannot load the library at run time, so the learner's files are compiled into the supplied program.
         if Toolchain::of(code).is_compiled {
             for name in go::package_files(&folder.join(&main_name)).into_iter().chain([main_name]) {
                 let text = read(&name)?;
@@ -183,12 +190,12 @@ impl StageRun<'_> {
         self.state().cluster().data_folder(node)
     }
 
-    /// Sets a variable for the next starts of a node.
+    /// Sets an environment variable of a node, which takes effect when the node is next started.
     pub fn set_env(&self, node: usize, name: &str, value: &str) {
         self.state().cluster().set_env(node, name, value);
     }
 
-    /// Ends the former cluster, and finds the programs of the next one.
+    /// Stops the current cluster, and returns the configuration of the next. Fails if a program does not compile.
     pub(super) fn prepare(&self, nodes: &[Node]) -> Step<ClusterConfig> {
         self.require_no_crash()?;
         let members = nodes.iter().map(|node| self.member(node)).collect::<Step<Vec<_>>>()?;
@@ -201,9 +208,10 @@ impl StageRun<'_> {
             config
         };
         let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
+
         let rejected = members.iter().enumerate().find_map(|(node, Member { server, .. })| {
             let [english, french] =
-                Language::ALL.map(|it| server.program.explain_compiler_errors(it));
+                Language::ALL.map(|language| server.program.explain_compiler_errors(language));
             Some((node, Translated { english: english?, french: french? }))
         });
         *self.state() = State::new(members, self.folder.clone());
@@ -212,10 +220,10 @@ impl StageRun<'_> {
 
     fn member(&self, node: &Node) -> Step<Member> {
         let (server, author) = match (self.check.partner, &node.supplied) {
-            (Some(Partner::Program(it)), _) if node.is_partner => {
-                (Server::clone(it), Author::Partner)
+            (Some(Partner::Program(server)), _) if node.is_partner => {
+                (Server::clone(server), Author::Partner)
             }
-            // This program is never started.
+            // The classmate's server is already running, so this program is only a placeholder.
             _ if node.is_partner => (self.check.server.clone(), Author::Partner),
             (_, Some(stem)) => {
                 (self.supplied(stem, &node.companions).map_err(broken)?, Author::Course)
@@ -225,6 +233,7 @@ impl StageRun<'_> {
         Ok(Member { server, author, has_listened: false, is_silent: false, remote: None })
     }
 
+    /// Writes a program that the course supplies to a temporary folder.
     fn supplied(&self, stem: &str, companions: &[(String, String)]) -> Result<Server, String> {
         let learner = self.check.server;
         let name_in = |code: CodeLanguage| format!("{stem}.{}", code.extension());
@@ -240,6 +249,8 @@ impl StageRun<'_> {
                 .then(|| PathBuf::from(&learner.words()[0]));
             Server::from_files(&files, interpreter.as_deref())
         };
+
+        // Prefer the learner's language, whose runtime is known to be installed.
         let mut codes = CodeLanguage::ALL;
         codes.sort_by_key(|code| {
             (self.project.file(&name_in(*code)).is_none(), learner.code() != Some(*code))
@@ -254,11 +265,13 @@ impl StageRun<'_> {
             |host: IpAddr| TcpStream::connect_timeout(&(host, port).into(), PROBE_TIMEOUT).is_ok();
         let is_script = self.state().members[node].server.code().is_some();
         let timeout = self.timeout(if is_script { START_S } else { START_WITH_BUILD_S });
+
         while !listens(Ipv4Addr::LOCALHOST.into()) {
             self.sleep(Duration::from_millis(20));
             if !self.has_expired(timeout)? {
                 continue;
             }
+
             let reason = if listens(Ipv6Addr::LOCALHOST.into()) {
                 text!(
                     "{name} listens only on the IPv6 address ::1, which is what `localhost` can mean. Listen on the \

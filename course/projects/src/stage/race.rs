@@ -1,4 +1,4 @@
-//! [`DataRace`]: the report with which Go's race detector has ended a node.
+//! [`DataRace`]: parses the report that Go's race detector prints before it terminates a node.
 
 use std::path::Path;
 
@@ -21,14 +21,15 @@ struct Access {
 }
 
 impl DataRace {
-    /// Finds a report in a log whose lines begin with their times. `folder` has the program.
+    /// Finds the last race report in a timestamped log. `folder` contains the program's source code.
     pub(super) fn find(log: &[String], folder: &Path) -> Option<Self> {
         let start = log.iter().rposition(|line| line.ends_with(HEADING))?;
         let texts: Vec<&str> = log[start + 1..]
             .iter()
             .map(|line| line.trim().split_once("  ").unwrap_or_default().1)
             .collect();
-        // The later paragraphs say where the two goroutines were started.
+
+        // The first two paragraphs describe the accesses. The rest only say where the goroutines were started.
         let accesses = texts.split(|text| text.is_empty()).take(2).map(|paragraph| Access {
             is_write: paragraph
                 .first()
@@ -42,7 +43,7 @@ impl DataRace {
         text!(
             "Go's race detector has found a data race in {name}: two goroutines use the same data without \
              synchronization, and at least one changes it. Hold the same lock for both accesses. Assigning a map or a \
-             slice does not copy its contents, so also encode it while you hold the lock.",
+             slice does not copy its contents, so also encode the data while you hold the lock.",
             "Le détecteur de Go a trouvé un accès concurrent (data race) dans {name} : deux goroutines utilisent la \
              même donnée sans synchronisation, et l'une au moins la modifie. Prenez le même verrou pour les deux \
              accès. Affecter une map ou une slice ne copie pas son contenu : encodez-la donc aussi sous le verrou."

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::cases::copy_folder;
 
-/// A story has so many of the latest messages, and as many of the other events.
+/// How many of the latest messages a story shows. The same limit applies separately to all other events.
 const MESSAGES_MAX: usize = 20;
 const LINE_CHARACTERS_MAX: usize = 220;
 /// How much of a log is searched for an error.
@@ -30,12 +30,12 @@ const LOG_LINES_MAX: usize = 50_000;
 
 /// An event in the transcript.
 pub(super) struct Line {
-    /// How many lines were added before it, including the forgotten ones.
+    /// The line's sequence number, which does not change when earlier lines are removed.
     number: usize,
     thread: ThreadId,
     time: Duration,
     text: String,
-    /// False for a fault, or for what the stage says.
+    /// True for client traffic, and false for faults and the stage's narration.
     is_message: bool,
 }
 
@@ -49,7 +49,7 @@ impl StageRun<'_> {
         }
     }
 
-    /// Leaves the messages that this thread exchanges meanwhile out of the transcript.
+    /// Runs `act`, and omits the messages that it exchanges on this thread from the transcript.
     pub fn quietly<T>(&self, act: impl FnOnce() -> T) -> T {
         let first = self.state().line_count;
         let result = act();
@@ -57,13 +57,13 @@ impl StageRun<'_> {
         result
     }
 
-    /// The same, unless the step fails.
+    /// Like [`Self::quietly`], but keeps the messages if `act` fails.
     pub fn briefly<T>(&self, act: impl FnOnce() -> Step<T>) -> Step<T> {
         let first = self.state().line_count;
         act().inspect(|_| self.state().forget_messages_from(first))
     }
 
-    /// True if a node has printed an error that has passed through the learner's function with this name.
+    /// True if a node has printed a stack trace that includes the learner's function with this name.
     pub fn has_logged_error_in(&self, node: usize, function: &str) -> bool {
         self.state().read_log(node).has_error_in(function)
     }
@@ -93,29 +93,32 @@ impl State {
         self.line_count += 1;
     }
 
-    /// Removes the messages of this thread, from the line with this number on.
+    /// Removes the current thread's messages whose sequence number is at least `first`.
     pub(super) fn forget_messages_from(&mut self, first: usize) {
         let own = thread::current().id();
-        self.transcript.retain(|it| it.number < first || it.thread != own || !it.is_message);
+        self.transcript
+            .retain(|line| line.number < first || line.thread != own || !line.is_message);
     }
 
-    /// Replaces a folder by one with all that the nodes have printed, and all recorded messages.
+    /// Saves the nodes' output and all recorded messages in `folder`, replacing its contents.
     pub(super) fn save_logs(&self, folder: &Path, language: Language) -> io::Result<()> {
         let _ = fs::remove_dir_all(folder);
-        copy_folder(&self.logs.0, folder)?;
+        copy_folder(&self.log_folder, folder)?;
+
         let write = |name: &str, lines: Vec<String>| {
             fs::write(
                 folder.join(name),
-                lines.iter().map(|it| escape(it) + "\n").collect::<String>(),
+                lines.iter().map(|line| escape(line) + "\n").collect::<String>(),
             )
         };
         let exchanges = self.traffic.exchanges(|_| true);
-        let traffic = exchanges.iter().flat_map(|it| it.describe(MESSAGE_BYTES_MAX, language));
+        let traffic =
+            exchanges.iter().flat_map(|exchange| exchange.describe(MESSAGE_BYTES_MAX, language));
         write("traffic.log", traffic.collect())?;
         write("clients.log", self.transcript_end(usize::MAX))
     }
 
-    /// `ended` is the time of the failure.
+    /// Writes the story of a failure: its reason, followed by the evidence. `ended` is the time of the failure.
     pub(super) fn story(&self, stop: &Stop, ended: Duration, language: Language) -> String {
         let mut lines = vec![stop.reason.get(language).to_owned()];
         let mut add_section = |title: String, body: Vec<String>| {
@@ -125,6 +128,7 @@ impl State {
             }
         };
         let indent = |lines: Vec<String>| lines.iter().map(|line| format!("  {line}")).collect();
+
         if let Some(hang) = &stop.hang {
             let name = node_name(hang.node);
             add_section(
@@ -136,6 +140,7 @@ impl State {
                 indent(hang.stacks.lines(language)),
             );
         }
+
         let race = self.data_race();
         if let Some(race) = &race {
             add_section(
@@ -143,6 +148,7 @@ impl State {
                 indent(race.lines(language)),
             );
         }
+
         let title = translate!(
             language,
             "What happened (times in seconds):",
@@ -157,11 +163,17 @@ impl State {
             ));
         }
         add_section(title, transcript);
+
         add_section(
             translate!(language, "Between the servers:", "Entre les serveurs :"),
-            exchange::summarize(&self.traffic.exchanges(|it| it.time <= ended), language),
+            exchange::summarize(
+                &self.traffic.exchanges(|recording| recording.time <= ended),
+                language,
+            ),
         );
-        // After a race, the log would only repeat the two accesses.
+
+        // After a data race, the log would only repeat the two accesses. After a crash, only the crashed node's log
+        // matters.
         let shows_log =
             |node: &usize| race.is_none() && self.crash.is_none_or(|crash| crash.node == *node);
         for node in (0..self.members.len()).filter(shows_log) {
@@ -174,12 +186,14 @@ impl State {
         lines.iter().map(|line| escape(line)).collect::<Vec<_>>().join("\n")
     }
 
+    /// Formats the last `count_max` messages and the last `count_max` other events, and marks the omissions.
     fn transcript_end(&self, count_max: usize) -> Vec<String> {
         let mut lines = Vec::new();
-        let mut counts = [0, 0];
+        let mut message_count = 0;
+        let mut event_count = 0;
         let gap = GAP.to_owned();
         for Line { time, text, is_message, .. } in self.transcript.iter().rev() {
-            let count = &mut counts[usize::from(*is_message)];
+            let count = if *is_message { &mut message_count } else { &mut event_count };
             *count += 1;
             if *count <= count_max {
                 lines.push(format!("{:7.3}  {text}", time.as_secs_f64()));
@@ -191,37 +205,36 @@ impl State {
         lines
     }
 
-    /// The race that has ended a node, if one has.
+    /// Returns the data race that terminated a node, if any.
     pub(super) fn data_race(&self) -> Option<DataRace> {
         let node = self.crash?.node;
-        let lines = log_excerpt(&self.logs.0, &node_name(node), Duration::MAX, LOG_LINES_MAX);
+        let lines = log_excerpt(&self.log_folder, &node_name(node), Duration::MAX, LOG_LINES_MAX);
         DataRace::find(&lines, &self.members[node].server.folder)
     }
 
     fn read_log(&self, node: usize) -> Log {
-        let (folder, until) = &self.logs;
-        let lines = log_excerpt(folder, &node_name(node), *until, LOG_LINES_MAX);
+        let lines = log_excerpt(&self.log_folder, &node_name(node), self.log_cutoff, LOG_LINES_MAX);
         Log::new(lines, &self.members[node].server.folder)
     }
 
-    /// What a story shows of a node's log.
+    /// Returns the excerpt of a node's log that a story shows.
     pub(super) fn log(&self, node: usize) -> Vec<String> {
         let lines = self.read_log(node).excerpt(self.crash.is_some_and(|crash| crash.node == node));
         lines.iter().map(|line| escape(&shorten(line.as_bytes(), LINE_CHARACTERS_MAX))).collect()
     }
 }
 
-/// The beginning of a message or a value, written as in the transcript.
+/// Shortens a message or a value, and escapes its backslashes as the transcript does.
 pub(crate) fn quote(message: &[u8]) -> String {
     double_backslashes(&blame::quote(message))
 }
 
-/// Keeps a message's own backslashes apart from those that [`escape`] adds.
+/// Doubles a message's backslashes, to distinguish them from the escape sequences that [`escape`] adds.
 fn double_backslashes(message: &str) -> String {
     message.replace('\\', r"\\")
 }
 
-/// Shows a line end as `\n`, and lets nothing control the terminal or the direction of the text.
+/// Escapes control characters, so that a program's output cannot control the terminal or the direction of the text.
 fn escape(line: &str) -> String {
     let mut escaped = String::new();
     for character in line.chars() {

@@ -1,4 +1,4 @@
-//! [`Stream`]: a client's connection to a node, whose reads and writes wait by the rules of `waiting`.
+//! [`Stream`]: a client's connection to a node, with timeouts that allow for a busy machine.
 
 use std::{
     io::{self, ErrorKind, Read, Write},
@@ -21,12 +21,12 @@ const PAUSE_MAX: Duration = Duration::from_millis(10);
 /// How much of what a node sends is kept, to show a response that cannot be parsed.
 const HEAD_BYTES_MAX: usize = 1024;
 
-/// When a wait ends.
+/// The deadline of a read or a write.
 #[derive(Clone, Copy)]
 pub(super) enum Limit {
-    /// The node is to blame afterwards.
+    /// A deadline on the fair clock. A node that misses it is at fault.
     Fair(Timeout),
-    /// The client merely gives up.
+    /// A deadline in real time, after which the client gives up without failing the stage.
     Real(Instant),
 }
 
@@ -34,11 +34,11 @@ pub(super) struct Stream<'a> {
     pub(super) run: &'a StageRun<'a>,
     pub(super) client: String,
     pub(super) node: usize,
-    /// After it, reads and writes fail with `WouldBlock`.
+    /// After this deadline, reads and writes fail with `WouldBlock`.
     pub(super) limit: Limit,
     /// The first bytes that were read.
     pub(super) head: Vec<u8>,
-    /// It does not block, because Windows leaves a socket in an undefined state after a timeout.
+    /// The socket is non-blocking, because Windows leaves a blocking socket in an undefined state after a timeout.
     socket: TcpStream,
 }
 
@@ -47,7 +47,7 @@ impl Limit {
         Self::Fair(run.timeout(RESPONSE_S))
     }
 
-    /// The failure of a wait with this limit.
+    /// Explains a failed wait. A crash or an overloaded machine takes precedence over `reason`.
     pub(super) fn blame(
         self,
         run: &StageRun<'_>,
@@ -80,7 +80,7 @@ impl<'a> Stream<'a> {
         limit: Limit,
     ) -> Step<Self> {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, run.port(node)));
-        // The port of a node that is down may be anybody's.
+        // Never connect to a node that is down: another process may have taken its port.
         while run.is_up(node) {
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None).map_err(broken)?;
             socket.set_tcp_nodelay(true).map_err(broken)?;
@@ -91,6 +91,8 @@ impl<'a> Stream<'a> {
                     let socket = socket.into();
                     return Ok(Self { run, client, node, limit, head: Vec::new(), socket });
                 }
+
+                // The machine has run out of local ports, which is not the node's fault.
                 Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {
                     return Err(broken(error));
                 }
@@ -98,6 +100,7 @@ impl<'a> Stream<'a> {
                 Err(_) => thread::sleep(PAUSE_MAX),
             }
         }
+
         let name = node_name(node);
         let reason = text!(
             "{name} no longer accepts connections. A server must keep listening while it serves its clients.",
@@ -106,7 +109,7 @@ impl<'a> Stream<'a> {
         Err(limit.blame(run, node, reason, None))
     }
 
-    /// Gives the node the time for one response, from now on.
+    /// Restarts the response timeout.
     pub(super) fn renew_limit(&mut self) {
         self.limit = Limit::for_response(self.run);
     }
@@ -120,7 +123,7 @@ impl<'a> Stream<'a> {
         self.fail_with_guess(reason, None)
     }
 
-    /// The same, with advice for a timeout whose cause the node's stacks do not show.
+    /// Like [`Self::fail`], but adds `guess` as advice after a timeout whose cause is unknown.
     pub(super) fn fail_with_guess(&self, reason: Translated, guess: Option<Translated>) -> Stop {
         self.limit.blame(self.run, self.node, reason, guess)
     }
@@ -148,12 +151,12 @@ impl<'a> Stream<'a> {
         self.run.note(&text!("{client} closes the connection", "{client} ferme la connexion"));
     }
 
-    /// Lets the node read the end of the connection.
+    /// Closes the sending half of the connection, so that the node reads end-of-file.
     pub(super) fn finish_sending(&self) {
         let _ = self.socket.shutdown(Shutdown::Write);
     }
 
-    /// Lets the connection end with a reset when it is dropped, as that of a killed client can.
+    /// Makes dropping the stream send a TCP reset, as can happen when a client is killed.
     pub(super) fn prepare_reset(&self) {
         let client = &self.client;
         self.run.say(text!(
@@ -163,11 +166,12 @@ impl<'a> Stream<'a> {
         let _ = SockRef::from(&self.socket).set_linger(Some(Duration::ZERO));
     }
 
+    /// Retries a non-blocking operation with exponential backoff, until it completes or the deadline passes.
     fn retry(&self, mut act: impl FnMut(&TcpStream) -> io::Result<usize>) -> io::Result<usize> {
         let mut pause = PAUSE_MIN;
         loop {
             let is_last = self.limit.is_reached(self.run).unwrap_or(true);
-            // A node that sends without end must run out of time too.
+            // Check the deadline first, so that a node that never stops sending also times out.
             if is_last && matches!(self.limit, Limit::Fair(_)) {
                 return Err(ErrorKind::WouldBlock.into());
             }

@@ -30,12 +30,12 @@ impl StageRun<'_> {
 }
 
 impl Tcp<'_> {
-    /// Sends exactly this text, at once.
+    /// Sends `text` immediately, without adding a newline.
     pub fn send(&mut self, text: &str) -> Step {
         self.send_bytes(text.as_bytes())
     }
 
-    /// Sends exactly these bytes, at once.
+    /// Sends `bytes` immediately, without adding a newline.
     pub fn send_bytes(&mut self, bytes: &[u8]) -> Step {
         let stream = self.0.get_mut();
         stream.renew_limit();
@@ -43,7 +43,8 @@ impl Tcp<'_> {
         stream.write_all(bytes).map_err(|_| stream.fail_to_send())
     }
 
-    /// Repeats a text without reading, until the node reads no more, or the system's buffers must be full.
+    /// Sends `text` repeatedly without reading any answers, until the node stops reading or enough was sent to fill the
+    /// socket buffers.
     pub fn flood(&mut self, text: &str) {
         let stream = self.0.get_mut();
         for _ in 0..FLOOD_BYTES / text.len() {
@@ -54,7 +55,7 @@ impl Tcp<'_> {
         }
     }
 
-    /// The next line, without its `\n` or `\r\n`.
+    /// Reads the next line, and returns it without its `\n` or `\r\n`.
     pub fn line(&mut self) -> Step<String> {
         let client = &self.0.get_ref().client;
         let name = node_name(self.0.get_ref().node);
@@ -63,15 +64,15 @@ impl Tcp<'_> {
             "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu."
         );
         let guess = text!(
-            "Does it recognize the request, which ends with a newline? Does it wait for more bytes, or is its answer \
-             still in a buffer?",
-            "Reconnaît-il la requête, qui finit par un saut de ligne ? Attend-il d'autres octets, ou sa réponse \
-             est-elle restée dans un tampon ?"
+            "Does the server recognize the request, which ends with a newline? Is it waiting for more bytes, or is \
+             its answer still in a buffer?",
+            "Le serveur reconnaît-il la requête, qui finit par un saut de ligne ? Attend-il d'autres octets, ou sa \
+             réponse est-elle restée dans un tampon ?"
         );
         self.read_line(silence, Some(guess))
     }
 
-    /// The same, with the reason for the failure if nothing comes.
+    /// Like [`Self::line`], but fails with the reason `silence` if no line arrives.
     pub fn line_or(&mut self, silence: Translated) -> Step<String> {
         self.read_line(silence, None)
     }
@@ -80,6 +81,7 @@ impl Tcp<'_> {
         self.0.get_mut().renew_limit();
         let mut bytes = Vec::new();
         let result = self.0.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes);
+
         let stream = self.0.get_ref();
         let client = &stream.client;
         let name = node_name(stream.node);
@@ -95,12 +97,13 @@ impl Tcp<'_> {
                 stream.fail(closed)
             });
         }
+
         stream.record('←', &bytes);
         let Some(line) = bytes.strip_suffix(b"\n") else {
             let sent = quote(&bytes);
             return Err(stream.fail(text!(
-                "{name} has sent `{sent}`, but no newline after it. End each answer with the character `\\n`: that \
-                 is how a client knows that it is complete.",
+                "{name} has sent `{sent}`, but no newline after it. End each answer with the character `\\n`: that is \
+                 how a client knows that the answer is complete.",
                 "{name} a envoyé `{sent}`, mais sans saut de ligne. Terminez chaque réponse par le caractère `\\n` : \
                  c'est ainsi qu'un client sait qu'elle est complète."
             )));
@@ -108,32 +111,33 @@ impl Tcp<'_> {
         Ok(String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line)).into_owned())
     }
 
-    /// Sends a line, and returns the next one that comes.
+    /// Sends a request line, and returns the answer line.
     pub fn ask(&mut self, request: &str) -> Step<String> {
         self.send(&format!("{request}\n"))?;
         self.line()
     }
 
-    /// Sends a line, and fails unless this one comes back.
+    /// Sends a request line, and fails unless the answer is `expected`.
     pub fn expect_answer(&mut self, request: &str, expected: &str) -> Step {
         let answer = self.ask(request)?;
         if answer == expected {
             return Ok(());
         }
+
         let [request, expected, answer] =
-            [request, expected, &answer].map(|it| quote(it.as_bytes()));
+            [request, expected, &answer].map(|text| quote(text.as_bytes()));
         Err(self.0.get_ref().fail(text!(
             "The answer to `{request}` should be `{expected}`, but it was `{answer}`.",
             "La réponse à `{request}` devrait être `{expected}`, mais c'était `{answer}`."
         )))
     }
 
-    /// Ends the connection in the normal way.
+    /// Closes the connection gracefully.
     pub fn close(self) {
         self.0.get_ref().note_closing();
     }
 
-    /// The same, and fails for this reason unless the node closes its end too.
+    /// Closes the connection gracefully, and fails with `reason` unless the node closes its end too.
     pub fn close_and_wait(mut self, reason: Translated) -> Step {
         let stream = self.0.get_mut();
         stream.note_closing();

@@ -14,7 +14,7 @@ use super::{
     frames::Frames,
 };
 
-/// Older exchanges are dropped.
+/// How many exchanges are kept. The oldest are dropped first.
 const EXCHANGES_MAX: usize = 10_000;
 
 /// What a [`Trap`] does.
@@ -26,19 +26,20 @@ pub enum Fault {
     LoseRequest,
     /// The request waits until the trap is released.
     HoldRequest,
-    /// The request is handled, and the connection closes in place of the response.
+    /// The request is handled, but the connection closes before the response arrives.
     LoseResponse,
     /// The request is handled, and the response waits until the trap is released.
     HoldResponse,
 }
 
-/// A fault for certain requests between nodes. It is released when it is dropped.
+/// Injects a fault into matching requests between nodes. Dropping the trap releases it.
 #[must_use]
 pub struct Trap {
     traffic: Arc<Traffic>,
     index: usize,
 }
 
+/// The state of one [`Trap`], shared with the proxies.
 #[derive(Debug)]
 struct Rule {
     senders: Vec<usize>,
@@ -69,7 +70,7 @@ pub(super) struct Link {
 struct Connection {
     link: Link,
     latest: Mutex<Option<Arc<Mutex<Recording>>>>,
-    /// Once it has become a WebSocket: what its sender sends, and what its receiver does.
+    /// After an upgrade to WebSocket: the decoders for the client's frames and for the server's frames.
     frames: Mutex<Option<[Frames; 2]>>,
 }
 
@@ -78,14 +79,14 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl StageRun<'_> {
-    /// What one node has asked another, the oldest first. A request is listed from its first byte on, so its body may
-    /// still be on its way.
+    /// Returns the requests that one node has sent to another, oldest first. A request is listed as soon as its first
+    /// byte is seen, so its body may be incomplete.
     pub fn exchanges(&self, from: usize, to: usize) -> Vec<Exchange> {
         let traffic = Arc::clone(&self.state().traffic);
-        traffic.exchanges(|it| (it.from, it.to) == (from, to))
+        traffic.exchanges(|recording| (recording.from, recording.to) == (from, to))
     }
 
-    /// Injects a fault into each request of these senders that contains `text`.
+    /// Injects `fault` into each request from `senders` to `receiver` that contains `text`.
     pub fn trap(&self, senders: &[usize], receiver: usize, fault: Fault, text: &str) -> Trap {
         let traffic = Arc::clone(&self.state().traffic);
         let mut rules = lock(&traffic.rules);
@@ -103,18 +104,18 @@ impl StageRun<'_> {
 }
 
 impl Trap {
-    /// How many requests or responses it has hit.
+    /// Returns how many requests or responses the trap has caught.
     #[must_use]
     pub fn hit_count(&self) -> usize {
         lock(&self.traffic.rules)[self.index].hit_count
     }
 
-    /// Lets later requests pass, and so overtake those that it holds.
+    /// Stops catching new requests, which can then overtake the requests that are still held.
     pub fn disarm(&self) {
         lock(&self.traffic.rules)[self.index].is_armed = false;
     }
 
-    /// Ends the fault, and forwards what it holds.
+    /// Stops catching new requests, and forwards everything that was held.
     pub fn release(&self) {
         self.disarm();
         lock(&self.traffic.rules)[self.index].is_released = true;
@@ -134,13 +135,14 @@ impl Traffic {
         network.tap(|from, to| Box::new(Link { traffic: Arc::clone(self), from, to, began }));
     }
 
-    /// Removes the recordings so far. Those of open connections keep growing.
+    /// Removes and returns all recordings. Open connections keep appending to their recordings.
     pub(super) fn take_recordings(&self) -> VecDeque<Arc<Mutex<Recording>>> {
         std::mem::take(&mut lock(&self.recordings))
     }
 
     pub(super) fn add(&self, recording: Recording) -> Arc<Mutex<Recording>> {
-        let (new, mut recordings) = (Arc::new(Mutex::new(recording)), lock(&self.recordings));
+        let new = Arc::new(Mutex::new(recording));
+        let mut recordings = lock(&self.recordings);
         if recordings.len() == EXCHANGES_MAX {
             recordings.pop_front();
         }
@@ -149,12 +151,13 @@ impl Traffic {
     }
 
     pub(super) fn exchanges(&self, is_wanted: impl Fn(&Recording) -> bool) -> Vec<Exchange> {
+        // Copy the list, so that the proxies can keep recording while it is parsed.
         let recordings = lock(&self.recordings).clone();
         recordings
             .iter()
-            .map(|it| lock(it))
-            .filter(|it| is_wanted(it))
-            .map(|it| it.parse())
+            .map(|recording| lock(recording))
+            .filter(|recording| is_wanted(recording))
+            .map(|recording| recording.parse())
             .collect()
     }
 }
@@ -170,16 +173,17 @@ impl Tap for Link {
 }
 
 impl Connection {
-    /// The exchange to which a piece belongs. A request after a response begins a new one.
+    /// Returns the recording to which the next bytes belong. Request bytes after a response begin a new recording.
     fn recording(&self, is_response: bool) -> Arc<Mutex<Recording>> {
-        let (Link { traffic, from, to, began }, mut latest) = (&self.link, lock(&self.latest));
-        latest.take_if(|it| !is_response && !lock(it).response.is_empty());
+        let Link { traffic, from, to, began } = &self.link;
+        let mut latest = lock(&self.latest);
+        latest.take_if(|recording| !is_response && !lock(recording).response.is_empty());
         Arc::clone(
             latest.get_or_insert_with(|| traffic.add(Recording::new(*from, *to, began.elapsed()))),
         )
     }
 
-    /// False if the connection is no WebSocket.
+    /// Records the WebSocket messages in `piece`. Returns false if the connection is not a WebSocket.
     fn record_frames(&self, piece: &[u8], is_response: bool) -> bool {
         let Some(ways) = &mut *lock(&self.frames) else { return false };
         let Link { ref traffic, from, to, began } = self.link;
@@ -199,13 +203,18 @@ impl Inspector for Connection {
         if self.record_frames(piece, is_response) {
             return Fate::Pass;
         }
+
+        // `100 Continue` is an interim response, and does not end the exchange.
         if is_response && piece.starts_with(b"HTTP/1.1 100") && piece.ends_with(b"\r\n\r\n") {
             return Fate::Pass;
         }
+
         let Link { traffic, from, to, began } = &self.link;
         let shared = self.recording(is_response);
         let mut recording = lock(&shared);
         let earlier = recording.add(piece, is_response, began.elapsed());
+
+        // After `101 Switching Protocols`, all further bytes are WebSocket frames.
         if is_response
             && recording.response.starts_with(b"HTTP/1.1 101")
             && let Some((_, rest)) = split_at(&recording.response, b"\r\n\r\n")
@@ -215,22 +224,29 @@ impl Inspector for Connection {
             *lock(&self.frames) = Some(Default::default());
             self.record_frames(&piece[head_length - earlier..], true);
         }
+
         // A trap that is set in the middle of a message must not cut that message in two.
         let is_hit = |rule: &Rule| {
             let has_text = |bytes: &[u8]| {
                 !bytes.is_empty() && String::from_utf8_lossy(bytes).contains(&rule.text)
+            };
+            let is_first_match = || {
+                if is_response { earlier == 0 } else { !has_text(&recording.request[..earlier]) }
             };
             rule.is_armed
                 && rule.receiver == *to
                 && rule.senders.contains(from)
                 && is_response == matches!(rule.fault, Fault::LoseResponse | Fault::HoldResponse)
                 && has_text(&recording.request)
-                && if is_response { earlier == 0 } else { !has_text(&recording.request[..earlier]) }
+                && is_first_match()
         };
+
         let mut rules = lock(&traffic.rules);
         let Some(index) = rules.iter().position(is_hit) else { return Fate::Pass };
         rules[index].hit_count += 1;
         recording.fault = Some(rules[index].fault);
+
+        // Unlock the recording, so that the stage can read it while the message is held.
         drop(recording);
         match rules[index].fault {
             Fault::RejectRequest | Fault::LoseResponse => Fate::Break,

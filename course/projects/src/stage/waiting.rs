@@ -1,5 +1,5 @@
-//! Timeouts. They count on the nodes' [`process_runner::FairClock`], so a program that never answers fails, and one
-//! that the machine does not let run gets more time. If that clock hardly advances, the stage is undecided.
+//! Timeouts, measured on the nodes' [`process_runner::FairClock`]. A program that never answers fails, but a program
+//! that is starved of CPU gets more time. If the fair clock hardly advances, the stage is undecided.
 
 use std::{
     thread,
@@ -11,12 +11,12 @@ use node_tester::language::Translated;
 use super::{StageRun, Step, Stop, crash::Crash};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// How much real time a timeout may take, besides twice its length.
+/// A wait may take twice its nominal length plus this much real time.
 const EXTRA_TIME: Duration = Duration::from_secs(60);
-/// How long a failed program gets to print its error and to end.
-const LAST_WORDS: Duration = Duration::from_millis(300);
+/// How long a failed program gets to print its error and exit.
+const FINAL_OUTPUT_TIME: Duration = Duration::from_millis(300);
 
-/// The end of a wait, on the fair clock and in real time.
+/// A deadline on the fair clock, with a limit in real time.
 #[derive(Clone, Copy)]
 pub(super) struct Timeout {
     fair_end: Duration,
@@ -24,18 +24,18 @@ pub(super) struct Timeout {
 }
 
 impl StageRun<'_> {
-    /// Tries again and again until a condition holds, and fails with this reason if it does not in time. The
-    /// transcript keeps only the last try.
+    /// Polls until a condition holds, and fails with `reason` after `seconds`. The transcript keeps only the last
+    /// attempt.
     pub fn wait_until(
         &self,
         seconds: u64,
         reason: Translated,
         mut holds: impl FnMut() -> Step<bool>,
     ) -> Step {
-        self.wait_for(seconds, reason, || Ok(holds()?.then_some(())))
+        self.wait_for(seconds, reason, || if holds()? { Ok(Some(())) } else { Ok(None) })
     }
 
-    /// The same for something that a try can find.
+    /// Like [`Self::wait_until`], but polls until `find` returns a value.
     pub fn wait_for<T>(
         &self,
         seconds: u64,
@@ -45,6 +45,7 @@ impl StageRun<'_> {
         let timeout = self.timeout(seconds);
         let first = self.state().line_count;
         loop {
+            // Read the clock first, so that the program gets one more attempt after the deadline.
             let is_last = self.has_expired(timeout)?;
             self.state().forget_messages_from(first);
             match find()? {
@@ -55,7 +56,8 @@ impl StageRun<'_> {
         }
     }
 
-    /// Lets real time pass. No failure may rest on what the program has not done meanwhile.
+    /// Sleeps in real time. A busy machine may not run the nodes meanwhile, so use [`Self::let_run`] if they must make
+    /// progress.
     pub fn sleep(&self, time: Duration) {
         let end = Instant::now() + time;
         while let Some(left) = end.checked_duration_since(Instant::now()) {
@@ -73,8 +75,8 @@ impl StageRun<'_> {
         Ok(())
     }
 
-    /// Waits for something that need not happen, for this time, or up to three times as long on a busy machine.
-    /// Returns whether it has.
+    /// Waits for a condition that a correct program may never meet, and returns whether it was met. The wait lasts up
+    /// to `time`, or three times as long on a busy machine.
     pub fn wait_at_most(
         &self,
         time: Duration,
@@ -83,7 +85,10 @@ impl StageRun<'_> {
         let end = Instant::now() + time;
         let fair_end = self.fair_time() + time / 2;
         while !self.quietly(&mut holds)? {
-            if Instant::now() >= if self.fair_time() < fair_end { end + 2 * time } else { end } {
+            let now = Instant::now();
+            let is_starved = self.fair_time() < fair_end;
+            let deadline = if is_starved { end + 2 * time } else { end };
+            if now >= deadline {
                 return Ok(false);
             }
             self.sleep(POLL_INTERVAL.min(time / 50));
@@ -102,10 +107,11 @@ impl StageRun<'_> {
         self.state().began.elapsed()
     }
 
-    /// The machine is too slow for a verdict.
+    /// Creates the undecided outcome for a machine that is too busy.
     pub fn too_slow(&self) -> Stop {
         self.undecided(text!(
-            "This machine is too busy to tell whether your program is right. Close some programs, and check again.",
+            "This machine is too busy to tell whether your program is correct. Close some programs, and check \
+             again.",
             "Cette machine est trop chargée pour savoir si votre programme est correct. Fermez quelques programmes, \
              puis relancez la vérification."
         ))
@@ -120,7 +126,7 @@ impl StageRun<'_> {
         Timeout { fair_end, real_end: Instant::now() + 2 * time + EXTRA_TIME }
     }
 
-    /// Stops the stage if a node has crashed, or the machine is too slow.
+    /// Returns whether the timeout has expired. Stops the stage if a node has crashed or the machine is too busy.
     pub(super) fn has_expired(&self, timeout: Timeout) -> Step<bool> {
         self.require_no_crash()?;
         let has_expired = self.state().cluster().fair_time() >= timeout.fair_end;
@@ -141,11 +147,11 @@ impl StageRun<'_> {
         stop.map_or(Ok(()), Err)
     }
 
-    /// A program that crashes closes its connections before it prints why.
-    pub(super) fn wait_for_last_words(&self) {
+    /// Gives the nodes time to print an error: a crashing program may close its connections before it says why.
+    pub(super) fn wait_for_final_output(&self) {
         let has_cluster = self.state().cluster.is_some();
         if has_cluster {
-            let _ = self.let_run(LAST_WORDS);
+            let _ = self.let_run(FINAL_OUTPUT_TIME);
         }
     }
 

@@ -18,7 +18,7 @@ use super::{
     stream::{Limit, Stream},
 };
 
-/// How long a client that closes waits for the node to do the same.
+/// How long a client waits for the node to complete the closing handshake.
 const CLOSE_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// A WebSocket connection to a node.
@@ -44,6 +44,7 @@ impl<'a> WebSocket<'a> {
         let name = node_name(node);
         let url = format!("ws://127.0.0.1:{}{path}", run.port(node));
         let config = WebSocketConfig::default().read_buffer_size(16 << 10);
+
         match tungstenite::client::client_with_config(url, stream, Some(config)) {
             Ok((socket, _)) => return Ok(Self { socket, is_closed: false }),
             Err(HandshakeError::Failure(Error::Http(response))) => {
@@ -51,9 +52,10 @@ impl<'a> WebSocket<'a> {
             }
             Err(_) => {}
         }
+
         let reason = text!(
-            "{client} has asked {name} to open a WebSocket at `{path}`, and {name} has not accepted. Is it a WebSocket \
-             server that listens on PORT? Is it stuck with another client?",
+            "{name} has not accepted the WebSocket connection of {client} at `{path}`. Is the server that listens on \
+             PORT a WebSocket server? Is it stuck serving another client?",
             "{client} a demandé à {name} d'ouvrir une connexion WebSocket sur `{path}`, et {name} n'a pas accepté. \
              Est-ce bien un serveur WebSocket qui écoute sur PORT ? Est-il bloqué par un autre client ?"
         );
@@ -72,13 +74,13 @@ impl<'a> WebSocket<'a> {
         self.send(&message.to_string())
     }
 
-    /// The next message. Fails with this reason if none comes.
+    /// Returns the next message, or fails with `reason` if no message arrives in time.
     pub fn receive(&mut self, reason: Translated) -> Step<String> {
         self.socket.get_mut().renew_limit();
         self.read_text(&reason)
     }
 
-    /// The next message, if one comes within this much real time.
+    /// Returns the next message if it arrives within `time`, in real time.
     pub fn poll(&mut self, time: Duration) -> Option<String> {
         self.socket.get_mut().limit = Limit::Real(Instant::now() + time);
         self.read().map(|message| String::from_utf8_lossy(&message.into_data()).into_owned())
@@ -99,7 +101,7 @@ impl<'a> WebSocket<'a> {
         while Instant::now() < end && self.socket.read().is_ok() {}
     }
 
-    /// Breaks the connection without one.
+    /// Resets the connection, without a closing handshake.
     pub fn reset(self) {
         self.socket.get_ref().prepare_reset();
     }
@@ -118,7 +120,7 @@ impl<'a> WebSocket<'a> {
         Err(self.socket.get_ref().fail(reason))
     }
 
-    /// The next message with data. `None` if the time is up, or the connection has ended.
+    /// Reads the next text or binary message. Returns `None` after a timeout, or if the connection has ended.
     fn read(&mut self) -> Option<Message> {
         while !self.is_closed {
             let result = self.socket.read();

@@ -1,4 +1,4 @@
-//! Failures whose story must name a cause that the messages do not show.
+//! Tests that stories name causes that the transcript alone does not reveal, such as a deadlock.
 
 use archipel_projects::{Check, Project, Server, StageVerdict};
 use node_tester::language::{
@@ -6,7 +6,7 @@ use node_tester::language::{
     Language::English,
 };
 
-/// The story of a stage that a project's solution fails after an edit.
+/// Replaces `old` by `new` in a project's solution, asserts that the stage fails, and returns its story.
 fn story(name: &str, code: CodeLanguage, stage: &str, old: &str, new: &str) -> String {
     let project = Project::named(name).expect("the project exists");
     let mut files = project.solution_files(code, English);
@@ -14,11 +14,13 @@ fn story(name: &str, code: CodeLanguage, stage: &str, old: &str, new: &str) -> S
     let (_, text) = own.expect("a solution has this file");
     assert!(text.contains(old), "{old}");
     *text = text.replace(old, new);
-    let server =
-        &Server::from_files(&files, super::interpreter(code).as_deref()).expect("it is installed");
+
+    let server = &Server::from_files(&files, super::interpreter(code).as_deref())
+        .expect("the runtime is installed");
     let index =
         project.stages.iter().position(|known| known.name == stage).expect("the stage exists");
     let check = Check { server, partner: None, language: English, gives_advice: false, logs: None };
+
     let result = project.check(index, &check);
     println!("{}\n", result.story);
     assert_eq!(result.verdict, StageVerdict::Failed);
@@ -27,7 +29,7 @@ fn story(name: &str, code: CodeLanguage, stage: &str, old: &str, new: &str) -> S
 
 #[test]
 #[ignore = "needs Node, and waits for timeouts: the full level runs it"]
-fn a_silent_server_is_shown_at_its_line_and_only_an_idle_one_gets_advice_on_newlines() {
+fn a_silent_server_is_reported_with_the_line_and_the_likely_cause_of_its_hang() {
     for (code, statement, cause) in [
         (Python, "lock.acquire()", "waiting for a lock"),
         (Python, "while True: pass", "endless loop"),
@@ -37,14 +39,14 @@ fn a_silent_server_is_shown_at_its_line_and_only_an_idle_one_gets_advice_on_newl
         let story = story("queue-server", code, "listen", "return \"PONG\"", statement);
         assert!(story.contains(cause) && story.contains("called from main."));
         assert_eq!(story.contains("newline"), cause == "newline");
-        // In optimized code, Node names only the function of a loop.
+        // For optimized code, Node reports the function that contains the loop, not the loop's line.
         assert!(story.contains(statement) || story.contains("function answer"));
     }
 }
 
 #[test]
 #[ignore = "runs servers in real time: the full level runs it"]
-fn a_node_that_leaks_connections_fails_with_their_number() {
+fn a_node_that_leaks_connections_fails_and_the_story_counts_the_connections() {
     let leak = "    import socket\n    leaked = []\n    while NAME == 'n2':\n        \
                 try: leaked.append(socket.create_connection(PEERS['n1'].split(':')))\n        \
                 except OSError: pass\n        time.sleep(0.005)\n";
@@ -55,13 +57,13 @@ fn a_node_that_leaks_connections_fails_with_their_number() {
 
 #[test]
 #[ignore = "needs Node: the full level runs it"]
-fn a_timer_that_is_canceled_in_a_queue_of_events_must_not_fire() {
+fn a_library_that_fires_a_canceled_timer_fails() {
     let queued = "setTimeout(() => setImmediate(action),";
     let story = story("raft-database", TypeScript, "operations", "setTimeout(action,", queued);
     assert!(story.contains("cancelled"));
 }
 
-/// No write succeeds, and each one meets another epoch, as it could on a machine that is too busy.
+/// This store refuses every write and reports a new epoch each time. The check must not blame a busy machine for that.
 #[test]
 #[ignore = "runs servers in real time: the full level runs it"]
 fn a_store_that_never_stops_electing_fails() {

@@ -1,7 +1,7 @@
 //! Tests each project with its own programs, which are read from its folder when the test runs.
 //!
-//! `ARCHIPEL_STAGE` chooses one stage, `ARCHIPEL_CASE` the programs with that text in their names, and `ARCHIPEL_LANG`
-//! the language of the stories, which `--nocapture` shows.
+//! `ARCHIPEL_STAGE` selects one stage. `ARCHIPEL_CASE` selects the programs whose names contain its value.
+//! `ARCHIPEL_LANG` sets the language of the stories, which `--nocapture` shows.
 
 mod causes;
 mod examples;
@@ -16,7 +16,7 @@ use archipel_projects::{Case, Expectation, Project};
 use node_tester::language::{CodeLanguage, Language};
 use process_runner::Toolchain;
 
-/// Cargo starts a test in its crate, and a person in the root of the repository.
+/// Reads a project from disk. The working directory may be this crate, as under Cargo, or the repository's root.
 fn read(name: &str) -> Project {
     let from_root = Path::new("course/projects").join(name);
     let path = if from_root.exists() { &from_root } else { Path::new(name) };
@@ -42,15 +42,17 @@ fn verify(name: &str, kind: &str) {
             .position(|stage| stage.name == name)
             .expect("ARCHIPEL_STAGE names a stage")
     });
+
     let mut cases = project.cases().unwrap_or_else(|error| panic!("{error}"));
-    // `cli/tests/real/lab_go.rs` has those in Go, for which it sets the path.
+    // The Go programs are tested in `cli/tests/real/lab_go.rs`, which puts the compiler on the path.
     cases.retain(|case| !Toolchain::of(case.code).is_compiled);
     cases.retain(|case| case.name.contains(&env::var("ARCHIPEL_CASE").unwrap_or_default()));
-    assert!(!cases.is_empty(), "ARCHIPEL_CASE is a part of no name");
+    assert!(!cases.is_empty(), "ARCHIPEL_CASE matches no case");
     let is_at_stage = |case: &Case| match case.expectation {
         Expectation::Fails { stage, .. } => only.is_none_or(|only| only == stage),
         Expectation::Passes => true,
     };
+
     let mut errors = Vec::new();
     for mut case in
         cases.into_iter().filter(|case| case.name.starts_with(kind) && is_at_stage(case))
@@ -80,7 +82,8 @@ fn assert_complete(name: &str) {
         "a page is missing"
     );
     assert!(project.stages.iter().all(|stage| !stage.hints.is_empty()), "a stage has no hint");
-    let built_in = Project::named(name).expect("the build has found it");
+
+    let built_in = Project::named(name).expect("the build has found the project");
     for code in CodeLanguage::ALL {
         let files = built_in.solution_files(code, Language::French);
         for needed in ["Dockerfile", "compose.yaml"] {
@@ -93,7 +96,7 @@ fn assert_translated(name: &str) {
     let project = read(name);
     let mut missing = Vec::new();
     for code in CodeLanguage::ALL {
-        let [english, french] = Language::ALL.map(|it| project.starter_files(code, it));
+        let [english, french] = Language::ALL.map(|language| project.starter_files(code, language));
         assert_ne!(english, french);
         for (file, text) in
             english.into_iter().chain(project.solution_files(code, Language::English))

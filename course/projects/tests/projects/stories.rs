@@ -1,4 +1,4 @@
-//! What the check of any project tells about a beginner's slips, and about failures under load.
+//! Tests how the checks explain beginners' mistakes and failures under load.
 
 use std::{fs, thread};
 
@@ -12,19 +12,21 @@ use node_tester::language::{
 const LISTEN: &str = "server = socket.create_server((HOST, PORT))";
 
 fn queue() -> &'static Project {
-    Project::named("queue-server").expect("the course has it")
+    Project::named("queue-server").expect("the project exists")
 }
 
-/// The solution with one edit.
+/// Returns the queue's solution with `old` replaced by `new`.
 fn edited(code: CodeLanguage, old: &str, new: &str) -> Server {
     let mut files = queue().solution_files(code, English);
     assert!(files[0].1.contains(old), "{old}");
     files[0].1 = files[0].1.replace(old, new);
-    Server::from_files(&files, super::interpreter(code).as_deref()).expect("it is installed")
+    Server::from_files(&files, super::interpreter(code).as_deref())
+        .expect("the runtime is installed")
 }
 
 fn check(server: &Server, stage: &str, language: Language) -> StageResult {
-    let index = queue().stages.iter().position(|it| it.name == stage).expect("it is a stage");
+    let index =
+        queue().stages.iter().position(|known| known.name == stage).expect("known is a stage");
     queue().check(index, &Check { server, partner: None, language, gives_advice: true, logs: None })
 }
 
@@ -49,13 +51,13 @@ fn a_missing_package_is_named_and_the_log_cannot_control_the_terminal() {
 }
 
 #[test]
-fn a_backslash_is_told_apart_from_a_newline() {
+fn a_story_distinguishes_a_literal_backslash_from_a_newline() {
     let server = edited(Python, "\"PONG\"", r"r'PONG\n'");
     let texts = [r"it was `PONG\\n`", r"Ada ← n1  PONG\\n\n", "one backslash"];
     assert_fails(&check(&server, "listen", English), &texts);
 }
 
-/// A server in Python prints the stack traces, so that the test needs no other runtime.
+/// A Python server prints canned Java and Go stack traces, so that the test needs neither runtime.
 #[test]
 fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
     let java = "\tat java.base/java.lang.Thread.run(Thread.java:840)\n".repeat(30);
@@ -79,6 +81,7 @@ fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
             format!("{error}\n{frames}{}", "a request\n".repeat(500)),
         ));
         files.push((file.to_owned(), "right();\nwrong();\n".to_owned()));
+
         let server = Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
         let result = check(&server, "listen", English);
         assert_fails(&result, &[error, &format!("{file}:2"), "2 | wrong();"]);
@@ -87,7 +90,7 @@ fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
 }
 
 #[test]
-fn several_checks_run_at_once_in_a_folder_with_any_name() {
+fn several_checks_run_at_once_in_a_folder_with_special_characters_in_its_name() {
     let parent = Folder::new("project");
     let folder = parent.join("ma file {é} {old}");
     fs::create_dir(&folder).unwrap();
@@ -102,7 +105,7 @@ fn several_checks_run_at_once_in_a_folder_with_any_name() {
 
 #[test]
 #[cfg(unix)]
-fn a_kill_from_outside_is_no_verdict() {
+fn a_server_killed_by_an_external_signal_leaves_the_stage_undecided() {
     let result = check(&edited(Python, LISTEN, "os.kill(os.getpid(), 9)"), "listen", English);
     assert_eq!(result.verdict, StageVerdict::Undecided, "{}", result.story);
 }
@@ -143,10 +146,10 @@ fn an_error_event_without_a_listener_is_explained() {
     );
 }
 
-/// Only the trial has tasks whose texts begin with `task-`.
+/// The injected bugs trigger only during the trial, because only its tasks begin with `task-`.
 #[test]
 #[ignore = "runs trials in real time: the full level runs it"]
-fn a_failure_under_load_is_told_in_french() {
+fn a_failure_under_load_is_explained_in_french() {
     for (after_restart, told) in [
         ("apply('PUT task-0'); break", "prendre une tâche : a obtenu task-0"),
         ("time.sleep(3600)", "n1 est relancé"),
@@ -162,7 +165,7 @@ fn a_failure_under_load_is_told_in_french() {
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "runs trials with power cuts in real time: the full level runs it"]
-fn only_a_missing_fsync_gets_advice_on_power_cuts() {
+fn advice_on_power_cuts_is_given_only_if_fsync_is_missing() {
     for (name, stage) in
         [("queue-server", "restart"), ("chat-server", "resume"), ("raft-database", "restart")]
     {
@@ -173,7 +176,7 @@ fn only_a_missing_fsync_gets_advice_on_power_cuts() {
     }
 }
 
-/// Without `flush`, Python writes each message only after its `fsync`.
+/// Without `flush`, each message is still in Python's buffer when `fsync` is called.
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "runs a stage with a power cut in real time: the full level runs it"]
@@ -182,15 +185,17 @@ fn advice_on_power_cuts_names_the_lost_file_and_its_last_flush() {
     assert!(advice.contains("messages.jsonl\", last flushed at "), "{advice}");
 }
 
-/// The advice for a project's solution with an edit that still passes the stage.
+/// Edits a project's solution, asserts that the stage still passes, and returns the advice.
 #[cfg(target_os = "linux")]
 fn advice_after_edit(name: &str, stage: &str, old: &str, new: &str) -> String {
     let project = Project::named(name).expect("the project exists");
-    let index = project.stages.iter().position(|it| it.name == stage).expect("the stage exists");
+    let index =
+        project.stages.iter().position(|known| known.name == stage).expect("the stage exists");
     let mut files = project.solution_files(Python, English);
     for (_, text) in &mut files {
         *text = text.replace(old, new);
     }
+
     let server = &Server::from_files(&files, super::interpreter(Python).as_deref())
         .expect("Python is installed");
     let check = Check { server, partner: None, language: English, gives_advice: true, logs: None };
@@ -201,7 +206,7 @@ fn advice_after_edit(name: &str, stage: &str, old: &str, new: &str) -> String {
 
 #[test]
 #[ignore = "runs many clients in real time: the full level runs it"]
-fn executing_the_last_line_without_its_newline_only_gets_advice() {
+fn a_server_that_executes_an_unterminated_request_passes_with_advice() {
     let server =
         edited(Python, "    except Conn", "        answer(buffer.decode())\n    except Conn");
     let result = check(&server, "tasks", English);
@@ -211,7 +216,7 @@ fn executing_the_last_line_without_its_newline_only_gets_advice() {
 
 #[test]
 #[ignore = "runs many clients in real time: the full level runs it"]
-fn sending_inside_the_lock_only_gets_advice() {
+fn a_server_that_sends_while_holding_its_lock_passes_with_advice() {
     let server = edited(Python, "connection.sendall(", "    connection.sendall(");
     let result = check(&server, "clients", English);
     assert_eq!(result.verdict, StageVerdict::Passed, "{}", result.story);
