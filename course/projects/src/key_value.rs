@@ -115,8 +115,15 @@ fn names(nodes: &[usize]) -> String {
     nodes.iter().copied().map(node_name).collect::<Vec<_>>().join(", ")
 }
 
+/// Reads a node's status, and records any claim to lead an epoch for the story of a later failure.
 pub(crate) fn read_status(run: &StageRun<'_>, node: usize) -> Step<Value> {
-    Ok(run.expect_http(node, &Request::get("/status"), 200)?.json())
+    let status = run.expect_http(node, &Request::get("/status"), 200)?.json();
+    if status["role"] == "leader"
+        && let Some(epoch) = status["epoch"].as_u64()
+    {
+        run.record_leader(node, epoch);
+    }
+    Ok(status)
 }
 
 pub(crate) fn three_nodes() -> [Node; 3] {

@@ -11,6 +11,7 @@
 //!   trial ─▶ chaos::run                    many clients, a fault and a checker
 //!   advice                                 a failure that does not count
 //!   story, log, crash                      the failure, the end of the transcript, the logs, and advice
+//!   leadership                             which node claimed to lead in which epoch
 //!   hang, race, connections                causes of a failure: stuck threads, a data race, too many connections
 //! ```
 //! Nodes are named by their indexes, from 0. The learner sees them as n1, n2 and so on.
@@ -25,6 +26,7 @@ mod files;
 mod frames;
 mod hang;
 mod http;
+mod leadership;
 mod live;
 mod log;
 mod nodes;
@@ -53,7 +55,8 @@ use node_tester::language::Translated;
 use process_runner::ScratchFolder;
 
 use self::{
-    connections::Overload, crash::Crash, hang::Hang, nodes::Member, story::Line, traffic::Traffic,
+    connections::Overload, crash::Crash, hang::Hang, leadership::Leadership, nodes::Member,
+    story::Line, traffic::Traffic,
 };
 pub use self::{
     exchange::Exchange,
@@ -126,6 +129,7 @@ struct State {
     /// How many lines were ever added to the transcript.
     line_count: usize,
     traffic: Arc<Traffic>,
+    leadership: Leadership,
     /// The first node that exited unexpectedly.
     crash: Option<Crash>,
     overload: Option<Overload>,
@@ -145,6 +149,7 @@ impl State {
             transcript: Vec::new(),
             line_count: 0,
             traffic: Arc::default(),
+            leadership: Leadership::default(),
             crash: None,
             overload: None,
             has_torn_log: false,

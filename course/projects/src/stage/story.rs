@@ -149,6 +149,15 @@ impl State {
             );
         }
 
+        if self.crash.is_none() {
+            let title = translate!(
+                language,
+                "Who claimed to be the leader in /status (first and last seen, in seconds):",
+                "Qui s'est déclaré leader dans /status (première et dernière observation, en secondes) :"
+            );
+            add_section(title, self.leadership.lines(language));
+        }
+
         let title = translate!(
             language,
             "What happened (times in seconds):",

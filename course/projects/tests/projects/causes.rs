@@ -73,4 +73,8 @@ fn a_store_that_never_stops_electing_fails() {
                     return 200, json.dumps({**status(), 'role': role, 'epoch': time.monotonic_ns()})\n";
     let story = story("store-server", Python, "replicas", start, &format!("{electing}{start}"));
     assert!(story.contains("keeps changing") && story.contains("takes over with the epoch"));
+
+    let first_section = story.split("\n\n").nth(1).unwrap();
+    assert!(first_section.starts_with("Who claimed to be the leader"));
+    assert!(first_section.contains("n1 in epoch "));
 }
