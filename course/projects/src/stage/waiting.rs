@@ -11,16 +11,40 @@ use node_tester::language::Translated;
 use super::{StageRun, Step, Stop, crash::Crash};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// A wait may take twice its nominal length plus this much real time.
+/// A wait may take twice its nominal length plus this much real time, even if the fair clock stands still.
 const EXTRA_TIME: Duration = Duration::from_secs(60);
+/// Each second on the fair clock extends the real-time limit by this many seconds. An endless loop advances the fair
+/// clock only while it has a processor, so it can need minutes to use up its timeout on a busy machine.
+const SLOWDOWN_MAX: u32 = 50;
+/// The cap on that extension, which keeps long timeouts from taking much longer still.
+const EXTENSION_MAX: Duration = Duration::from_secs(240);
 /// How long a failed program gets to print its error and exit.
 const FINAL_OUTPUT_TIME: Duration = Duration::from_millis(300);
 
 /// A deadline on the fair clock, with a limit in real time.
 #[derive(Clone, Copy)]
 pub(super) struct Timeout {
+    fair_start: Duration,
     fair_end: Duration,
+    /// When the wait is abandoned if the fair clock has not advanced at all.
     real_end: Instant,
+}
+
+impl Timeout {
+    fn new(length: Duration, fair_now: Duration, now: Instant) -> Self {
+        Self {
+            fair_start: fair_now,
+            fair_end: fair_now + length,
+            real_end: now + 2 * length + EXTRA_TIME,
+        }
+    }
+
+    /// True if the fair clock advances too slowly to keep waiting for the deadline.
+    fn is_stalled(self, fair_now: Duration, now: Instant) -> bool {
+        let progress = fair_now.saturating_sub(self.fair_start);
+        let extension = EXTENSION_MAX.min(SLOWDOWN_MAX * progress);
+        now >= self.real_end + extension
+    }
 }
 
 impl StageRun<'_> {
@@ -122,15 +146,16 @@ impl StageRun<'_> {
     }
 
     fn timeout_after(&self, time: Duration) -> Timeout {
-        let fair_end = self.state().cluster().fair_time() + time;
-        Timeout { fair_end, real_end: Instant::now() + 2 * time + EXTRA_TIME }
+        let fair_now = self.state().cluster().fair_time();
+        Timeout::new(time, fair_now, Instant::now())
     }
 
     /// Returns whether the timeout has expired. Stops the stage if a node has crashed or the machine is too busy.
     pub(super) fn has_expired(&self, timeout: Timeout) -> Step<bool> {
         self.require_no_crash()?;
-        let has_expired = self.state().cluster().fair_time() >= timeout.fair_end;
-        if !has_expired && Instant::now() >= timeout.real_end {
+        let fair_now = self.state().cluster().fair_time();
+        let has_expired = fair_now >= timeout.fair_end;
+        if !has_expired && timeout.is_stalled(fair_now, Instant::now()) {
             return Err(self.too_slow());
         }
         Ok(has_expired)
@@ -164,5 +189,45 @@ impl StageRun<'_> {
             state.crash.get_or_insert(Crash { node, status: Some(status) });
         }
         state.observe_connections();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Instant, Timeout};
+
+    /// Simulates a wait for a busy node that gets `cpu_percent` of a processor. Returns the second in which the wait
+    /// is abandoned, or `None` if the timeout expires first.
+    fn abandoned_after(timeout_s: u64, cpu_percent: u32) -> Option<u64> {
+        let start = Instant::now();
+        let fair_start = Duration::from_secs(100);
+        let timeout = Timeout::new(Duration::from_secs(timeout_s), fair_start, start);
+
+        let mut real_time = Duration::ZERO;
+        loop {
+            let fair_now = fair_start + real_time * cpu_percent / 100;
+            if fair_now >= timeout.fair_end {
+                return None;
+            }
+            if timeout.is_stalled(fair_now, start + real_time) {
+                return Some(real_time.as_secs());
+            }
+            real_time += Duration::from_secs(1);
+        }
+    }
+
+    #[test]
+    fn an_endless_loop_times_out_even_with_two_percent_of_a_processor() {
+        assert_eq!(abandoned_after(5, 2), None);
+    }
+
+    #[test]
+    fn a_wait_is_not_extended_if_the_nodes_never_get_to_run() {
+        assert_eq!(abandoned_after(5, 0), Some(70));
+    }
+
+    #[test]
+    fn a_wait_is_extended_by_at_most_four_minutes() {
+        assert_eq!(abandoned_after(30, 2), Some(120 + 240));
     }
 }
