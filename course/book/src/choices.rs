@@ -24,11 +24,14 @@ pub(crate) fn for_all_readers(page: &str) -> Result<String, String> {
 }
 
 fn has_open_mark(block: &str) -> bool {
-    CodeLanguage::IN_BOOK.into_iter().any(|it| block.rfind(mark(it)) > block.rfind(END))
+    CodeLanguage::IN_BOOK
+        .into_iter()
+        .any(|code_language| block.rfind(mark(code_language)) > block.rfind(END))
 }
 
 fn repeated(block: &str) -> String {
-    let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| choose(block, it));
+    let [python, typescript] =
+        CodeLanguage::IN_BOOK.map(|code_language| choose(block, code_language));
     if python == typescript {
         return python;
     }

@@ -68,7 +68,8 @@ impl Contents {
             let page =
                 parse_link(&line).unwrap_or_else(|| panic!("{name}: `{line}` is not a link"));
             let chapters = &mut parts.last_mut().expect("there is a first part").chapters;
-            match chapters.last_mut().filter(|_| line.starts_with(' ')) {
+            let parent = if line.starts_with(' ') { chapters.last_mut() } else { None };
+            match parent {
                 Some(chapter) => {
                     let number = format!("{numbered}.{}", chapter.pages.len() + 1);
                     chapter.pages.push(Chapter { number, ..page });

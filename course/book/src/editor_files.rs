@@ -18,7 +18,9 @@ macro_rules! scripts {
 static PROGRAMS: LazyLock<String> = LazyLock::new(|| {
     let mut of_labs = Vec::new();
     for lab in labs() {
-        for is_short in [false, true].into_iter().filter(|it| !it || lab.has_short_starter()) {
+        for is_short in
+            [false, true].into_iter().filter(|is_short| !is_short || lab.has_short_starter())
+        {
             for language in lab.book_languages().map(CodeLanguage::name) {
                 of_labs.push(json!({ "lab": lab.name, "language": language, "isShort": is_short }));
             }

@@ -51,7 +51,8 @@ fn lesson(names: &str, language: Language, pages: &BTreeMap<String, String>) -> 
             let (title, text) = own.first()?;
             return Some(format!("### [{title}](../{address}.md)\n{}", relink(text, address)));
         }
-        let (heading, text) = own.get(english.iter().position(|(it, _)| slug(it) == name)?)?;
+        let (heading, text) =
+            own.get(english.iter().position(|(title, _)| slug(title) == name)?)?;
         Some(format!("### {heading}\n{}", relink(text, address)))
     };
     names.split(' ').map(excerpt).collect()
@@ -112,9 +113,9 @@ fn sections(page: &str) -> Vec<(&str, String)> {
     let mut is_code = false;
     for line in page.lines() {
         is_code ^= line.starts_with("```");
-        let heading = line.strip_prefix("## ").filter(|_| !is_code);
-        match (heading, sections.last_mut()) {
-            (None, Some((_, text))) => text.extend([line, "\n"]),
+        let is_heading = !is_code && line.starts_with("## ");
+        match sections.last_mut() {
+            Some((_, text)) if !is_heading => text.extend([line, "\n"]),
             _ => sections.push((line.trim_start_matches(['#', ' ']), String::new())),
         }
     }

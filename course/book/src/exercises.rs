@@ -70,7 +70,8 @@ impl Task {
         let run = SimulatedRun::open(&scenario)?.ask(&request)?;
         let text = |name: &str| run[name].as_str().map(str::to_owned);
         let difference = text("differs");
-        Ok(Grade { broken: text("found").filter(|_| difference.is_some()), difference })
+        let broken = if difference.is_some() { text("found") } else { None };
+        Ok(Grade { broken, difference })
     }
 }
 

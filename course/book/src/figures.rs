@@ -93,7 +93,7 @@ pub(crate) fn caption(caption: &Translated, language: Language) -> (String, Stri
 }
 
 /// A cluster. The script of the page adds the language and the theme, and loads it.
-fn frame(parameters: &str, (title, caption): (String, String), up: &str) -> String {
+fn frame(parameters: &str, title: &str, caption: &str, up: &str) -> String {
     let source = escape(&format!("{up}play/figure.html#{parameters}"));
     format!(
         "<figure class=\"cluster\"><iframe data-src=\"{source}\" title=\"{title}\"></iframe>{caption}</figure>"
@@ -103,7 +103,8 @@ fn frame(parameters: &str, (title, caption): (String, String), up: &str) -> Stri
 impl Figure {
     fn render(&self, run: &str, language: Language, up: &str) -> String {
         let story = self.story.get(language);
-        frame(&format!("{run}{story}"), caption(&self.caption, language), up)
+        let (title, caption) = caption(&self.caption, language);
+        frame(&format!("{run}{story}"), &title, &caption, up)
     }
 }
 
@@ -111,7 +112,7 @@ impl Figure {
 pub(crate) fn cluster(name: &str, language: Language, up: &str) -> Result<String, String> {
     if name.contains('=') {
         let title = language.choose(["A simulated cluster", "Un cluster simulé"]);
-        return Ok(frame(name, (title.to_owned(), String::new()), up));
+        return Ok(frame(name, title, "", up));
     }
     find("figure", name).map(|figure| figure.render(&figure.run, language, up))
 }

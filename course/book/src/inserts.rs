@@ -103,7 +103,7 @@ fn start_button(language: Language, up: &str) -> String {
 
 fn question_form(question: &Question, language: Language, up: &str) -> Result<String, String> {
     let Question { id, asks, why, answers, rivals, .. } = question;
-    let mut form = form(id, answers, (asks, why), language)?;
+    let mut form = form(id, answers, asks, why, language)?;
     if !rivals.is_empty() {
         form = form.replacen(
             "<form ",
@@ -131,7 +131,8 @@ pub(crate) fn inline(text: &Translated, language: Language) -> String {
 fn form(
     id: &str,
     answers: &Answers,
-    (asks, why): (&Translated, &Translated),
+    asks: &Translated,
+    why: &Translated,
     language: Language,
 ) -> Result<String, String> {
     let [asks, why] = [asks, why].map(|text| inline(text, language));
@@ -193,7 +194,7 @@ fn exercise_section(exercise: &Exercise, language: Language, up: &str) -> Result
         if language == Language::French { title.replacen(':', "\u{a0}:", 1) } else { title };
     let figure = exercise_figure(exercise, language, up)?.unwrap_or_default();
     let content = match task {
-        Task::Predict(answers) => figure + &form(id, answers, (asks, why), language)?,
+        Task::Predict(answers) => figure + &form(id, answers, asks, why, language)?,
         Task::Break { hint, .. } => {
             let [hint_label, check] =
                 [["Hint", "Indice"], ["Check this run", "Vérifier cette exécution"]]

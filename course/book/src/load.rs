@@ -61,8 +61,8 @@ impl Load {
 
     /// The reader needs only one programming language: the one that takes longer counts.
     fn of(markdown: &str, language: Language) -> Self {
-        let loads =
-            CodeLanguage::IN_BOOK.map(|it| Self::of_chosen(&choose(markdown, it), language));
+        let loads = CodeLanguage::IN_BOOK
+            .map(|code_language| Self::of_chosen(&choose(markdown, code_language), language));
         loads.into_iter().max_by_key(Self::seconds).unwrap_or_default()
     }
 
@@ -115,8 +115,12 @@ impl Load {
                 self.other_s += PROGRAM_S;
             }
             "question" => {
-                if let Some(it) = questions().iter().find(|question| question.id == name) {
-                    self.add_question([&it.asks, &it.why], Some(&it.answers), language);
+                if let Some(question) = questions().iter().find(|question| question.id == name) {
+                    self.add_question(
+                        [&question.asks, &question.why],
+                        Some(&question.answers),
+                        language,
+                    );
                 }
             }
             "exercise" => self.add_exercise(name, language),
@@ -131,7 +135,7 @@ impl Load {
                     self.add_lab(
                         lab,
                         version,
-                        name.rsplit(' ').next().and_then(|it| it.parse().ok()),
+                        name.rsplit(' ').next().and_then(|count| count.parse().ok()),
                     );
                 }
             }
@@ -214,7 +218,8 @@ fn is_code(line: &str) -> bool {
 /// The lines of the solution that the starter lacks, without comments.
 fn count_new_lines(starter: &str, solution: &str) -> usize {
     let mut given: Vec<&str> = starter.lines().map(str::trim).collect();
-    let is_comment = |line: &str| ["#", "//", "/*", "\"\"\""].iter().any(|it| line.starts_with(it));
+    let is_comment =
+        |line: &str| ["#", "//", "/*", "\"\"\""].iter().any(|marker| line.starts_with(marker));
     let lines = solution.lines().map(str::trim).filter(|line| is_code(line) && !is_comment(line));
     let is_new = |line: &&str| {
         given.iter().position(|other| other == line).map(|index| given.swap_remove(index)).is_none()
@@ -244,13 +249,14 @@ pub(crate) fn table(language: Language) -> String {
         row([vec![first.to_owned()], parts.to_vec(), vec![total]].concat())
     };
     let minutes = |seconds: usize| ((seconds + 30) / 60).to_string();
-    let [session, planned] =
-        [["Session", "Séance"], ["usual plan", "plan habituel"]].map(|it| language.choose(it));
+    let [session, planned] = [["Session", "Séance"], ["usual plan", "plan habituel"]]
+        .map(|label| language.choose(label));
     let mut table =
-        line(session, SessionPart::ALL.map(|it| it.title(language).into()), "Total".into());
+        line(session, SessionPart::ALL.map(|part| part.title(language).into()), "Total".into());
     table += &row(vec!["--:".to_owned(); 9]);
     let total: usize = SessionPart::ALL.iter().map(|part| part.minutes).sum();
-    table += &line(planned, SessionPart::ALL.map(|it| it.minutes.to_string()), total.to_string());
+    table +=
+        &line(planned, SessionPart::ALL.map(|part| part.minutes.to_string()), total.to_string());
     for session in sessions() {
         let loads = session.loads(language);
         let seconds = SessionPart::ALL.map(|part| {

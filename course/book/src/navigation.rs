@@ -70,8 +70,9 @@ fn tasks(name: &str) -> &'static str {
 
 fn parts_of(session: &CourseSession) -> &'static [SessionPart] {
     static PARTS: LazyLock<Vec<Vec<SessionPart>>> = LazyLock::new(|| {
-        let parts =
-            |it: &CourseSession| it.parts(Language::English).iter().map(|it| it.0).collect();
+        let parts = |session: &CourseSession| {
+            session.parts(Language::English).iter().map(|part| part.0).collect()
+        };
         sessions().iter().map(parts).collect()
     });
     &PARTS[session.number - 1]
@@ -94,7 +95,8 @@ impl Navigation<'_> {
                 .or_else(|| CourseSession::listing(&chapter.path))
                 .is_none()
         };
-        let chapters = part.chapters.iter().filter(is_unlisted).map(|it| self.chapter(it));
+        let chapters =
+            part.chapters.iter().filter(is_unlisted).map(|chapter| self.chapter(chapter));
         let pages = part.chapters.iter().flat_map(|chapter| &chapter.pages);
         let projects =
             pages.filter(|page| project_inserts::is_page(&page.path)).map(|page| self.item(page));
@@ -116,7 +118,7 @@ impl Navigation<'_> {
         let pages = || {
             std::iter::once(chapter)
                 .chain(&chapter.pages)
-                .filter(|it| !project_inserts::is_page(&it.path))
+                .filter(|page| !project_inserts::is_page(&page.path))
         };
         let items: String = pages().map(|page| self.item(page)).collect();
         let is_open = pages().any(|page| page.path == self.current.path);

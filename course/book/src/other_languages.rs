@@ -69,13 +69,13 @@ pub(crate) fn replace_python(page: &str, tools: &str, command: &str) -> String {
     let page = page.replace("{{Python|Node.js}}", tools).replace("{{Python|Node}}", tools);
     let page = PYTHON_COMMANDS
         .iter()
-        .fold(choose(&page, CodeLanguage::Python), |page, it| page.replace(it, "\0"));
+        .fold(choose(&page, CodeLanguage::Python), |page, phrase| page.replace(phrase, "\0"));
     let page =
         INSTRUCTIONS.iter().fold(page, |page, (copy, translate)| page.replace(copy, translate));
     let remarks = ["on Windows, ", "on Windows,\n", "sous Windows, ", "sous Windows,\n"];
     remarks
         .iter()
-        .fold(page, |page, it| page.replace(&format!(" ({it}`\0`)"), ""))
+        .fold(page, |page, prefix| page.replace(&format!(" ({prefix}`\0`)"), ""))
         .replace('\0', command)
 }
 
@@ -115,15 +115,17 @@ fn about_settings(language: Language) -> &'static str {
 
 /// The Dockerfile for Python, with another base and the learner's command.
 fn dockerfile(project: &Project, words: &[String], language: Language) -> String {
-    let known = PACKAGES.iter().find(|(program, _)| words.first().is_some_and(|it| it == program));
+    let known =
+        PACKAGES.iter().find(|(program, _)| words.first().is_some_and(|word| word == program));
     let files = project.starter_files(CodeLanguage::Python, language);
     let own = project.own_file(CodeLanguage::Python);
     let is_supplied = |name: &String| *name != own && name.rsplit('.').next() == Some("py");
     let python =
         files[1..].iter().any(|(name, _)| is_supplied(name)).then_some("python3 python-is-python3");
-    let packages =
-        Vec::from_iter(["ca-certificates"].into_iter().chain(python).chain(known.map(|it| it.1)))
-            .join(" ");
+    let packages = Vec::from_iter(
+        ["ca-certificates"].into_iter().chain(python).chain(known.map(|package| package.1)),
+    )
+    .join(" ");
     let comment = language.choose([
         "# Add the packages of Debian that your program needs, and any command that builds it.",
         "# Ajoutez les paquets Debian dont votre programme a besoin, et l'éventuelle commande qui le compile.",

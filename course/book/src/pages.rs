@@ -54,7 +54,7 @@ impl<'a> Source<'a> {
         let stem = path.strip_suffix(".md")?;
         let language = |tag| Language::ALL.into_iter().find(|language| language.tag() == tag);
         if let Some((name, tag)) =
-            stem.strip_prefix("../projects/").and_then(|it| it.split_once('/'))
+            stem.strip_prefix("../projects/").and_then(|rest| rest.split_once('/'))
         {
             let address = project_inserts::path(Project::named(name)?);
             return Some(Self { path, language: language(tag)?, address, lab: None });
@@ -88,10 +88,12 @@ impl<'a> Source<'a> {
                 continue;
             }
             let insert = line.split_once("{{#labs ").and_then(|(_, rest)| rest.split_once("}}"));
-            match (insert, self.lab.filter(|_| index == 0)) {
+            match (insert, self.lab) {
                 (Some((chapter, _)), _) => page.extend(self.list_labs(chapter)),
-                (None, Some(lab)) => page += &format!("{}\n", numbered(line, lab, self.language)),
-                (None, None) => page += &format!("{}\n", self.with_addresses(line)),
+                (None, Some(lab)) if index == 0 => {
+                    page += &format!("{}\n", numbered(line, lab, self.language));
+                }
+                (None, _) => page += &format!("{}\n", self.with_addresses(line)),
             }
         }
         page
@@ -102,9 +104,11 @@ impl<'a> Source<'a> {
         let language = self.language;
         labs_of_chapter(chapter, language).map(move |(lab, title)| {
             let link = relative(&self.address, &format!("{}.md", lab.page(language).location()));
-            match lab.listing.as_ref().filter(|_| self.address != "SUMMARY.md") {
-                Some(listing) => table_row(listing, &link, language),
-                None => format!("  - [{title}]({link})\n"),
+            match &lab.listing {
+                Some(listing) if self.address != "SUMMARY.md" => {
+                    table_row(listing, &link, language)
+                }
+                _ => format!("  - [{title}]({link})\n"),
             }
         })
     }
@@ -117,9 +121,9 @@ impl<'a> Source<'a> {
             let (link, rest) = part.split_at(part.find([')', '#']).unwrap_or(0));
             let path = resolve(self.path, link);
             let leaves_book = self.path.starts_with("../") || path.starts_with("../");
-            let target = Source::of(&path).filter(|_| leaves_book);
-            let link =
-                target.map_or_else(|| link.to_owned(), |it| relative(&self.address, &it.address));
+            let target = if leaves_book { Source::of(&path) } else { None };
+            let link = target
+                .map_or_else(|| link.to_owned(), |source| relative(&self.address, &source.address));
             changed += &format!("]({link}{rest}");
         }
         changed
@@ -131,7 +135,8 @@ pub fn labs_of_chapter(
     chapter: &str,
     language: Language,
 ) -> impl Iterator<Item = (&'static Lab, String)> {
-    let is_listed = move |lab: &&Lab| lab.listing.as_ref().is_some_and(|it| it.chapter == chapter);
+    let is_listed =
+        move |lab: &&Lab| lab.listing.as_ref().is_some_and(|listing| listing.chapter == chapter);
     labs().filter(is_listed).map(move |lab| {
         let source = files::find(&format!("../labs/{}/{}.md", lab.name, language.tag()));
         let title = source.and_then(|text| text.lines().next()).unwrap_or(&lab.name);

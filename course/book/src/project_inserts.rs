@@ -53,9 +53,9 @@ pub fn projects_of_chapter(
 pub(crate) fn stage_anchor(line: &str, language: Language) -> Option<String> {
     let number = line
         .strip_prefix(language.choose(STAGE_HEADINGS))?
-        .split(|it: char| !it.is_ascii_digit())
+        .split(|character: char| !character.is_ascii_digit())
         .next();
-    Some(format!("<div id=\"stage-{}\"></div>\n\n", number.filter(|it| !it.is_empty())?))
+    Some(format!("<div id=\"stage-{}\"></div>\n\n", number.filter(|digits| !digits.is_empty())?))
 }
 
 /// The page for one programming language, without HTML and without our solution: the README of a learner's folder.
@@ -95,7 +95,9 @@ pub(crate) fn render_markdown(
         Some(("project-file", arguments)) => {
             let (_, name) = arguments.split_once(' ')?;
             let languages = [code_language, CodeLanguage::Python];
-            languages.into_iter().find_map(|it| listing(project, name, it, language))
+            languages
+                .into_iter()
+                .find_map(|code_language| listing(project, name, code_language, language))
         }
         Some(("project-solution", _)) => Some(translate!(
             language,
@@ -119,14 +121,15 @@ pub(crate) fn render_markdown(
 pub(crate) fn expand(kind: &str, arguments: &str, language: Language) -> Result<String, String> {
     let (name, file) = arguments.split_once(' ').unwrap_or((arguments, ""));
     let project = Project::named(name).ok_or("there is no such project")?;
-    let listings =
-        |file: &str| match CodeLanguage::IN_BOOK.map(|it| listing(project, file, it, language)) {
-            [Some(one), Some(other)] if one == other => Ok(one),
-            [Some(one), Some(other)] => Ok(tabs(
-                CodeLanguage::IN_BOOK.map(CodeLanguage::name).into_iter().zip([one, other]),
-            )),
-            _ => Err("the project has no such file".to_owned()),
-        };
+    let listings = |file: &str| match CodeLanguage::IN_BOOK
+        .map(|code_language| listing(project, file, code_language, language))
+    {
+        [Some(one), Some(other)] if one == other => Ok(one),
+        [Some(one), Some(other)] => {
+            Ok(tabs(CodeLanguage::IN_BOOK.map(CodeLanguage::name).into_iter().zip([one, other])))
+        }
+        _ => Err("the project has no such file".to_owned()),
+    };
     match kind {
         "project" => Ok(start(project, language)),
         "project-file" => listings(file),
@@ -180,10 +183,11 @@ fn start(project: &Project, language: Language) -> String {
         format!("<li data-tasks=\"{tick}\"><a href=\"#stage-{number}\">{title}</a></li>")
     };
     let items = (1..).zip(&project.stages).map(item).collect::<Vec<_>>().concat();
-    let commands = tabs(CodeLanguage::IN_BOOK.map(|it| {
-        let flag = it.tag();
-        let help = spaced(&choose(help(language), it));
-        (it.name(), format!("```sh\narchipel lab new {name} --{flag}\ncd {name}\narchipel lab check\n```\n\n{help}"))
+    let commands = tabs(CodeLanguage::IN_BOOK.map(|code_language| {
+        let flag = code_language.tag();
+        let help = spaced(&choose(help(language), code_language));
+        let commands = format!("archipel lab new {name} --{flag}\ncd {name}\narchipel lab check");
+        (code_language.name(), format!("```sh\n{commands}\n```\n\n{help}"))
     }));
     let [title, begin] = [
         ["The stages", "Les étapes"],

@@ -33,15 +33,18 @@ pub(crate) fn index(language: Language) -> String {
 /// The id, the heading and the words of each section. The text below the title has neither of the first two.
 fn sections(page: &str, language: Language) -> Vec<[String; 3]> {
     let mut sections: Vec<[String; 3]> = Vec::new();
-    for text in CodeLanguage::IN_BOOK.map(|it| choose(page, it)) {
+    for text in CodeLanguage::IN_BOOK.map(|code_language| choose(page, code_language)) {
         for (index, piece) in text.split("\n{{#part ").enumerate() {
             let (first_line, rest) = piece.split_once('\n').unwrap_or_default();
-            let part =
-                SessionPart::ALL.into_iter().find(|it| index > 0 && first_line.starts_with(it.id));
+            let part = SessionPart::ALL
+                .into_iter()
+                .find(|part| index > 0 && first_line.starts_with(part.id));
             for (heading, body) in markdown::sections(rest) {
-                let (id, heading) = match part.filter(|_| heading.is_empty()) {
-                    Some(part) => (part.id.to_owned(), part.title(language).to_owned()),
-                    None => (slug(&heading), heading),
+                let (id, heading) = match part {
+                    Some(part) if heading.is_empty() => {
+                        (part.id.to_owned(), part.title(language).to_owned())
+                    }
+                    _ => (slug(&heading), heading),
                 };
                 let lines = body.split_inclusive('\n').filter(|line| !line.starts_with("{{#"));
                 // The second programming language adds only the lines that differ.

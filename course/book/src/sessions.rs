@@ -92,7 +92,9 @@ impl CourseSession {
 
     /// The session that has this page in its core, or for going further.
     pub(crate) fn listing(path: &str) -> Option<&'static Self> {
-        sessions().iter().find(|it| it.core.iter().chain(&it.further).any(|page| page == path))
+        sessions()
+            .iter()
+            .find(|session| session.core.iter().chain(&session.further).any(|page| page == path))
     }
 
     /// The session whose last exercise is this starter of a lab.
@@ -251,8 +253,9 @@ pub(crate) fn part_heading(arguments: &str, language: Language) -> Result<String
 /// The links at the end of the session whose insert `further` has these arguments.
 pub(crate) fn further_links(arguments: &str, language: Language) -> Result<String, String> {
     let line = format!("{{{{#further {arguments}}}}}");
-    let has_line =
-        |it: &&CourseSession| file(&format!("en/{}", it.path)).is_some_and(|it| it.contains(&line));
+    let has_line = |session: &&CourseSession| {
+        file(&format!("en/{}", session.path)).is_some_and(|page| page.contains(&line))
+    };
     let session = sessions().iter().find(has_line).ok_or("this insert belongs in a session")?;
     let contents = Contents::of(language);
     let links = |paths: &[String]| {

@@ -23,7 +23,7 @@ pub(crate) fn find(lines: &[&str], anchor: &str) -> Result<Range<usize>, String>
     let end = end.ok_or_else(|| format!("no line after `{first}` has `{last}`"))?;
     let belongs = |line: &&&str| {
         indent(line) == indent(lines[start])
-            && ["#", "//", "/*", "@"].iter().any(|it| line.trim_start().starts_with(it))
+            && ["#", "//", "/*", "@"].iter().any(|marker| line.trim_start().starts_with(marker))
     };
     let above = lines[..start].iter().rev().take_while(belongs).count();
     Ok(start - above..end_of_statement(lines, end))
@@ -49,7 +49,8 @@ pub(crate) fn indent(line: &str) -> usize {
 fn end_of_statement(lines: &[&str], first: usize) -> usize {
     let own = indent(lines[first]);
     let continues = |line: &str| {
-        let is_end = ["}", ")", "]", "else", "elif "].iter().any(|it| line.trim().starts_with(it));
+        let is_end =
+            ["}", ")", "]", "else", "elif "].iter().any(|closer| line.trim().starts_with(closer));
         indent(line) > own || indent(line) == own && is_end
     };
     let following = (first + 1..lines.len()).filter(|index| !lines[*index].is_empty());

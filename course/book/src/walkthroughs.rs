@@ -50,8 +50,9 @@ pub(crate) fn steps(arguments: &str, language: Language) -> Result<Vec<Step>, St
     let file = files::find(&format!("../labs/{}/walkthrough.toml", lab.name));
     let file = fill_numbers(file.ok_or("the lab has no walkthrough.toml")?);
     let file = file.parse::<Table>().map_err(|error| error.to_string())?;
-    let starters = CodeLanguage::IN_BOOK
-        .map(|it| (it, lab.program(it, version, language).unwrap_or_default()));
+    let starters = CodeLanguage::IN_BOOK.map(|code_language| {
+        (code_language, lab.program(code_language, version, language).unwrap_or_default())
+    });
     let mut steps = Vec::new();
     let mut state = Vec::new();
     for step in tables(&file, version)? {

@@ -153,7 +153,8 @@ fn with_open_ports(command: &str) -> String {
 /// would break 7, so JSON goes through a pipe.
 fn in_powershell(command: &str) -> Option<String> {
     // Both shells replace "$(…)" by the output of the command in it.
-    if let Some((outer, inner)) = command.strip_suffix(")\"").and_then(|it| it.split_once(" \"$("))
+    if let Some((outer, inner)) =
+        command.strip_suffix(")\"").and_then(|rest| rest.split_once(" \"$("))
     {
         return Some(format!("{} \"$({})\"", in_powershell(outer)?, in_powershell(inner)?));
     }
@@ -171,8 +172,8 @@ fn in_powershell(command: &str) -> Option<String> {
     match words.as_slice() {
         ["echo", text, ">", file] => Some(format!("Set-Content {file} {text}")),
         [program @ .., ">", file] => {
-            let program =
-                in_powershell(&program.join(" ")).filter(|it| !it.contains(['"', '\'']))?;
+            let program = in_powershell(&program.join(" "))
+                .filter(|translated| !translated.contains(['"', '\'']))?;
             Some(format!("cmd /c \"{program} > {file}\""))
         }
         ["curl", options @ .., "-d", body] if body.starts_with('\'') => {
@@ -201,7 +202,9 @@ fn words(command: &str) -> Option<Vec<&str>> {
             '"' => !word.contains(['$', '`', '\\']),
             _ => {
                 word == ">"
-                    || word.chars().all(|it| it.is_alphanumeric() || "-_./:=,@".contains(it))
+                    || word.chars().all(|character| {
+                        character.is_alphanumeric() || "-_./:=,@".contains(character)
+                    })
             }
         };
         if !is_literal || !(after.is_empty() || after.starts_with(' ')) {

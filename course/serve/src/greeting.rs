@@ -128,7 +128,7 @@ pub(crate) async fn greet(
 pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -> Option<String> {
     let language = router.language;
     let advice = router.language.choose(SAME_SECRET);
-    let hello = read(stream).await.filter(|it| it.kind() == "hello")?;
+    let hello = read(stream).await.filter(|message| message.kind() == "hello")?;
     let name = &router.name;
     let names = router.names.join(", ");
     let is_member = hello.dest == *name

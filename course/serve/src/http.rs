@@ -32,8 +32,12 @@ use crate::{
 /// Responds to a request.
 pub(crate) async fn respond(
     router: Arc<Router>,
-    (head, body, client): (Parts, Bytes, Arc<ClientInfo>),
-    ([request_timeout, client_timeout], memory): ([Duration; 2], Arc<MemoryPool>),
+    head: Parts,
+    body: Bytes,
+    client: Arc<ClientInfo>,
+    request_timeout: Duration,
+    client_timeout: Duration,
+    memory: Arc<MemoryPool>,
 ) -> Result<ApiResponse, ApiError> {
     let path = head.uri.path();
     let language = router.language;

@@ -159,7 +159,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
     let result = tokio::select! {
         biased;
         () = pin!(stop) => Ok(()),
-        result = process::run(&config, &router, (lines, disk_requests), ready) => result,
+        result = process::run(&config, &router, lines, disk_requests, ready) => result,
         result = open_ports => result,
     };
 
@@ -184,14 +184,22 @@ fn link_to(peer: &Peer) -> ((String, Link), (Peer, LineReceiver)) {
 
 fn http_server(config: &Config, router: &Arc<Router>, memory: Arc<MemoryPool>) -> StandaloneServer {
     let router = Arc::clone(router);
-    let timeouts = [config.limits.request_timeout, config.limits.client_timeout];
+    let request_timeout = config.limits.request_timeout;
+    let client_timeout = config.limits.client_timeout;
     let page = config.page.clone();
     let handler: Handler = Box::new(move |head, body, client| {
         if let Some(response) = page.respond(&head, router.language) {
             return Box::pin(std::future::ready(Ok(response)));
         }
-        let limits = (timeouts, Arc::clone(&memory));
-        Box::pin(http::respond(Arc::clone(&router), (head, body, client), limits))
+        Box::pin(http::respond(
+            Arc::clone(&router),
+            head,
+            body,
+            client,
+            request_timeout,
+            client_timeout,
+            Arc::clone(&memory),
+        ))
     });
     StandaloneServer::new(config.limits.clone(), config.origins.clone(), handler)
 }

@@ -46,7 +46,8 @@ type Fault = (&'static str, String);
 pub(crate) async fn run(
     config: &Config,
     router: &Arc<Router>,
-    (input, disk): (LineReceiver, mpsc::Sender<Message>),
+    input: LineReceiver,
+    disk: mpsc::Sender<Message>,
     ready: oneshot::Sender<()>,
 ) -> Result<(), ServeError> {
     let last_input = Mutex::new(None::<Bytes>);
@@ -55,13 +56,15 @@ pub(crate) async fn run(
     let blame = |(kind, predicate): Fault| {
         let log = lock(&log_end);
         let traceback =
-            log.traceback(&config.program, Activity::Unknown).filter(|_| kind == "exit");
+            if kind == "exit" { log.traceback(&config.program, Activity::Unknown) } else { None };
         let crashed = language.choose(["has crashed.", "a planté."]);
         let predicate = if traceback.is_some() { crashed.to_owned() } else { predicate };
         // Clients get the error, but not the program's output, which may hold the data of others.
         let colon = language.choose([":", " :"]);
-        let error =
-            traceback.as_ref().map(|it| format!("{colon} {}", it.summary())).unwrap_or_default();
+        let error = traceback
+            .as_ref()
+            .map(|traceback| format!("{colon} {}", traceback.summary()))
+            .unwrap_or_default();
         router.set_failure(match kind {
             "exit" => translate!(
                 language,

@@ -103,7 +103,15 @@ mod tests {
     #[tokio::test]
     async fn a_full_queue_takes_lines_again_when_some_have_left() {
         let (sender, mut receiver) = line_queue();
-        let accepted = || (0..9).filter(|_| sender.offer(Bytes::from("four"), 12)).count();
+        let accepted = || {
+            let mut count = 0;
+            for _ in 0..9 {
+                if sender.offer(Bytes::from("four"), 12) {
+                    count += 1;
+                }
+            }
+            count
+        };
         assert_eq!(accepted(), 3);
         receiver.next().await.unwrap();
         assert_eq!(accepted(), 1);

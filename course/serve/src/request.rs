@@ -58,7 +58,10 @@ pub(crate) fn check(
             "Une requête est un objet JSON avec un `type`.",
         ],
         Some("init") => ["Only the server sends `init`.", "Seul le serveur envoie `init`."],
-        Some(kind) if !allowed_types.is_empty() && !allowed_types.iter().any(|it| it == kind) => {
+        Some(kind)
+            if !allowed_types.is_empty()
+                && !allowed_types.iter().any(|allowed| allowed == kind) =>
+        {
             let types = allowed_types.join(", ");
             let message = translate!(
                 language,

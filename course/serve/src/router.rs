@@ -548,7 +548,13 @@ mod tests {
         let (router, mut program, _) = router();
         let client = router.connect(true);
         let send = || client.send(json!({ "text": "x".repeat(1 << 20) }), RequestOrigin::default());
-        assert_eq!((0..20).filter(|_| send()).count(), 16);
+        let mut accepted = 0;
+        for _ in 0..20 {
+            if send() {
+                accepted += 1;
+            }
+        }
+        assert_eq!(accepted, 16);
         program.clear();
         assert!(send());
     }

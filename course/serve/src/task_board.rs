@@ -139,8 +139,9 @@ impl TaskBoard {
 
     /// The body of `GET /tasks`.
     pub(crate) fn describe(&self, now_ms: u64) -> Value {
-        let in_state =
-            |state: &'static str| self.tasks.values().filter(move |it| it.state(now_ms) == state);
+        let in_state = |state: &'static str| {
+            self.tasks.values().filter(move |task| task.state(now_ms) == state)
+        };
         let mut waiting: Vec<&Task> = in_state("waiting").collect();
         // A task whose lease has ended is listed first, however long the queue is.
         waiting.sort_by_key(|task| task.workers.is_empty());
@@ -156,7 +157,7 @@ impl TaskBoard {
             "waiting": list(waiting),
             "leased": list(in_state("leased").collect()),
             "done": list(in_state("done").rev().collect()),
-            "rescued": list(in_state("done").rev().filter(|it| it.workers.len() > 1).collect()),
+            "rescued": list(in_state("done").rev().filter(|task| task.workers.len() > 1).collect()),
         })
     }
 }
@@ -177,7 +178,8 @@ mod tests {
 
     fn counts(board: &TaskBoard, now_ms: u64) -> [u64; 4] {
         let lists = board.describe(now_ms);
-        ["waiting", "leased", "done", "rescued"].map(|it| lists[it]["count"].as_u64().unwrap())
+        ["waiting", "leased", "done", "rescued"]
+            .map(|state| lists[state]["count"].as_u64().unwrap())
     }
 
     #[test]

@@ -55,7 +55,8 @@ fn describe_step(timeline: &Timeline, index: usize, language: Language) -> Vec<S
     // The captions of the queue's clients leave out tokens and attempts, which a mutant may get wrong.
     let step = &timeline.steps[index];
     let details = timeline.requests.details_at(index);
-    let operations = details.map(|(client, it)| describe_operation(client, it, language));
+    let operations =
+        details.map(|(client, operation)| describe_operation(client, operation, language));
     let notable = step.explanations_from(Importance::Notable).map(|one| one.text(language));
     operations.chain(notable).collect()
 }

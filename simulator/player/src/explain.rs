@@ -338,7 +338,8 @@ pub(crate) fn explain_fault(kind: &str, nodes: &[NodeId], text: &str) -> Explana
         }
         _ => {}
     }
-    let sentence: Option<&'static Sentence> = sentences::of_action(kind).filter(|_| !is_simulated);
+    let sentence: Option<&'static Sentence> =
+        if is_simulated { None } else { sentences::of_action(kind) };
     let Some(sentence) = sentence else {
         let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
         return Explanation::new(

@@ -51,10 +51,10 @@ impl Requests {
 
     /// The clients whose operations end at a step and have detailed captions.
     pub(crate) fn details_at(&self, step: usize) -> impl Iterator<Item = (u64, &[Caption; 2])> {
-        let later = &self.details[self.details.partition_point(|it| it.0 < step)..];
+        let later = &self.details[self.details.partition_point(|detail| detail.0 < step)..];
         later
             .iter()
-            .take_while(move |it| it.0 == step)
+            .take_while(move |detail| detail.0 == step)
             .map(|(_, client, details)| (*client, details))
     }
 

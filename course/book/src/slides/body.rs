@@ -41,7 +41,8 @@ impl Slide {
 
 /// The commands in all blocks of a text.
 pub(super) fn commands(markdown: &str) -> Vec<String> {
-    let blocks = markdown.split("\n```").skip(1).step_by(2).filter_map(|it| it.split_once('\n'));
+    let blocks =
+        markdown.split("\n```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
     blocks
         .flat_map(|(kind, text)| windows::commands(kind, &text.lines().collect::<Vec<_>>()))
         .collect()

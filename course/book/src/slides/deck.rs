@@ -83,12 +83,12 @@ fn without_comments(code: &str) -> String {
     let shorten = |line: &str| {
         let text = line.trim_start();
         if text.ends_with(" …")
-            || !["# ", "// ", "/**", "\"\"\""].iter().any(|it| text.starts_with(it))
+            || !["# ", "// ", "/**", "\"\"\""].iter().any(|marker| text.starts_with(marker))
         {
             return Some(format!("{line}\n"));
         }
         let (sign, task) = line.split_once("TODO:")?;
-        let number = task.split_inclusive(')').next().filter(|it| it.starts_with(" ("));
+        let number = task.split_inclusive(')').next().filter(|prefix| prefix.starts_with(" ("));
         Some(format!("{sign}TODO{}\n", number.unwrap_or_default()))
     };
     code.lines().filter_map(shorten).collect()
@@ -98,7 +98,8 @@ fn without_comments(code: &str) -> String {
 fn quiz(kind: &str, name: &str, language: Language, up: &str) -> Result<String, String> {
     let Quiz { asks, answer, why, choices, accepts, rivals } = Quiz::of(kind, name, language)?;
     let exercise = exercises().iter().find(|exercise| exercise.id == name);
-    let figure = exercise.map(|it| exercise_figure(it, language, up)).transpose()?.flatten();
+    let figure =
+        exercise.map(|exercise| exercise_figure(exercise, language, up)).transpose()?.flatten();
     let item = |LetteredChoice { letter, text, is_right, .. }: &LetteredChoice| {
         format!(
             "<button type=\"button\" data-right=\"{is_right}\"><b>{letter}</b><span>{text}</span></button>"

@@ -82,7 +82,8 @@ fn parse(source: &str) -> Result<Vec<Slide>, String> {
     let mut group = 0;
     let mut is_body = false;
     for line in lines {
-        match (insert_of(line), slides.last_mut().filter(|_| is_body)) {
+        let open_slide = if is_body { slides.last_mut() } else { None };
+        match (insert_of(line), open_slide) {
             (Some(("slide", title)), _) => {
                 if !std::mem::replace(&mut is_body, true) {
                     group = slides.len();
@@ -97,13 +98,15 @@ fn parse(source: &str) -> Result<Vec<Slide>, String> {
             (_, Some(slide)) => {
                 slide.answer.as_mut().unwrap_or(&mut slide.body).extend([line, "\n"]);
             }
-            (_, None) => slides[group..].iter_mut().for_each(|it| it.notes.extend([line, "\n"])),
+            (_, None) => {
+                slides[group..].iter_mut().for_each(|slide| slide.notes.extend([line, "\n"]))
+            }
         }
     }
-    match slides.last().filter(|_| is_body) {
-        Some(slide) => Err(format!("the slide \"{}\" must end with {{{{#notes}}}}", slide.title)),
-        None => Ok(slides),
+    if is_body && let Some(slide) = slides.last() {
+        return Err(format!("the slide \"{}\" must end with {{{{#notes}}}}", slide.title));
     }
+    Ok(slides)
 }
 
 /// A page without its slides.
@@ -175,7 +178,8 @@ mod tests {
         let source = "# T\n{{#slide}}\na\n{{#notes}}\nb\n{{#part demo}}\n\
                       {{#slide U}}\nc\n{{#slide V}}\nd\n{{#notes}}\ne\n";
         let slides = parse(source).unwrap();
-        let texts: Vec<_> = slides.iter().map(|it| [&*it.title, &it.body, &it.notes]).collect();
+        let texts: Vec<_> =
+            slides.iter().map(|slide| [&*slide.title, &slide.body, &slide.notes]).collect();
         assert_eq!(texts, [["T", "a\n", "b\n"], ["U", "c\n", "e\n"], ["V", "d\n", "e\n"]]);
         assert_eq!(without(source), "# T\nb\n{{#part demo}}\ne\n");
         assert!(parse(&source.replacen("{{#notes}}\n", "", 1)).is_err());

@@ -17,10 +17,10 @@ pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<St
             format!(" · {}, minutes {start}–{}", part.title(language), start + part.minutes)
         });
         let next = slides.get(number).map(Slide::title_html);
-        let next = next.map(|it| translate!(language, "Next: {it}", "Ensuite : {it}"));
+        let next = next.map(|title| translate!(language, "Next: {title}", "Ensuite : {title}"));
         let answer =
             slide.quiz(language)?.as_ref().map(answer_key).or_else(|| slide.answer.clone());
-        let answer = answer.map(|it| format!("<div class=\"answer-key\">\n\n{it}\n\n</div>"));
+        let answer = answer.map(|text| format!("<div class=\"answer-key\">\n\n{text}\n\n</div>"));
         Ok(format!(
             "<section class=\"slide-notes\"><p class=\"position\"><span>{number} / {}{}</span> <span>{}</span></p>\
              <h2>{}</h2>{}\n\n{}\n</section>\n\n",
@@ -39,7 +39,8 @@ fn answer_key(Quiz { asks, answer, why, choices, .. }: &Quiz) -> String {
     let wrong = |LetteredChoice { letter, text, misconception, .. }: &LetteredChoice| {
         Some(format!("<dt>{letter} · {text}</dt><dd>{}</dd>", misconception.as_ref()?))
     };
-    let wrong: String = choices.iter().filter(|it| !it.is_right).filter_map(wrong).collect();
+    let wrong: String =
+        choices.iter().filter(|choice| !choice.is_right).filter_map(wrong).collect();
     format!("<p>{asks}</p><dl><dt class=\"good\">{answer}</dt><dd>{why}</dd>{wrong}</dl>")
 }
 

@@ -167,6 +167,8 @@ fn mistakes(labs: &[(&Lab, Version)], language: Language) -> String {
             says.get(language).replace('"', "&quot;")
         )
     };
-    let own = common_mistakes().iter().filter(|it| labs.iter().any(|(lab, _)| lab.name == it.lab));
+    let own = common_mistakes()
+        .iter()
+        .filter(|mistake| labs.iter().any(|(lab, _)| lab.name == mistake.lab));
     head.to_owned() + &own.map(row).collect::<String>()
 }

@@ -44,9 +44,12 @@ impl Quiz {
             accepts: String::new(),
             rivals: String::new(),
         };
-        if let Some(it) = questions().iter().find(|question| question.id == name) {
-            let quiz = Self { rivals: escape(&it.rivals.join("|")), ..new(&it.asks, &it.why) };
-            return quiz.with_answers(name, &it.answers, language);
+        if let Some(question) = questions().iter().find(|question| question.id == name) {
+            let quiz = Self {
+                rivals: escape(&question.rivals.join("|")),
+                ..new(&question.asks, &question.why)
+            };
+            return quiz.with_answers(name, &question.answers, language);
         }
         let exercise = exercises().iter().find(|exercise| exercise.id == name);
         let exercise = exercise.ok_or_else(|| format!("there is no {kind} {name}"))?;
@@ -75,7 +78,7 @@ impl Quiz {
             if is_right {
                 self.answer = format!("{letter} · {text}");
             }
-            let misconception = choice.misconception.as_ref().map(|it| inline(it, language));
+            let misconception = choice.misconception.as_ref().map(|text| inline(text, language));
             self.choices.push(LetteredChoice { letter, text, is_right, misconception });
         }
         Ok(self)

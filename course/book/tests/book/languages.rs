@@ -21,7 +21,9 @@ fn text_for(page: &str, language: Language, code_language: CodeLanguage) -> Stri
         let html = own.clone() + &expand(line, language, "../").expect("the walkthrough is valid");
         let parts = html.split("<div data-only=\"");
         parts
-            .filter_map(|it| it.strip_prefix(&own).or_else(|| Some(it.split_once("</div>")?.1)))
+            .filter_map(|piece| {
+                piece.strip_prefix(&own).or_else(|| Some(piece.split_once("</div>")?.1))
+            })
             .collect()
     };
     choose(page, code_language).lines().map(text).collect::<Vec<_>>().join("\n")
@@ -33,9 +35,9 @@ fn names(text: &str) -> impl Iterator<Item = &str> {
 
 /// Names such as `save_vote`, which the solutions in TypeScript spell differently.
 fn names_in_python() -> BTreeSet<String> {
-    let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| {
+    let [python, typescript] = CodeLanguage::IN_BOOK.map(|code_language| {
         labs()
-            .filter_map(|lab| lab.code(it, Version::Solution, Language::English))
+            .filter_map(|lab| lab.code(code_language, Version::Solution, Language::English))
             .collect::<String>()
     });
     let others: BTreeSet<String> = names(&typescript).map(str::to_lowercase).collect();
@@ -56,9 +58,10 @@ fn no_page_assumes_the_other_programming_language() {
         for page in Contents::of(language).pages() {
             let name = format!("{}/{}", language.tag(), page.path);
             let page = file(&name).expect("the page exists");
-            let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| text_for(page, language, it));
+            let [python, typescript] =
+                CodeLanguage::IN_BOOK.map(|code_language| text_for(page, language, code_language));
             let code = typescript.split('`').skip(1).step_by(2).flat_map(names);
-            let mut wrong: BTreeSet<&str> = code.filter(|it| in_python.contains(*it)).collect();
+            let mut wrong: BTreeSet<&str> = code.filter(|name| in_python.contains(*name)).collect();
             for (text, signs) in [&typescript, &python].into_iter().zip(SIGNS) {
                 wrong.extend(signs.iter().copied().filter(|sign| text.contains(*sign)));
             }
@@ -73,7 +76,7 @@ fn marks_choose_words_and_blocks_and_leave_other_braces() {
     let page = "`a.{{py|ts}}` {{python}}b{{typescript}}c{{end}} {{.Id}} | {{#d}}\n\n\
                 {{typescript}}\n\n```\ne\n\n{{f|g}}\n```\n\n{{end}}\n\nh\n";
     assert_eq!(
-        CodeLanguage::IN_BOOK.map(|it| choose(page, it)),
+        CodeLanguage::IN_BOOK.map(|code_language| choose(page, code_language)),
         [
             "`a.py` b {{.Id}} | {{#d}}\n\nh\n",
             "`a.ts` c {{.Id}} | {{#d}}\n\n```\ne\n\ng\n```\n\nh\n"

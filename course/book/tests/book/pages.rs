@@ -50,11 +50,13 @@ fn every_link_on_the_site_leads_to_a_file() {
     let mut links = 0;
     for name in &names {
         let file = site_file(name).unwrap_or_else(|| panic!("{name} is missing"));
+        if !name.ends_with(".html") {
+            continue;
+        }
         // Code may name a file of the learner's folder.
         let parts = file.text.split("</code>").filter_map(|part| part.split("<code").next());
         let text: String = parts.collect();
-        let pages = text.split(['"', '\'']).skip(1).step_by(2);
-        for link in pages.filter(|_| name.ends_with(".html")) {
+        for link in text.split(['"', '\'']).skip(1).step_by(2) {
             let path = link.split('#').next().unwrap_or_default();
             let is_file = [".html", ".js", ".css"].iter().any(|end| path.ends_with(end));
             if !is_file || link.contains(' ') || link.contains("://") {
@@ -207,8 +209,9 @@ fn each_lab_is_in_the_contents_and_in_its_table_and_names_pages_that_exist() {
 
 #[test]
 fn each_project_ends_its_part_and_has_a_section_for_each_stage() {
-    for (project, language) in
-        projects::projects().iter().flat_map(|it| Language::ALL.map(|language| (it, language)))
+    for (project, language) in projects::projects()
+        .iter()
+        .flat_map(|project| Language::ALL.map(|language| (project, language)))
     {
         let page = book::project_page(project);
         let parts = Contents::of(language).parts;

@@ -185,7 +185,7 @@ fn a_session_does_not_refer_to_the_neighbours_of_its_lessons() {
 fn the_contents_lead_to_each_page_once_and_a_lab_is_ticked_only_by_its_check() {
     let html = site_file("en/index.html").expect("the book has a first page").text;
     let contents =
-        html.split("<nav id=\"contents\"").nth(1).and_then(|it| it.split("</nav>").next());
+        html.split("<nav id=\"contents\"").nth(1).and_then(|rest| rest.split("</nav>").next());
     let contents = contents.expect("a page has the contents");
     for page in Contents::of(Language::English).pages() {
         let is_session = sessions().iter().any(|session| session.path == page.path);
@@ -204,8 +204,8 @@ fn the_rust_on_the_page_of_a_lab_is_folded() {
         let name = format!("en/{}.html", lab.page(Language::English).location());
         let html = site_file(&name).expect("a lab has a page").text;
         let folds = html.split("<details class=\"optional\">").skip(1);
-        let folded = folds.filter(|it| {
-            it.split("</details>").next().is_some_and(|it| it.contains("language-rust"))
+        let folded = folds.filter(|fold| {
+            fold.split("</details>").next().is_some_and(|content| content.contains("language-rust"))
         });
         assert_eq!(folded.count(), html.matches("language-rust").count(), "{name}");
     }

@@ -11,7 +11,8 @@ fn a_session_has_20_to_25_short_slides_that_are_alike_in_both_languages() {
         assert!((20..=25).contains(&english.len()), "{}: {}", session.path, english.len());
         assert_eq!(english.len(), french.len(), "{}", session.path);
         for (english, french) in english.iter().zip(&french) {
-            let outline = |it: &Slide| (it.part, structure(&it.body), it.answer.is_some());
+            let outline =
+                |slide: &Slide| (slide.part, structure(&slide.body), slide.answer.is_some());
             assert_eq!(outline(english), outline(french), "{}", english.title);
         }
         for Slide { title, body, .. } in english.iter().chain(&french) {

@@ -33,7 +33,8 @@ fn a_walkthrough_shows_a_state_and_only_lines_of_the_readers_starter() {
                 let fence = format!("```{}\n", code_language.name().to_lowercase());
                 assert!(page.contains(&fence), "{insert}");
                 let blocks = page.split(&fence).skip(1);
-                for line in blocks.flat_map(|it| it.lines().take_while(|line| *line != "```")) {
+                for line in blocks.flat_map(|block| block.lines().take_while(|line| *line != "```"))
+                {
                     assert!(line.ends_with(" …") || starter.contains(line), "{insert}: {line}");
                 }
             }

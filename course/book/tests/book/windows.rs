@@ -10,7 +10,7 @@ fn pages() -> Vec<(String, String)> {
             let text = expand(file(&name).expect("the page exists"), language, "../");
             (name, text.unwrap_or_else(|error| panic!("{path}: {error}")))
         };
-        Contents::of(language).pages().map(|it| page(&it.path)).collect::<Vec<_>>()
+        Contents::of(language).pages().map(|chapter| page(&chapter.path)).collect::<Vec<_>>()
     };
     Language::ALL.into_iter().flat_map(of_language).collect()
 }
@@ -23,7 +23,10 @@ fn notes<'a>(page: &'a str, beginnings: &[&str]) -> Vec<(&'a str, &'a str)> {
             let command = page[offset + 1..].lines().next().unwrap_or_default();
             let (_, below) = page[offset..].split_once("```\n").expect("a command is in a block");
             let note = below.trim_start().strip_prefix("<details class=\"windows\">");
-            notes.push((command, note.and_then(|it| it.split("</details>").next()).unwrap_or("")));
+            notes.push((
+                command,
+                note.and_then(|rest| rest.split("</details>").next()).unwrap_or(""),
+            ));
         }
     }
     notes

@@ -13,7 +13,9 @@ use crate::{Served, exchange};
 /// Opens a WebSocket, or returns the status of the refusal.
 pub(crate) fn open(node: &Served, origin: Option<&str>) -> Result<WebSocket<TcpStream>, u16> {
     let mut request = format!("ws://localhost:{}/", node.port).into_client_request().unwrap();
-    request.headers_mut().extend(origin.map(|it| (hyper::header::ORIGIN, it.parse().unwrap())));
+    request
+        .headers_mut()
+        .extend(origin.map(|origin| (hyper::header::ORIGIN, origin.parse().unwrap())));
     match tungstenite::client(request, node.connect()) {
         Ok((socket, _)) => Ok(socket),
         Err(tungstenite::HandshakeError::Failure(Error::Http(refusal))) => {

@@ -66,7 +66,7 @@ impl LeaderlessStore {
             _ => None,
         });
         let position =
-            keys.last().and_then(|key| self.trial.keys().iter().position(|it| it == key));
+            keys.last().and_then(|key| self.trial.keys().iter().position(|known| known == key));
         let is_other_key = position.is_some_and(|position| position != self.shown_key);
         self.shown_key = position.unwrap_or(self.shown_key);
         for handled in inputs {
@@ -90,8 +90,8 @@ impl LeaderlessStore {
             let key = self.nodes.get(&node).and_then(|state| state.keys.get(position));
             key.is_some_and(|key| values.iter().all(|value| key.values.contains(value)))
         };
-        let keys = (self.trial.keys(), self.shown_key);
-        Some(Rc::new(StoreNodeState::new(&status, &view, keys, has_values)))
+        let keys = self.trial.keys();
+        Some(Rc::new(StoreNodeState::new(&status, &view, keys, self.shown_key, has_values)))
     }
 }
 

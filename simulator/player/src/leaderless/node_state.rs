@@ -34,7 +34,8 @@ impl StoreNodeState {
     pub(super) fn new(
         status: &Status,
         view: &ReadView,
-        (keys, shown_key): (&[Key], usize),
+        keys: &[Key],
+        shown_key: usize,
         has_values: impl Fn(NodeId, usize, &[u64]) -> bool,
     ) -> Self {
         let suspects = status.members.iter().filter(|member| member.is_suspected);

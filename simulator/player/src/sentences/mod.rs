@@ -432,7 +432,9 @@ mod tests {
     fn figures_reword_only_sentences_that_exist() {
         let texts = include_str!("../../page/view-texts.js");
         let names = texts.lines().filter_map(|line| Some(line.trim().split_once(": ")?.0));
-        let is_constant = |name: &&str| name.chars().all(|it| it.is_ascii_uppercase() || it == '_');
+        let is_constant = |name: &&str| {
+            name.chars().all(|character| character.is_ascii_uppercase() || character == '_')
+        };
         let names: Vec<&str> = names.filter(is_constant).collect();
         assert!(names.len() > 40, "{names:?}");
         for name in names {

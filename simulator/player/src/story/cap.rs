@@ -190,5 +190,6 @@ fn have_merged(run: &PartRun<'_>, count: usize) -> bool {
     let values = values(run, run.nodes());
     let has_hint =
         |node: NodeId| run.node(node).store.as_ref().is_some_and(|state| state.keys[0].is_hint);
-    values.iter().all(|it| it.len() == count && *it == values[0]) && !run.nodes().any(has_hint)
+    values.iter().all(|siblings| siblings.len() == count && *siblings == values[0])
+        && !run.nodes().any(has_hint)
 }

@@ -80,8 +80,10 @@ pub(super) static STORY: Story = Story {
             is_question_ready: immediately,
             has_ended: |run| {
                 let leaders = run.leaders();
-                let leader = leaders.first().filter(|_| run.elapsed_ms() > 1);
-                leader.is_some_and(|leader| run.has_entry(*leader, run.last_entry(*leader)))
+                run.elapsed_ms() > 1
+                    && leaders
+                        .first()
+                        .is_some_and(|leader| run.has_entry(*leader, run.last_entry(*leader)))
             },
             answer: |run| usize::from(run.leaders().is_empty()),
             explanation: [

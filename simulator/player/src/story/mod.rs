@@ -125,8 +125,10 @@ pub(crate) fn list(language: Language) -> Value {
 /// A part of a story that has run to its end.
 pub(crate) struct FinishedPart {
     pub(crate) player: Player,
-    /// The step at which the part begins, and the one at which it ends.
-    pub(crate) steps: (usize, usize),
+    /// The step at which the part begins.
+    pub(crate) first_step: usize,
+    /// The step at which the part ends.
+    pub(crate) last_step: usize,
     /// The step at which the question is asked.
     pub(crate) question_step: usize,
     /// False if the part has timed out.
@@ -142,7 +144,7 @@ impl FinishedPart {
             Choices::Nodes => self.answer < self.player.timeline.nodes.len(),
             Choices::Texts(_, expected) => self.answer == expected,
         };
-        let is_asked_in_time = part.question[0].is_empty() || self.question_step < self.steps.1;
+        let is_asked_in_time = part.question[0].is_empty() || self.question_step < self.last_step;
         self.has_ended && is_expected_answer && is_asked_in_time
     }
 }
@@ -160,7 +162,11 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
         }
         let before: Option<&FinishedPart> = finished.as_ref();
         let actions = before.map_or_else(Vec::new, |before| {
-            (part.actions)(&PartRun::new(&before.player.timeline, before.steps))
+            (part.actions)(&PartRun::new(
+                &before.player.timeline,
+                before.first_step,
+                before.last_step,
+            ))
         });
         let mut last_action_ns = begin_ns;
         let parse =
@@ -173,8 +179,8 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
                 last_action_ns = last_action_ns.max(at_ns);
             }
         }
-        let current = run_part(part, &scenario, (begin_ns, last_action_ns))?;
-        begin_ns = current.player.timeline.steps[current.steps.1].at_ns;
+        let current = run_part(part, &scenario, begin_ns, last_action_ns)?;
+        begin_ns = current.player.timeline.steps[current.last_step].at_ns;
         finished = Some(current);
     }
     let mut finished = finished?;
@@ -186,7 +192,8 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
 fn run_part(
     part: &Part,
     scenario: &Scenario,
-    (begin_ns, last_action_ns): (u64, u64),
+    begin_ns: u64,
+    last_action_ns: u64,
 ) -> Option<FinishedPart> {
     let mut player = Player::new(scenario.clone())?;
     player.run(begin_ns + 1, u64::MAX);
@@ -197,20 +204,26 @@ fn run_part(
     loop {
         let last = player.timeline.steps.len() - 1;
         let is_new = last > previous;
-        let run = PartRun::new(&player.timeline, (first, last));
+        let run = PartRun::new(&player.timeline, first, last);
         if question_step.is_none() && player.timeline.steps[last].at_ns >= last_action_ns {
             question_step = (part.is_question_ready)(&run).then_some(last);
         }
         let has_ended = is_new && (part.has_ended)(&run);
         if has_ended || player.is_over() || player.now_ns() > begin_ns + PART_TIMEOUT_NS {
             let last = finish_moment(&mut player);
-            let steps = (first, last);
-            let answer = (part.answer)(&PartRun::new(&player.timeline, steps));
+            let answer = (part.answer)(&PartRun::new(&player.timeline, first, last));
             // Actions at one moment are several steps, and the question follows all of them.
             let actions_end =
                 player.timeline.steps.partition_point(|step| step.at_ns <= last_action_ns);
             let question_step = question_step.unwrap_or(last).max(actions_end.saturating_sub(1));
-            return Some(FinishedPart { player, steps, question_step, has_ended, answer });
+            return Some(FinishedPart {
+                player,
+                first_step: first,
+                last_step: last,
+                question_step,
+                has_ended,
+                answer,
+            });
         }
         previous = last;
         player.run(u64::MAX, 1);
@@ -233,14 +246,14 @@ pub(crate) fn play_part(id: &str, index: usize, language: Language) -> Option<(P
     let part = story.parts.get(index)?;
     let finished = run_story(story, index)?;
     let matches_texts = finished.matches_texts(part);
-    let FinishedPart { player, steps, question_step, answer, .. } = finished;
+    let FinishedPart { player, first_step, last_step, question_step, answer, .. } = finished;
     let choices: Vec<String> = match part.choices {
         Choices::Nodes => (1..=player.timeline.nodes.len()).map(|node| node.to_string()).collect(),
         Choices::Texts(texts, _) => {
             texts.iter().map(|text| language.choose(*text).to_owned()).collect()
         }
     };
-    let leader = PartRun::new(&player.timeline, steps).leader_before();
+    let leader = PartRun::new(&player.timeline, first_step, last_step).leader_before();
     let leader = leader.map_or_else(|| "?".to_owned(), |leader| leader.to_string());
     let text = |text: [&str; 2]| language.choose(text).replace("{leader}", &leader);
     let response = json!({
@@ -255,9 +268,9 @@ pub(crate) fn play_part(id: &str, index: usize, language: Language) -> Option<(P
         "answer": answer,
         "isAsTold": matches_texts,
         "explains": if matches_texts { text(part.explanation) } else { String::new() },
-        "begins": steps.0,
+        "begins": first_step,
         "asked": question_step,
-        "ends": steps.1,
+        "ends": last_step,
         "scenario": player.scenario().map(ToString::to_string),
         "progress": progress(&player, true, language),
     });

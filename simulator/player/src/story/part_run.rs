@@ -17,7 +17,7 @@ pub(crate) struct PartRun<'a> {
 }
 
 impl<'a> PartRun<'a> {
-    pub(crate) const fn new(timeline: &'a Timeline, (first, last): (usize, usize)) -> Self {
+    pub(crate) const fn new(timeline: &'a Timeline, first: usize, last: usize) -> Self {
         Self { timeline, first, last }
     }
 
