@@ -58,7 +58,6 @@ pub use editor_files::editor_files;
 pub use exercises::{Exercise, Grade, Task, exercises};
 pub use glossary::{Term, terms};
 pub use inserts::expand;
-pub use load::Load;
 pub use node_tester::language::{Language, Translated};
 pub use other_languages::project_for_command;
 pub use pages::labs_of_chapter;

@@ -41,21 +41,18 @@ const IMAGE_BUILD_S: usize = 60;
 
 /// What a part of a session asks for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Load {
+struct Load {
     /// The words to read, with those of questions and their explanations.
-    pub words: usize,
-    /// The figures of all kinds.
-    pub figures: usize,
+    words: usize,
     /// The lines of code to write.
-    pub lines_written: usize,
+    lines_written: usize,
     /// The time for all but the words.
     other_s: usize,
 }
 
 impl Load {
     /// The time that it takes.
-    #[must_use]
-    pub const fn seconds(&self) -> usize {
+    const fn seconds(&self) -> usize {
         self.words * 60 / WORDS_PER_MINUTE + self.other_s
     }
 
@@ -81,7 +78,7 @@ impl Load {
                 (Some(_), Some(_), _) => block = None,
                 (None, Some(kind), _) => load.add_line_of_block(kind, line),
                 (None, None, Some((kind, name))) => load.add_insert(kind, name, language),
-                (None, None, None) if line.starts_with("<svg") => load.add_figure(FIGURE_S),
+                (None, None, None) if line.starts_with("<svg") => load.other_s += FIGURE_S,
                 (None, None, None) => prose.extend([line, "\n"]),
             }
         }
@@ -100,15 +97,10 @@ impl Load {
         }
     }
 
-    const fn add_figure(&mut self, seconds: usize) {
-        self.figures += 1;
-        self.other_s += seconds;
-    }
-
     fn add_insert(&mut self, kind: &str, name: &str, language: Language) {
         match kind {
-            "figure" | "diagram" => self.add_figure(FIGURE_S),
-            "widget" => self.add_figure(WIDGET_S),
+            "figure" | "diagram" => self.other_s += FIGURE_S,
+            "widget" => self.other_s += WIDGET_S,
             "code" => self.add_listing(&code::excerpts(name, language).unwrap_or_default()),
             "program" => {
                 self.add_listing(&code::program(name, language, "").unwrap_or_default());
@@ -178,8 +170,8 @@ impl Load {
         };
         self.add_question([&exercise.asks, &exercise.why], answers, language);
         match answers {
-            Some(Answers::Run(..)) => self.add_figure(FIGURE_S),
-            None => self.add_figure(BREAK_S),
+            Some(Answers::Run(..)) => self.other_s += FIGURE_S,
+            None => self.other_s += BREAK_S,
             Some(_) => {}
         }
     }
@@ -229,8 +221,7 @@ fn count_new_lines(starter: &str, solution: &str) -> usize {
 
 impl CourseSession {
     /// The load of each part, in the order of the page.
-    #[must_use]
-    pub fn loads(&self, language: Language) -> Vec<(SessionPart, Load)> {
+    fn loads(&self, language: Language) -> Vec<(SessionPart, Load)> {
         let parts = self.parts(language).into_iter();
         let mut loads: Vec<_> =
             parts.map(|(part, text)| (part, Load::of(&text, language))).collect();
@@ -311,7 +302,7 @@ mod tests {
             "[word](a.md) ".repeat(260)
         );
         let load = Load::of(&text, Language::English);
-        assert_eq!((load.words, load.figures, load.seconds()), (260, 1, 120 + 180 + 30 + 10));
+        assert_eq!((load.words, load.seconds()), (260, 120 + 180 + 30 + 10));
     }
 
     #[test]

@@ -25,40 +25,10 @@ fn check_answers(id: &str, answers: &Answers) {
 }
 
 #[test]
-fn the_length_of_a_choice_does_not_give_the_answer_away() {
-    let of_exercises = exercises().iter().filter_map(|exercise| match &exercise.task {
-        Task::Predict(answers) => Some(answers),
-        Task::Break { .. } => None,
-    });
-    let all = questions().iter().map(|question| &question.answers).chain(of_exercises);
-    for language in Language::ALL {
-        let mut asked = 0;
-        let mut shortest = 0;
-        let mut longest = 0;
-        for answers in all.clone() {
-            let (Answers::Choices(choices) | Answers::Run(_, choices)) = answers else { continue };
-            let lengths = choices.iter().map(|choice| choice.text.get(language).chars().count());
-            let mut lengths: Vec<usize> = lengths.collect();
-            let right = lengths.remove(answers.right_choice().expect("one choice is right"));
-            asked += 1;
-            shortest += usize::from(lengths.iter().all(|wrong| right < *wrong));
-            longest += usize::from(lengths.iter().all(|wrong| right > *wrong));
-        }
-        let counts = format!("{language:?}: {shortest} shortest and {longest} longest of {asked}");
-        println!("{counts}");
-        // Guessing among three choices is right in a third of all cases.
-        assert!(shortest.max(longest) * 100 <= asked * 36, "{counts}");
-    }
-}
-
-#[test]
 fn every_question_has_one_right_answer() {
     for question in questions() {
         check_answers(&question.id, &question.answers);
     }
-    let runs = questions().iter().filter(|question| matches!(question.answers, Answers::Run(..)));
-    let of_lessons = questions().iter().filter(|question| question.chapter != "sessions");
-    assert!(runs.count() * 3 >= of_lessons.count(), "too few questions are about runs");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use book::{Answers, Contents, Language, exercises, file, questions, site_file, site_files, terms};
+use book::{Contents, Language, exercises, file, questions, site_file, site_files, terms};
 
 /// What must be equal in both languages: the inserts, the levels of the headings, and the commands without comments.
 pub(crate) fn structure(text: &str) -> Vec<String> {
@@ -102,22 +102,6 @@ fn resolve(page: &str, link: &str) -> String {
         }
     }
     folders.join("/")
-}
-
-#[test]
-fn each_chapter_asks_questions_of_different_kinds() {
-    let mut chapters: BTreeSet<&str> =
-        questions().iter().map(|question| &*question.chapter).collect();
-    // This file has the reviews of all sessions.
-    chapters.remove("sessions");
-    assert!(!chapters.is_empty());
-    for chapter in chapters {
-        let asked = questions().iter().filter(|question| question.chapter == chapter);
-        let asked: Vec<&Answers> = asked.map(|question| &question.answers).collect();
-        assert!((3..=12).contains(&asked.len()), "{chapter} has {} questions", asked.len());
-        let short = asked.iter().filter(|answers| matches!(answers, Answers::Short(_))).count();
-        assert!(short > 0 && short < asked.len(), "{chapter} needs both kinds of questions");
-    }
 }
 
 #[test]

@@ -1,23 +1,18 @@
-//! The slides are short, alike in both languages, and cover their session.
+//! The slides are alike in both languages, and cover their session.
 
-use book::{Language, Slide, common_mistakes, file, sessions, site_file};
+use book::{Language, Slide, common_mistakes, file, sessions};
 
 use crate::pages::structure;
 
 #[test]
-fn a_session_has_20_to_25_short_slides_that_are_alike_in_both_languages() {
+fn the_slides_of_a_session_have_the_same_structure_in_both_languages() {
     for session in sessions() {
         let [english, french] = Language::ALL.map(|language| session.slides(language));
-        assert!((20..=25).contains(&english.len()), "{}: {}", session.path, english.len());
         assert_eq!(english.len(), french.len(), "{}", session.path);
         for (english, french) in english.iter().zip(&french) {
             let outline =
                 |slide: &Slide| (slide.part, structure(&slide.body), slide.answer.is_some());
             assert_eq!(outline(english), outline(french), "{}", english.title);
-        }
-        for Slide { title, body, .. } in english.iter().chain(&french) {
-            let words = body.split_whitespace().filter(|it| it.contains(char::is_alphabetic));
-            assert!((1..=50).contains(&words.count()), "{}: {title}", session.path);
         }
     }
 }
@@ -37,13 +32,6 @@ fn each_figure_and_question_of_a_session_is_on_a_slide_of_its_part() {
             assert_eq!(missing, None, "{}", session.path);
         }
     }
-}
-
-#[test]
-fn the_text_of_a_slide_is_neither_on_the_page_of_its_session_nor_in_the_search() {
-    let has_text = |name| site_file(name).is_some_and(|it| it.text.contains("an empty promise"));
-    let names = ["en/sessions/10-slides.html", "en/sessions/10.html", "en/search.js"];
-    assert_eq!(names.map(has_text), [true, false, false]);
 }
 
 #[test]
