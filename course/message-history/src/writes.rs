@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use node_tester::message::code;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -23,8 +24,6 @@ const WRITES_MAX: usize = 256;
 const WRITE_BYTES_MAX: usize = 4096;
 /// A write may be missing for a moment while the only copy is in a message.
 const GRACE: Micros = SECOND / 2;
-/// Maelstrom's codes for requests that have certainly not taken effect.
-const DEFINITE_ERRORS: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
 /// A request that may change a key.
 #[derive(Debug, Default)]
@@ -142,7 +141,7 @@ impl Writes {
         self.0[index].is_answered = true;
         if body["type"] == "write_ok" || body["type"] == "cas_ok" {
             self.0[index].confirmed_by = Some(node);
-        } else if body["code"].as_u64().is_some_and(|code| DEFINITE_ERRORS.contains(&code)) {
+        } else if body["code"].as_i64().is_some_and(code::is_definite) {
             self.0.remove(index);
             for write in &mut self.0 {
                 write.overwriters.remove(&request);
