@@ -4,7 +4,7 @@
 import { durable, readStored } from "./stored.js";
 import { texts } from "./texts.js";
 
-/** `archipel learn` has ended, or was started again and has another secret. */
+/** `archipel learn` has ended, or was started again and uses a different secret. */
 export class UnreachableError extends Error {}
 
 /** How long the server may take for what runs no program. A write that arrives later is still safe. */

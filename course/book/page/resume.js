@@ -6,7 +6,7 @@
   /** A page in the folder of a language, such as `sessions/02.html#demo`. Some web servers drop the ending. */
   const ADDRESS = /^[\w-]+\/[\w-]+(\.html)?(#[\w%-]+)?$/;
   const language = document.documentElement.lang.startsWith("fr") ? "fr" : "en";
-  const label = { en: "Continue where you stopped", fr: "Reprendre où vous en étiez" }[language];
+  const label = { en: "Continue where you left off", fr: "Reprendre où vous en étiez" }[language];
 
   /** @typedef {{ address: string, title: string, language: string }} Place */
 

@@ -45,7 +45,7 @@ fn parse(kind: &'static str, table: &toml::Table) -> Result<Figure, TomlError> {
     let shown = text(table, "shows").unwrap_or_default();
     let shown: Vec<&str> = shown.split_terminator(',').collect();
     if let Some(topic) = shown.iter().find(|topic| !TOPICS.contains(topic)) {
-        return Err(format!("`shows` has `{topic}`, which is none of {}", TOPICS.join(", ")));
+        return Err(format!("`shows` has `{topic}`, which is not one of {}", TOPICS.join(", ")));
     }
     let hidden: Vec<&str> = TOPICS.into_iter().filter(|topic| !shown.contains(topic)).collect();
     let story = |language: Language| {

@@ -267,7 +267,7 @@ fn rates(language: Language) -> String {
         (["a figure or a diagram", "une figure ou un schéma"], FIGURE_S),
         (["a figure to experiment with", "une figure à manipuler"], WIDGET_S),
         (["a cluster to break", "un cluster à mettre en défaut"], BREAK_S),
-        (["a question, beside its words", "une question, en plus de ses mots"], QUESTION_S),
+        (["thinking about a question", "réfléchir à une question"], QUESTION_S),
         (["a command", "une commande"], COMMAND_S),
         (["building an image", "construire une image"], IMAGE_BUILD_S),
         (

@@ -127,7 +127,7 @@ fn dockerfile(project: &Project, words: &[String], language: Language) -> String
     )
     .join(" ");
     let comment = language.choose([
-        "# Add the packages of Debian that your program needs, and any command that builds it.",
+        "# Add the Debian packages that your program needs, and any command that builds it.",
         "# Ajoutez les paquets Debian dont votre programme a besoin, et l'éventuelle commande qui le compile.",
     ]);
     let adapt = |line: &str| match line.split_once(' ').unwrap_or_default() {

@@ -270,7 +270,7 @@ pub(crate) fn further_links(arguments: &str, language: Language) -> Result<Strin
     Ok(translate!(
         language,
         "### Going further\n\nNo later session needs these pages.\n\n{further}\n\
-         The pages from which this session is taken say more, too:\n\n{core}",
+         The lessons that this session draws on also go into more detail:\n\n{core}",
         "### Pour aller plus loin\n\nAucune séance ne suppose la lecture de ces pages.\n\n{further}\n\
          Les pages dont cette séance est tirée en disent aussi davantage\u{a0}:\n\n{core}"
     ))

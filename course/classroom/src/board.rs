@@ -19,7 +19,7 @@ const MISBEHAVIOURS: [(&str, [&str; 2]); 4] = [
     (
         "bad-line",
         [
-            "The program prints a line that is no message.",
+            "The program prints a line that is not a message.",
             "Le programme écrit une ligne qui n'est pas un message.",
         ],
     ),

@@ -64,7 +64,7 @@ impl ClassError {
             ],
             Self::Unreachable => [
                 "The class does not respond. Check its address, and that you are on your teacher's network. Some \
-                 Wi-Fi networks keep laptops apart: tell your teacher. Your labs work without the class.",
+                 Wi-Fi networks block traffic between laptops: tell your teacher. Your labs work without the class.",
                 "La classe ne répond pas. Vérifiez son adresse, et que vous êtes sur le réseau de l'enseignant. \
                  Certains Wi-Fi isolent les ordinateurs : prévenez-le. Vos TP fonctionnent sans la classe.",
             ],
@@ -97,8 +97,8 @@ impl ClassError {
                 "La classe n'a plus assez de place. Prévenez votre enseignant.",
             ],
             Self::TooLarge => [
-                "You can hand in at most 100 files with 512 KiB in total. Move the others out of your folder.",
-                "Un rendu contient au plus 100 fichiers et 512 Kio. Sortez les autres de votre dossier.",
+                "You can hand in at most 100 files with 512 KiB in total. Move any other files out of your folder.",
+                "Un rendu est limité à 100 fichiers et 512 Kio. Sortez les fichiers superflus de votre dossier.",
             ],
             Self::BadPath => [
                 "A file has a name that Windows does not allow, such as aux.py or a:b.py. Rename it.",

@@ -37,7 +37,7 @@ function steadyWriter() {
   const counts = element("div", { id: "write-counts", class: "row" },
     element("span", {}, confirmed, say("confirmed", "confirmées")),
     element("span", {}, failed, say("not confirmed", "non confirmées")), toggle);
-  const advice = say("Each bar is a write to the key “counter”. Kill a node while they go on.",
+  const advice = say("Each bar is a write to the key “counter”. Kill a node while the writes continue.",
     "Chaque barre est une écriture de la clé « counter ». Tuez un nœud pendant ce temps.");
   return element("div", { class: "panel" }, counts, bars, element("small", {}, advice));
 }

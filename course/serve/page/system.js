@@ -28,7 +28,7 @@ const nodeCount = element("select", {
   id: "node-count",
   hidden: true,
   "aria-label": say("Number of nodes", "Nombre de nœuds"),
-  title: say("Another number begins again with empty disks.", "Un autre nombre repart avec des disques vides."),
+  title: say("Changing the number erases the disks.", "Changer ce nombre efface les disques."),
   onchange: () => beginAgain("/nodes", { count: Number(nodeCount.value) }),
 });
 const changed = element("small", { id: "changed", hidden: true },

@@ -137,7 +137,7 @@ pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -
     let verdict = match &router.secret {
         _ if !is_member => Err(translate!(
             language,
-            "This is {name} of the nodes {names}. Give all nodes the same --peers.",
+            "This is {name}, in a cluster of the nodes {names}. Give all nodes the same --peers.",
             "Ici {name}, parmi les nœuds {names}. Donnez les mêmes --peers à tous les \
              nœuds."
         )),
@@ -151,8 +151,8 @@ pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -
             proof.ok_or_else(|| {
                 translate!(
                     language,
-                    "{name} has another secret. {advice}",
-                    "{name} a un autre secret. {advice}"
+                    "{name} uses a different secret. {advice}",
+                    "{name} utilise un autre secret. {advice}"
                 )
             })
         }

@@ -162,7 +162,7 @@ fn write_or_cas(fields: &Value, language: Language) -> Result<(Value, Value), Ap
         return Err(ApiError::bad_request(
             "bad_field",
             language.choose([
-                "Send `key`, `value`, and perhaps `expect`.",
+                "Send `key`, `value`, and optionally `expect`.",
                 "Envoyez `key`, `value`, et éventuellement `expect`.",
             ]),
         ));
@@ -180,8 +180,8 @@ fn decode(part: &str, language: Language) -> Result<String, ApiError> {
             "key_too_large",
             translate!(
                 language,
-                "A name may have {NAME_BYTES_MAX} bytes.",
-                "Un nom compte au plus {NAME_BYTES_MAX} octets."
+                "A name may be at most {NAME_BYTES_MAX} bytes long.",
+                "Un nom ne doit pas dépasser {NAME_BYTES_MAX} octets."
             ),
         )),
         Some(name) if !name.is_empty() => Ok(name.into_owned()),
@@ -305,7 +305,7 @@ fn error_of(reply: &Value, language: Language) -> ApiError {
             (StatusCode::NOT_FOUND, "not_found", ["The key does not exist", "La clé n'existe pas"])
         }
         Some(21) => {
-            (StatusCode::CONFLICT, "exists", ["The key exists already", "La clé existe déjà"])
+            (StatusCode::CONFLICT, "exists", ["The key already exists", "La clé existe déjà"])
         }
         Some(22) => (
             StatusCode::CONFLICT,

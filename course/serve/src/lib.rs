@@ -211,13 +211,13 @@ fn check_names(own: &str, peers: &[Peer], language: Language) -> Result<(), Stri
             name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         let problem = if !is_plain || name.len() > NAME_BYTES_MAX {
             [
-                "a name has up to 64 letters, digits, dots, hyphens and underscores",
-                "un nom compte au plus 64 lettres, chiffres, points, tirets et tirets bas",
+                "a name must consist of at most 64 letters, digits, dots, hyphens and underscores",
+                "un nom doit compter au plus 64 lettres, chiffres, points, tirets et tirets bas",
             ]
         } else if !name.starts_with(|first: char| first.is_ascii_alphanumeric()) {
             [
-                "a name begins with a letter or a digit",
-                "un nom commence par une lettre ou un chiffre",
+                "a name must begin with a letter or a digit",
+                "un nom doit commencer par une lettre ou un chiffre",
             ]
         } else if name.starts_with('c') {
             [

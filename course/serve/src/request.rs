@@ -13,8 +13,8 @@ pub(crate) fn parse(bytes: &[u8], language: Language) -> Result<Value, ApiError>
     if bytes.len() > VALUE_BYTES_MAX {
         let message = translate!(
             language,
-            "A request may have {VALUE_BYTES_MAX} bytes.",
-            "Une requête compte au plus {VALUE_BYTES_MAX} octets."
+            "The request is larger than the limit of {VALUE_BYTES_MAX} bytes.",
+            "La requête dépasse la limite de {VALUE_BYTES_MAX} octets."
         );
         return Err(ApiError::too_large("body_too_large", message));
     }
@@ -29,8 +29,8 @@ pub(crate) fn parse(bytes: &[u8], language: Language) -> Result<Value, ApiError>
     if depth(&value) > DEPTH_MAX {
         let message = translate!(
             language,
-            "The body may be nested {DEPTH_MAX} levels deep.",
-            "Le corps compte au plus {DEPTH_MAX} niveaux d'imbrication."
+            "The body is nested more than {DEPTH_MAX} levels deep.",
+            "Le corps dépasse {DEPTH_MAX} niveaux d'imbrication."
         );
         return Err(ApiError::bad_request("bad_value", message));
     }
@@ -54,10 +54,12 @@ pub(crate) fn check(
 ) -> Result<(), ApiError> {
     let problem = match body["type"].as_str() {
         None => [
-            "A request is a JSON object with a `type`.",
-            "Une requête est un objet JSON avec un `type`.",
+            "A request must be a JSON object with a `type`.",
+            "Une requête doit être un objet JSON avec un `type`.",
         ],
-        Some("init") => ["Only the server sends `init`.", "Seul le serveur envoie `init`."],
+        Some("init") => {
+            ["Only the server may send `init`.", "Seul le serveur peut envoyer `init`."]
+        }
         Some(kind)
             if !allowed_types.is_empty()
                 && !allowed_types.iter().any(|allowed| allowed == kind) =>
@@ -71,8 +73,8 @@ pub(crate) fn check(
             return Err(ApiError::new(StatusCode::FORBIDDEN, "bad_type", message));
         }
         _ if body.get("in_reply_to").is_some() => [
-            "A request cannot have `in_reply_to`.",
-            "Une requête ne peut pas avoir de `in_reply_to`.",
+            "A request must not contain `in_reply_to`.",
+            "Une requête ne doit pas contenir `in_reply_to`.",
         ],
         _ if body.get("msg_id").is_some_and(|id| !id.is_u64()) => {
             ["`msg_id` must be a whole number.", "`msg_id` doit être un entier."]

@@ -385,10 +385,10 @@ impl Router {
         let reason = if SERVICES.contains(&message.dest.as_str()) {
             translate!(
                 self.language,
-                "{dest} exists only in `archipel lab test`; a served program has its peers \
+                "{dest} exists only in `archipel lab test`; a deployed program can use only its peers \
                  and `disk`",
-                "{dest} n'existe que dans `archipel lab test` ; un programme déployé a ses \
-                 pairs et `disk`"
+                "{dest} n'existe que dans `archipel lab test` ; un programme déployé ne dispose que de ses pairs et de \
+                 `disk`"
             )
         } else {
             translate!(

@@ -14,21 +14,24 @@ macro_rules! mutants {
 
 mutants! {
     "raft" {
-        "b01": "A node in a later term ignores a leader of an earlier term, and does not tell it about the later one.",
-            "Un nœud d'un mandat plus récent ignore un leader d'un mandat antérieur, sans lui parler du nouveau.";
+        "b01": "A node in a later term ignores a leader of an earlier term, instead of telling it about the later \
+                term.",
+            "Un nœud d'un mandat plus récent ignore un leader d'un mandat antérieur, au lieu de lui signaler le \
+             nouveau mandat.";
         "b02": "A node in a later term does not answer a pre-vote request, so the candidate never hears of that term.",
             "Un nœud d'un mandat plus récent ne répond pas à une demande de pré-vote : le candidat n'entend jamais \
              parler de ce mandat.";
         "b03": "A leader that hears from nobody remains the leader.",
             "Un leader sans nouvelles des autres reste leader.";
-        "b04": "A node that misses its leader starts an election at once, without asking whether it could win.",
+        "b04": "A node that stops hearing from its leader starts an election at once, without asking whether it could \
+                win.",
             "Un nœud sans nouvelles de son leader lance aussitôt une élection, sans demander s'il pourrait la gagner.";
         "b05": "A node supports any candidate, even while it hears from a leader, and even one with an outdated log.",
             "Un nœud soutient n'importe quel candidat, même s'il reçoit des nouvelles d'un leader, et même si le \
              journal du candidat est périmé.";
-        "b06": "A new voter refuses to vote until it has heard that it is one.",
-            "Un nouvel électeur refuse de voter tant qu'il n'a pas appris qu'il l'est.";
-        "b07": "A candidate counts votes by an outdated list of members.",
+        "b06": "A new voter refuses to vote until it learns that it has become a voter.",
+            "Un nouvel électeur refuse de voter tant qu'il n'a pas appris qu'il a le droit de vote.";
+        "b07": "A candidate counts votes using an outdated list of members.",
             "Un candidat compte les voix d'après une liste de membres périmée.";
         "b08": "A candidate requests votes before its own vote is on its disk, and counts votes from before a crash.",
             "Un candidat demande des voix avant que la sienne ne soit sur son disque, et compte des voix d'avant une \
@@ -39,22 +42,22 @@ mutants! {
             "Une voix en retard d'un mandat antérieur compte pour le mandat actuel.";
         "b10": "A leader hands over its role before its successor has the whole log on its disk.",
             "Un leader cède son rôle avant que son successeur n'ait tout le journal sur son disque.";
-        "b11": "A leader answers reads alone for a while, even while it hands over its role.",
+        "b11": "A leader keeps answering reads locally for a while, even during a leadership transfer.",
             "Un leader répond seul aux lectures pendant un moment, même pendant qu'il cède son rôle.";
-        "b12": "All nodes wait equally long before they start an election.",
-            "Tous les nœuds attendent aussi longtemps avant de lancer une élection.";
+        "b12": "All nodes use the same election timeout.",
+            "Tous les nœuds utilisent le même délai d'élection.";
         "b13": "A leader whose disk hangs remains the leader.",
             "Un leader dont le disque est bloqué reste leader.";
-        "b14": "A node asks the leader only once how far it may read, and never again if the message is lost.",
-            "Un nœud ne demande qu'une fois au leader jusqu'où il peut lire, et jamais plus si le message se perd.";
+        "b14": "A node asks the leader for the read index only once, and does not retry if the message is lost.",
+            "Un nœud ne demande qu'une fois au leader l'index de lecture, et ne réessaie pas si le message se perd.";
         "b15": "A leader does not notice that a node has lost data which it had acknowledged.",
             "Un leader ne remarque pas qu'un nœud a perdu des données qu'il avait acquittées.";
         "b16": "A leader commits what one particular node has, instead of what a majority has.",
             "Un leader valide ce qu'un nœud précis possède, au lieu de ce qu'une majorité possède.";
         "b17": "A leader also commits entries of earlier terms as soon as a majority has them.",
             "Un leader valide aussi des entrées de mandats antérieurs, dès qu'une majorité les a.";
-        "b18": "A follower deletes what comes after the entries that it receives, even if it agrees with the leader.",
-            "Un suiveur supprime ce qui suit les entrées qu'il reçoit, même s'il est d'accord avec le leader.";
+        "b18": "A follower truncates its log after the entries that it receives, even if nothing conflicts.",
+            "Un suiveur supprime ce qui suit les entrées qu'il reçoit, même en l'absence de conflit.";
         "b19": "A late acknowledgement from an earlier term counts in the current one.",
             "Un acquittement en retard d'un mandat antérieur compte pour le mandat actuel.";
         "b20": "In an election, the longer log wins, even if its last entry is from an earlier term.",
@@ -63,22 +66,22 @@ mutants! {
         "b21": "A single node commits entries alone, although a second one has already been added.",
             "Un nœud seul valide des entrées sans les autres, alors qu'un deuxième a déjà été ajouté.";
         "b22": "An entry that was deleted and one that never existed look the same.",
-            "Une entrée supprimée et une entrée qui n'a jamais existé se ressemblent.";
+            "Une entrée supprimée et une entrée qui n'a jamais existé sont impossibles à distinguer.";
         "b23": "A leader never notices that a follower has received something, and stops sending at some point.",
             "Un leader ne remarque jamais qu'un suiveur a reçu quelque chose, et finit par ne plus rien envoyer.";
-        "b24": "A node that needs deleted entries gets neither them nor a snapshot.",
+        "b24": "A node that needs deleted entries gets neither the entries nor a snapshot.",
             "Un nœud à qui il manque des entrées supprimées ne reçoit ni celles-ci, ni un instantané.";
         "b25": "An entry that replaces another one counts as stored before it is on the disk.",
             "Une entrée qui en remplace une autre passe pour enregistrée avant d'être sur le disque.";
-        "b26": "If several writes end together, some entries never count as stored.",
+        "b26": "If several disk writes complete together, some entries never count as stored.",
             "Quand plusieurs écritures se terminent ensemble, des entrées ne passent jamais pour enregistrées.";
-        "b27": "The end of an earlier write is taken for that of a later one.",
+        "b27": "The completion of an earlier disk write is mistaken for the completion of a later write.",
             "La fin d'une ancienne écriture est prise pour celle d'une nouvelle.";
-        "b28": "If the disk cannot be read once, the leader sends entries without saying what comes before them.",
-            "Si le disque est illisible une fois, le leader envoie des entrées sans dire ce qui les précède.";
+        "b28": "After a failed disk read, the leader sends entries without saying what comes before them.",
+            "Après un échec de lecture du disque, le leader envoie des entrées sans dire ce qui les précède.";
         "b29": "Entries are written to the disk before the term to which they belong.",
             "Des entrées sont écrites sur le disque avant le mandat auquel elles appartiennent.";
-        "b30": "A node goes on after a failed write, as a follower.",
+        "b30": "A node keeps running as a follower after a failed disk write.",
             "Un nœud continue après une écriture qui a échoué, comme suiveur.";
         "b31": "An entry that is too large for a message is never sent.",
             "Une entrée trop grande pour un message n'est jamais envoyée.";
@@ -88,12 +91,12 @@ mutants! {
             "Un nœud dont le journal est endommagé vote comme s'il ne manquait rien.";
         "b37": "A node goes on after a failed write, as if it had succeeded.",
             "Un nœud continue après une écriture qui a échoué, comme si elle avait réussi.";
-        "b40": "The tables may be stored before the log that they follow from.",
+        "b40": "The tables may be stored before the log entries that produced them.",
             "Les tables peuvent être enregistrées avant le journal dont elles découlent.";
         "b42": "A new leader answers reads before it can know what is committed.",
             "Un nouveau leader répond aux lectures avant de pouvoir savoir ce qui est validé.";
-        "b42b": "A node takes the answer to an earlier question for the answer to a later one.",
-            "Un nœud prend la réponse à une ancienne question pour la réponse à une nouvelle.";
+        "b42b": "A node mistakes the response to an earlier request for the response to a later request.",
+            "Un nœud prend la réponse à une ancienne requête pour la réponse à une nouvelle.";
         "b42c": "The answer to a heartbeat from an earlier term confirms that the leader still leads.",
             "La réponse à un battement de cœur d'un mandat antérieur confirme que le leader l'est toujours.";
         "b43": "A leader answers reads alone if it has heard from a majority within two seconds, by its own clock.",
@@ -113,17 +116,17 @@ mutants! {
             "Après un instantané, un nœud garde son ancienne liste de membres.";
         "b55": "When a snapshot arrives, a node forgets the clients that wait for an answer.",
             "Quand un instantané arrive, un nœud oublie les clients qui attendent une réponse.";
-        "b56": "A node that may not vote yet takes itself for a voter after a restart.",
+        "b56": "A node that may not vote yet acts as a voter after a restart.",
             "Un nœud qui n'a pas encore le droit de vote croit l'avoir après un redémarrage.";
-        "b57": "If a leader crashes while the members change, nobody completes the change.",
+        "b57": "If a leader crashes during a membership change, nobody completes the change.",
             "Si le leader tombe en panne pendant un changement de membres, personne ne le termine.";
-        "b58": "A new leader changes the members before it can know what is committed.",
+        "b58": "A new leader changes the membership before it can know what is committed.",
             "Un nouveau leader change les membres avant de pouvoir savoir ce qui est validé.";
-        "b59": "A change of the members begins before the one before it is committed.",
+        "b59": "A membership change begins before the previous change is committed.",
             "Un changement de membres commence avant que le précédent ne soit validé.";
         "b60": "A node becomes a voter although its log is still empty.",
             "Un nœud reçoit le droit de vote alors que son journal est encore vide.";
-        "b62": "If the entry that changed the members is deleted, the change remains.",
+        "b62": "If the entry that changed the membership is deleted, the change stays in effect.",
             "Si l'entrée qui a changé les membres est supprimée, le changement reste.";
         "b64": "A client whose request has an unknown outcome never gets an answer.",
             "Un client dont la requête a une issue inconnue ne reçoit jamais de réponse.";
@@ -131,9 +134,9 @@ mutants! {
             "Une entrée n'est validée que quand tous les nœuds l'ont, au lieu d'une majorité.";
         "b71": "A leader accepts a late request from its earlier term, although the client has sent it again since.",
             "Un leader accepte une requête en retard de son ancien mandat, alors que le client l'a renvoyée depuis.";
-        "b72": "After a snapshot, a node reports requests as lost that have been carried out.",
+        "b72": "After a snapshot, a node reports requests as lost although they were executed.",
             "Après un instantané, un nœud déclare perdues des requêtes qui ont été exécutées.";
-        "b80": "A leader whose disk is full remains the leader, although a majority has room.",
+        "b80": "A leader whose disk is full remains the leader, although a majority has free space.",
             "Un leader dont le disque est plein reste leader, alors qu'une majorité a de la place.";
     }
     "queue" {
@@ -143,7 +146,7 @@ mutants! {
             "Les baux et les délais suivent l'horloge d'un seul nœud au lieu du temps du cluster.";
         "q03": "A dead letter that is retried gets its earlier fencing tokens again.",
             "Une lettre morte que l'on relance reçoit de nouveau ses anciens jetons.";
-        "q04": "A failed task is ready again at once, without a pause.",
+        "q04": "A failed task is ready again at once, without backoff.",
             "Une tâche qui a échoué est aussitôt prête de nouveau, sans pause.";
         "q05": "Tasks are not delivered in the order of their priorities.",
             "Les tâches ne sont pas livrées dans l'ordre de leurs priorités.";
@@ -168,13 +171,13 @@ mutants! {
             "Un worker peut terminer une tâche après l'expiration de son bail, tant que personne d'autre ne l'a prise.";
         "q16": "The extension of a lease is acknowledged, but does not happen.",
             "La prolongation d'un bail est confirmée, mais elle n'a pas lieu.";
-        "q17": "A worker that takes from several queues gets the tasks of the first one first, whatever their \
+        "q17": "A worker that takes from several queues gets the first queue's tasks before all others, whatever their \
                 priorities.",
             "Un worker qui prend dans plusieurs files reçoit d'abord les tâches de la première, quelles que soient \
              leurs priorités.";
         "q18": "Of several tasks with the same priority, the newest is delivered first.",
             "De plusieurs tâches de même priorité, la plus récente est livrée la première.";
-        "q19": "A task is tried once more than its settings allow.",
+        "q19": "A task is tried one more time than its settings allow.",
             "Une tâche est tentée une fois de plus que ses réglages ne le permettent.";
         "q20": "The pause between two attempts never grows.",
             "La pause entre deux tentatives ne s'allonge jamais.";

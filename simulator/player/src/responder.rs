@@ -108,7 +108,7 @@ impl PlayResponder {
             "told" => steps_around(self.player()?, request, language),
             "action" => add_action(self.player()?, request),
             "split-vote" => add_split_vote(self.player()?, request),
-            other => Err(format!("there is no request `{other}`")),
+            other => Err(format!("unknown request `{other}`")),
         }
     }
 

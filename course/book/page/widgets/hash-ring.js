@@ -66,7 +66,7 @@
       modulo: "Modulo", moduloRule: "The remainder decides: hash % number of machines. These are the hashes 0 to 23.",
       ring: "Ring", ringRule: "Hashes are places on a ring. The next point clockwise decides.",
       moved: (count) => `${count} keys moved`, largest: (share) => `largest share: ${share}`,
-      legend: "What has moved is in a strong colour.",
+      legend: "Keys that have moved are highlighted.",
       joins: (machine) => `Machine ${machine} joins.`, leaves: (machine) => `Machine ${machine} leaves.`,
       result: (modulo, ring) => `With modulo, ${modulo} keys move, and on the ring ${ring}.`,
       moduloWhy: "With modulo, a key stays only if the old and the new remainder lead to the same machine.",

@@ -76,7 +76,7 @@
       differs: (names) => `The order is wrong for ${names}.`,
       missed: (name) => `${name} has missed a message, and cannot know it.`,
       missedLast: (name) => `${name} does not know that there is a message 4: no later number shows the gap.`,
-      same: "All three have read the same, in the order in which it was said.",
+      same: "All three have read the same messages, in the order in which they were sent.",
     },
     fr: {
       speakers: ["Ada", "Ben"], readers: ["Cleo", "Dan", "Eve"],

@@ -75,7 +75,7 @@
       ],
       impossible: (count) => `None of the ${count} possible orders fits.`,
       tried: (tried, all) => `Orders tried: ${tried} of ${all}`, tryAll: "Try all orders",
-      rule: "A request that has its answer comes before those that begin later. The clock allows no other orders.",
+      rule: "A completed request comes before every request that begins later. The clock allows no other orders.",
     },
     fr: {
       story: "Trois personnes écrivent et lisent une même valeur. Chaque barre commence par une requête et finit par "
@@ -99,7 +99,7 @@
       ],
       impossible: (count) => `Aucun des ${count} ordres possibles ne convient.`,
       tried: (tried, all) => `Ordres essayés : ${tried} sur ${all}`, tryAll: "Essayer tous les ordres",
-      rule: "Une requête qui a sa réponse précède celles qui commencent plus tard. L'horloge ne permet aucun autre "
+      rule: "Une requête terminée précède celles qui commencent plus tard. L'horloge ne permet aucun autre "
         + "ordre.",
     },
   };

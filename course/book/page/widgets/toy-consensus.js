@@ -122,7 +122,7 @@
       bound: (node, value) => `Node ${node} has heard of a vote for ${value}. That may have been decided, so it `
         + `must propose ${value}, whatever it wants.`,
       decided: (number, value, count) => `Round ${number} has decided ${value}: ${count}.`,
-      two: (values) => `Two decisions: ${values}. Two groups without a common node can decide with this rule, and `
+      two: (values) => `Two decisions: ${values}. Two groups with no node in common can decide with this rule, and `
         + "neither hears of the other.",
     },
     fr: {

@@ -89,7 +89,7 @@
       },
       tryNext: {
         union: "Now cut the network again, and remove something from one cart only.",
-        later: "Now cut the network again, and change each cart in another way.",
+        later: "Now cut the network again, and change each cart differently.",
       },
       kept: (items) => `The merged cart has to keep the tombstones: ${items}.`,
       readded: (item, removed, added) =>
@@ -122,7 +122,7 @@
       },
       tryNext: {
         union: "Coupez de nouveau le réseau, et retirez un article d'un seul panier.",
-        later: "Coupez de nouveau le réseau, et modifiez chaque panier autrement.",
+        later: "Coupez de nouveau le réseau, et modifiez les deux paniers différemment.",
       },
       kept: (items) => `Le panier fusionné doit garder les pierres tombales : ${items}.`,
       readded: (item, removed, added) =>

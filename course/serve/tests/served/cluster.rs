@@ -87,7 +87,7 @@ fn only_nodes_with_the_same_secret_connect() {
     let proof = line("n1", "n0", json!({ "type": "proof", "proof": vec![0; 32] }));
     let replies = exchange(connect(first.peer_port), &(hello + &proof));
     assert!(
-        replies.contains("n0 has another secret") && !replies.contains("hello_ok"),
+        replies.contains("n0 uses a different secret") && !replies.contains("hello_ok"),
         "{replies}"
     );
 

@@ -4,8 +4,8 @@ use crate::explanation::{Importance, Rule, Sentence};
 
 rules! {
     ITERATIVE_LOOKUP: "Kademlia §2.3",
-        "A lookup asks the nodes nearest to an id for nodes that are even nearer, until there are none. The distance \
-         between two ids is their exclusive or, so ids are near if they begin with the same bits.",
+        "A lookup asks the nodes nearest to an id for nodes that are even nearer, until it finds no nearer node. The \
+         distance between two ids is their exclusive or, so ids are near if they begin with the same bits.",
         "Une recherche demande aux nœuds les plus proches d'un identifiant des nœuds encore plus proches, jusqu'à ce \
          qu'il n'y en ait plus. La distance entre deux identifiants est leur OU exclusif : ils sont proches s'ils \
          commencent par les mêmes bits.";
@@ -118,10 +118,10 @@ sentences! {
         "Node {0} stores {1}: node {2} has sent a valid token, and the signature is valid.",
         "Le nœud {0} stocke {1} : le nœud {2} a envoyé un jeton valide, et la signature est valide.";
     REJECTS_QUERY: TurningPoint, Some(&SIGNED_VALUES), "systems/dht/src/node/serve.rs#store",
-        "Node {0} rejects a query of node {1}: {2}.",
+        "Node {0} rejects a query from node {1}: {2}.",
         "Le nœud {0} rejette une requête du nœud {1} : {2}.";
     RESPONDS_TO_PING: Routine, Some(&ROUTING_TABLE), "systems/dht/src/node/serve.rs#respond",
-        "Node {0} responds to a ping of node {1}.",
+        "Node {0} responds to a ping from node {1}.",
         "Le nœud {0} répond à un ping du nœud {1}.";
     PINGS_BACK: Routine, Some(&ROUTING_TABLE), "systems/dht/src/node/serve.rs#ping_back",
         "Node {0} does not know node {1} yet. It pings the node, because the address of a sender can be forged.",
@@ -136,16 +136,17 @@ sentences! {
         "Node {0} receives a response from node {1}.",
         "Le nœud {0} reçoit une réponse du nœud {1}.";
     GETS_ERROR: Notable, None, "systems/dht/src/node/queries.rs#handle_error",
-        "Node {1} rejects a query of node {0}: {2}.",
+        "Node {1} rejects a query from node {0}: {2}.",
         "Le nœud {1} rejette une requête du nœud {0} : {2}.";
     PINGS_SILENT_NODES: Notable, Some(&ROUTING_TABLE), "systems/dht/src/node/maintenance.rs#ping_questionable",
         "Node {0} pings the nodes that it has not heard from for a quarter of an hour: {1}.",
         "Le nœud {0} envoie un ping aux nœuds dont il n'a rien reçu depuis un quart d'heure : {1}.";
     REMOVES_CONTACTS: Notable, Some(&ROUTING_TABLE), "systems/dht/src/table/bucket.rs#record_failure",
-        "Node {0} no longer sends these nodes to others, because they do not respond: {1}.",
+        "Node {0} no longer recommends these nodes to others, because they do not respond: {1}.",
         "Le nœud {0} n'indique plus ces nœuds aux autres, car ils ne répondent pas : {1}.";
     OFFERS_VALUE: Notable, Some(&STORED_ON_NEAREST), "systems/dht/src/node/maintenance.rs#offer_values",
-        "Node {1} is new, and near a value that node {0} stores. Node {0} asks whether it already has that value.",
+        "Node {1} is new, and near a value that node {0} stores. Node {0} asks whether node {1} already has that \
+         value.",
         "Le nœud {1} est nouveau, et proche d'une valeur que stocke le nœud {0}. Le nœud {0} lui demande s'il l'a \
          déjà.";
     COPIES_VALUE: Notable, Some(&STORED_ON_NEAREST), "systems/dht/src/node/maintenance.rs#hand_over",

@@ -13,9 +13,9 @@ macro_rules! rules {
 
 rules! {
     PRE_VOTE: "Raft thesis §9.6",
-        "A node starts an election only if a majority would vote for it, which it asks first (pre-vote). So a node \
+        "Before a node starts an election, it checks that a majority would vote for it (pre-vote). So a node \
          that cannot win does not disturb the leader.",
-        "Un nœud ne lance une élection que si une majorité voterait pour lui, ce qu'il demande d'abord (pré-vote). \
+        "Avant de lancer une élection, un nœud vérifie qu'une majorité voterait pour lui (pré-vote). \
          Ainsi, un nœud qui ne peut pas gagner ne dérange pas le leader.";
     LEADER_ACTIVE: "Raft thesis §4.2.3",
         "A node that has heard from its leader within the shortest election timeout grants no vote. So a node that has \
@@ -166,8 +166,8 @@ sentences! {
         "This is the bug: node {0} does not respond to node {1} as correct code would.",
         "C'est ici que le bug se voit : le nœud {0} ne répond pas au nœud {1} comme le ferait du code correct.";
     LOSES_ELECTION: Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote_reply",
-        "A majority does not vote for node {0}, so it becomes a follower again.",
-        "Une majorité ne vote pas pour le nœud {0} : il redevient suiveur.";
+        "A majority has rejected node {0}, so it becomes a follower again.",
+        "Une majorité a refusé sa voix au nœud {0} : il redevient suiveur.";
     STARTS_PRE_VOTE_AGAIN: Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#start_pre_vote",
         "Node {0} did not win the election of term {1} before its election timeout expired. It asks the others again \
          whether they would vote for it.",
@@ -235,7 +235,7 @@ sentences! {
         "L'entrée {1} est une nouvelle tentative : le nœud {0} a déjà appliqué la requête #{2}. Il ne change rien, et \
          renvoie la première réponse.";
     VOTES_AGAIN: TurningPoint, Some(&DAMAGED_LOG), "core/raft/src/node.rs#clear_uncertain_tail",
-        "Node {0} has every entry again that it may have acknowledged, so it can vote again.",
+        "Node {0} has recovered every entry that it may have acknowledged, so it can vote again.",
         "Le nœud {0} a retrouvé toutes les entrées qu'il avait pu acquitter : il peut de nouveau voter.";
 
     // Requests of clients.
@@ -350,7 +350,7 @@ sentences! {
         "The next disk write of node {0} will fail.",
         "La prochaine écriture du nœud {0} sur son disque échouera.";
     ACTION_DELAY_TIMER: TurningPoint, None, "",
-        "The timer of node {0} fires a second late, unless it is reset before.",
+        "The timer of node {0} fires a second late, unless it is reset first.",
         "Le minuteur du nœud {0} se déclenche avec une seconde de retard, sauf s'il est réinitialisé avant.";
     ACTION_DELAY_WRITES: TurningPoint, None, "",
         "The disk writes in progress on node {0} finish a second late.",
@@ -381,7 +381,7 @@ sentences! {
         "A client {1} and accepts a stale value, so node {0} responds at once: {2}.",
         "Un client {1} et accepte une valeur périmée. Le nœud {0} lui répond donc aussitôt : {2}.";
     OPERATOR_REPLACES_NODE: TurningPoint, Some(&DAMAGED_LOG), "",
-        "An operator replaces the lost node by a new one, node {0}.",
+        "An operator replaces the lost node with a new one, node {0}.",
         "Un opérateur remplace le nœud perdu par un nouveau, le nœud {0}.";
     OPERATOR_CHANGES_MEMBERS: Notable, None, "",
         "The operator sends the next membership change to node {0}: {1}.",

@@ -40,7 +40,7 @@ pub(super) static STORY: Story = Story {
             has_ended: have_both_ended,
             answer: confirmed,
             explanation: [
-                "Nodes 1 and 2 are no majority, so nobody on their side can confirm a write. This keeps the data \
+                "Nodes 1 and 2 are not a majority, so nobody on their side can confirm a write. This keeps the data \
                  consistent: there is never a second value that contradicts the first one. The price is that client 0 \
                  is not served, although two healthy nodes are in reach.",
                 "Les nœuds 1 et 2 ne sont pas une majorité : de leur côté, personne ne peut confirmer une écriture. \
@@ -70,12 +70,11 @@ pub(super) static STORY: Story = Story {
             has_ended: have_both_ended,
             answer: confirmed,
             explanation: [
-                "Each side finds two nodes. Where a node that should store the key cannot be reached, another one \
-                 keeps the value for it. This is called a hint. So both clients are served, but now the two sides have \
-                 different values.",
-                "Chaque côté trouve deux nœuds. Quand un nœud qui devrait stocker la clé est injoignable, un autre \
-                 garde la valeur pour lui. C'est ce qu'on appelle un « hint ». Les deux clients sont donc servis, mais \
-                 les deux côtés ont maintenant des valeurs différentes.",
+                "Each side finds two nodes. When a replica cannot be reached, a fallback node keeps the value for it. \
+                 This is called a hint. So both clients are served, but now the two sides have different values.",
+                "Chaque côté trouve deux nœuds. Quand un réplica est injoignable, un nœud de secours garde la valeur \
+                 pour lui. C'est ce qu'on appelle un « hint ». Les deux clients sont donc servis, mais les deux côtés \
+                 ont maintenant des valeurs différentes.",
             ],
         },
         Part {

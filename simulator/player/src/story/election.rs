@@ -18,7 +18,7 @@ pub(super) static STORY: Story = Story {
         Part {
             text: [
                 "Three nodes start as followers. Each waits for a leader until its election timeout expires, a random \
-                 time between 150 and 300 ms. The ring around a node shows what is left of it.",
+                 time between 150 and 300 ms. The ring around a node shows the time that is left.",
                 "Trois nœuds démarrent comme suiveurs. Chacun attend un leader jusqu'à l'expiration de son délai \
                  d'élection, tiré au hasard entre 150 et 300 ms. L'anneau autour d'un nœud montre ce qu'il en reste.",
             ],

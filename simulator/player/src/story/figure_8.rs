@@ -127,7 +127,7 @@ pub(super) static STORY: Story = Story {
             },
             explanation: [
                 "The entry belongs to an earlier term, and a leader counts replicas only for entries of its own term. \
-                 Once a majority has the first entry of its own term, the leader commits that one, and with it all \
+                 Once a majority has the first entry of its own term, the leader commits that entry, and with it all \
                  entries before it.",
                 "L'entrée date d'un mandat antérieur, et un leader ne compte les réplicas que pour les entrées de son \
                  propre mandat. Dès qu'une majorité a la première de celles-ci, il la valide, et avec elle toutes les \
@@ -165,7 +165,7 @@ pub(super) static STORY: Story = Story {
             answer: |run| usize::from(!running_holders(run).is_empty()),
             explanation: [
                 "The last entry of the restarted node has the latest term, so it wins the election. Its entry replaces \
-                 the old one. If the leader in (c) had committed that one, a committed write would now be lost.",
+                 the old one. If the leader in (c) had committed the old entry, a committed write would now be lost.",
                 "La dernière entrée du nœud redémarré a le mandat le plus récent : il gagne l'élection. Son entrée \
                  remplace l'ancienne. Si le leader de (c) avait validé celle-ci, une écriture validée serait \
                  maintenant perdue.",

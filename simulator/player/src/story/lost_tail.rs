@@ -37,7 +37,7 @@ pub(super) static STORY: Story = Story {
             ],
             choices: Choices::Texts(
                 &[
-                    ["Delete that end and continue as before", "Supprimer cette fin et continuer"],
+                    ["Delete the damaged part and carry on", "Supprimer cette fin et continuer"],
                     ["Refuse to start", "Refuser de démarrer"],
                     ["Follow a leader, but not vote", "Suivre un leader, mais ne pas voter"],
                 ],
@@ -101,7 +101,7 @@ pub(super) static STORY: Story = Story {
             explanation: [
                 "It needs a second vote, and the node with the damaged log does not vote. In another run, a committed \
                  write might have been only on that node and on the crashed leader. Its vote could then elect a leader \
-                 without this write. To lose no write, the cluster waits.",
+                 without this write. The cluster waits rather than risk losing a write.",
                 "Il lui faut une deuxième voix, et le nœud au journal endommagé ne vote pas. Dans une autre exécution, \
                  une écriture validée aurait pu se trouver seulement sur ce nœud et sur le leader en panne. Sa voix \
                  pourrait alors faire élire un leader sans cette écriture. Pour ne perdre aucune écriture, le cluster \
@@ -132,8 +132,8 @@ pub(super) static STORY: Story = Story {
             },
             answer: |run| usize::from(!run.nodes().any(|node| run.node(node).is_log_uncertain)),
             explanation: [
-                "The other two nodes elect a leader, which sends it the missing entries. Once the node has everything \
-                 on disk that it may ever have acknowledged, it votes again.",
+                "The other two nodes elect a leader, which sends the missing entries to the damaged node. Once the \
+                 node has everything on disk that it may ever have acknowledged, it votes again.",
                 "Les deux autres nœuds élisent un leader, qui lui envoie les entrées manquantes. Dès que le nœud a sur \
                  disque tout ce qu'il a pu acquitter, il vote de nouveau.",
             ],

@@ -19,7 +19,7 @@ const TWO_LEADERS: Texts = &[
     "les nœuds {0} et {1} sont tous les deux leaders du mandat {2}, alors qu'un mandat n'en a qu'un au plus",
 ];
 const TOO_FEW_VOTES: Texts = &[
-    "node {0} leads term {1}, but only {2} of {3} voters have a vote for it on their disks: that is no majority",
+    "node {0} leads term {1}, but only {2} of {3} voters have a vote for it on their disks: that is not a majority",
     "le nœud {0} est leader du mandat {1}, mais seuls {2} électeurs sur {3} ont une voix pour lui sur leur disque : \
      ce n'est pas une majorité",
 ];
@@ -28,13 +28,13 @@ const INCOMPLETE_LEADER: Texts = &[
     "le nœud {0} est leader du mandat {1}, mais il manque à son journal l'entrée {2}, validée pendant le mandat {3}",
 ];
 const TOO_FEW_COPIES: Texts = &[
-    "node {0} treats entry {1} as committed, but only {2} of {3} voters have it on their disks: that is no majority",
+    "node {0} treats entry {1} as committed, but only {2} of {3} voters have it on their disks: that is not a majority",
     "le nœud {0} considère l'entrée {1} comme validée, mais seuls {2} électeurs sur {3} l'ont sur leur disque : ce \
      n'est pas une majorité",
 ];
 const OTHER_ENTRY_APPLIED: Texts = &[
-    "node {0} applies entry {1}, but another node has applied entry {2} in this place",
-    "le nœud {0} applique l'entrée {1}, mais un autre nœud a appliqué l'entrée {2} à cette place",
+    "node {0} applies entry {1}, but another node has applied entry {2} at the same index",
+    "le nœud {0} applique l'entrée {1}, mais un autre nœud a appliqué l'entrée {2} au même index",
 ];
 const STALE_READ: Texts = &[
     "node {0} answers a read as of entry {1}, but entry {2} was already committed when the client asked: the answer \
@@ -43,15 +43,16 @@ const STALE_READ: Texts = &[
      client a posé sa question : la réponse peut être périmée",
 ];
 const LOG_MISMATCH: Texts = &[
-    "node {0} writes entry {1} after entry {2}, but in another log it follows entry {3}, or is a different one",
+    "node {0} writes entry {1} after entry {2}, but in another log that entry follows entry {3}, or has different \
+     contents",
     "le nœud {0} écrit l'entrée {1} après l'entrée {2}, mais dans un autre journal, elle suit l'entrée {3}, ou elle \
      est différente",
 ];
 const WRONG_RECOVERY: Texts = &[
-    "after its start, the log of node {0} ends at entry {1} and was never like this; before, it was stored up to \
-     entry {2}",
-    "après son démarrage, le journal du nœud {0} se termine à l'entrée {1} et n'a jamais été ainsi ; auparavant, il \
-     était enregistré jusqu'à l'entrée {2}",
+    "after a restart, the log of node {0} ends at entry {1} and matches no earlier state of that log; it had been \
+     stored up to entry {2}",
+    "après son démarrage, le journal du nœud {0} se termine à l'entrée {1} et ne correspond à aucun de ses états \
+     antérieurs ; auparavant, il était enregistré jusqu'à l'entrée {2}",
 ];
 const COMMITTED_AFTER_REFUSAL: Texts = &[
     "entry {0} is committed, but its client was told that the request had been refused",
@@ -66,7 +67,7 @@ const REFUSED_AFTER_EXECUTION: Texts = &[
     "une requête a été exécutée, mais son client a appris qu'elle avait été refusée",
 ];
 const EMPTY_VOTER: Texts = &[
-    "node {0} gives node {1} a vote, although its log is empty",
+    "node {0} makes node {1} a voter, although that node's log is empty",
     "le nœud {0} donne le droit de vote au nœud {1}, alors que le journal de celui-ci est vide",
 ];
 const TABLES_DIFFER: Texts = &[
@@ -78,8 +79,8 @@ const FAILED_WRITE_IGNORED: Texts = &[
     "le nœud {0} continue après une écriture qui a échoué, alors que personne ne sait ce qu'il y a sur son disque",
 ];
 const CANNOT_START: Texts = &[
-    "node {0} cannot start again, because its tables do not fit its log: {1}",
-    "le nœud {0} ne peut pas redémarrer, car ses tables ne vont pas avec son journal : {1}",
+    "node {0} cannot start again, because its tables do not match its log: {1}",
+    "le nœud {0} ne peut pas redémarrer, car ses tables ne correspondent pas à son journal : {1}",
 ];
 const APPLIER_STOPPED: Texts =
     &["node {0} cannot apply its log: {1}", "le nœud {0} ne peut pas appliquer son journal : {1}"];

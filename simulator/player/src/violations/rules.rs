@@ -17,7 +17,7 @@ pub(super) const fn stall(stall: Stall) -> Texts {
             "une majorité des nœuds fonctionne, mais n'élit pas de leader",
         ],
         Stall::LeaderReplaced => {
-            &["a leader without faults was replaced", "un leader en bon état a été remplacé"]
+            &["a healthy leader was replaced", "un leader en bon état a été remplacé"]
         }
         Stall::TransfersFail | Stall::NoSuccessor | Stall::OpenTransfer | Stall::TransferLost => {
             &["a leader cannot hand over its role", "un leader n'arrive pas à céder son rôle"]
@@ -78,7 +78,7 @@ pub(super) const fn queue_rule(rule: queue::Rule) -> Texts {
             "une tâche différée a été livrée trop tôt"],
         queue::Rule::DeliveredExpired => &["a task was delivered after its time to live",
             "une tâche a été livrée après sa durée de vie"],
-        queue::Rule::OutOfOrder => &["a task was ready while another was delivered that comes after it",
+        queue::Rule::OutOfOrder => &["a task was ready, but a task behind it was delivered first",
             "une tâche était prête, mais une autre, qui vient après elle, a été livrée"],
         queue::Rule::TookTooFew => &["a task was ready while a take got fewer tasks than it requested",
             "une tâche était prête, mais un worker en a reçu moins qu'il n'en demandait"],
@@ -100,7 +100,9 @@ pub(super) const fn queue_rule(rule: queue::Rule) -> Texts {
 /// A broken rule of the chat in French. The checker's English suits readers.
 pub(super) const fn chat_rule_in_french(rule: chat::Rule) -> &'static str {
     match rule {
-        chat::Rule::NeverPosted => "un message s'est affiché que personne n'avait essayé d'envoyer",
+        chat::Rule::NeverPosted => {
+            "un message s'est affiché alors que personne n'avait essayé de l'envoyer"
+        }
         chat::Rule::TwoNumbers => "un message a deux numéros",
         chat::Rule::DuplicateNumber => "deux messages ont le même numéro",
         chat::Rule::MissingMessage => "il manque un message dans une page",

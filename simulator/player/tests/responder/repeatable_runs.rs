@@ -150,10 +150,10 @@ fn the_steps_of_a_lookup_are_explained() {
 fn an_invalid_request_gets_an_error() {
     let mut responder = PlayResponder::default();
     for (fields, error) in [
-        ("{}", "there is no request ``"),
-        ("no json", "there is no request ``"),
+        ("{}", "unknown request ``"),
+        ("no json", "unknown request ``"),
         (r#"{"ask": "moment", "step": 0}"#, "no scenario is open"),
-        (r#"{"ask": "open", "scenario": "--nodes 3"}"#, "there is no --seed"),
+        (r#"{"ask": "open", "scenario": "--nodes 3"}"#, "--seed is missing"),
         (
             r#"{"ask": "code", "item": "core/raft/src/lib.rs#x"}"#,
             "`core/raft/src/lib.rs#x` is not shown here",
