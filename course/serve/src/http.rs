@@ -305,7 +305,7 @@ fn error_of(reply: &Value, language: Language) -> ApiError {
             (StatusCode::NOT_FOUND, "not_found", ["The key does not exist", "La clé n'existe pas"])
         }
         Some(21) => {
-            (StatusCode::CONFLICT, "exists", ["The key already exists", "La clé existe déjà"])
+            (StatusCode::CONFLICT, "exists", ["The key exists already", "La clé existe déjà"])
         }
         Some(22) => (
             StatusCode::CONFLICT,

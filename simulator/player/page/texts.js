@@ -77,7 +77,7 @@ const TEXTS = {
       heartbeats: "heartbeat", requests: "client request" },
     faults: { crashLeader: "Cut power to the leader", partition: "Partition the cluster",
       splitVote: "Cause a split vote", repairAll: "Repair everything" },
-    impossibleFaults: { crashLeader: "No node is the leader now.", partition: "A partition needs at least two nodes.",
+    impossibleFaults: { crashLeader: "No node leads at the moment.", partition: "A partition needs at least two nodes.",
       splitVote: "No split vote is possible now: it needs several nodes with working disks." },
     runHasEnded: "This run has ended. Go back, or press Play to watch it again.",
     clientWaits: "This client is waiting for a response, and cannot send another request yet. Let time pass, or use "

@@ -64,7 +64,8 @@ fn the_port_for_peers_serves_neither_pages_nor_other_clusters() {
     }
     for text in [hello("n2", ["n0", "n1"]), hello("n1", ["n1", "n2"])] {
         assert!(
-            exchange(connect(node.peer_port), &text).contains("This is n0 of the nodes n0, n1.")
+            exchange(connect(node.peer_port), &text)
+                .contains("This is n0, in a cluster of the nodes n0, n1.")
         );
     }
     assert_eq!(node.post("echo", &json!({})).body["got"]["body"]["type"], "echo");
