@@ -80,7 +80,7 @@ const TEXTS = {
     impossibleFaults: { crashLeader: "No node leads at the moment.", partition: "A partition needs at least two nodes.",
       splitVote: "No split vote is possible now: it needs several nodes with working disks." },
     runHasEnded: "This run has ended. Go back, or press Play to watch it again.",
-    clientWaits: "This client is waiting for a response, and cannot send another request yet. Let time pass, or use "
+    clientWaits: "This client still waits for a response, and cannot send another request yet. Let time pass, or use "
       + "another client.",
     process: "Process", disk: "Disk", allLinks: "All its links", linkTo: (node) => `Link to node ${node}`,
     singleLinks: "Links to single nodes",
