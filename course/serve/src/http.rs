@@ -32,8 +32,12 @@ use crate::{
 /// Responds to a request.
 pub(crate) async fn respond(
     router: Arc<Router>,
-    (head, body, client): (Parts, Bytes, Arc<ClientInfo>),
-    ([request_timeout, client_timeout], memory): ([Duration; 2], Arc<MemoryPool>),
+    head: Parts,
+    body: Bytes,
+    client: Arc<ClientInfo>,
+    request_timeout: Duration,
+    client_timeout: Duration,
+    memory: Arc<MemoryPool>,
 ) -> Result<ApiResponse, ApiError> {
     let path = head.uri.path();
     let language = router.language;
@@ -158,7 +162,7 @@ fn write_or_cas(fields: &Value, language: Language) -> Result<(Value, Value), Ap
         return Err(ApiError::bad_request(
             "bad_field",
             language.choose([
-                "Send `key`, `value`, and perhaps `expect`.",
+                "Send `key`, `value`, and optionally `expect`.",
                 "Envoyez `key`, `value`, et éventuellement `expect`.",
             ]),
         ));
@@ -176,8 +180,8 @@ fn decode(part: &str, language: Language) -> Result<String, ApiError> {
             "key_too_large",
             translate!(
                 language,
-                "A name may have {NAME_BYTES_MAX} bytes.",
-                "Un nom compte au plus {NAME_BYTES_MAX} octets."
+                "A name may be at most {NAME_BYTES_MAX} bytes long.",
+                "Un nom ne doit pas dépasser {NAME_BYTES_MAX} octets."
             ),
         )),
         Some(name) if !name.is_empty() => Ok(name.into_owned()),

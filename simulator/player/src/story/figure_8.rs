@@ -80,8 +80,10 @@ pub(super) static STORY: Story = Story {
             is_question_ready: immediately,
             has_ended: |run| {
                 let leaders = run.leaders();
-                let leader = leaders.first().filter(|_| run.elapsed_ms() > 1);
-                leader.is_some_and(|leader| run.has_entry(*leader, run.last_entry(*leader)))
+                run.elapsed_ms() > 1
+                    && leaders
+                        .first()
+                        .is_some_and(|leader| run.has_entry(*leader, run.last_entry(*leader)))
             },
             answer: |run| usize::from(run.leaders().is_empty()),
             explanation: [
@@ -125,7 +127,7 @@ pub(super) static STORY: Story = Story {
             },
             explanation: [
                 "The entry belongs to an earlier term, and a leader counts replicas only for entries of its own term. \
-                 Once a majority has the first entry of its own term, the leader commits that one, and with it all \
+                 Once a majority has the first entry of its own term, the leader commits that entry, and with it all \
                  entries before it.",
                 "L'entrée date d'un mandat antérieur, et un leader ne compte les réplicas que pour les entrées de son \
                  propre mandat. Dès qu'une majorité a la première de celles-ci, il la valide, et avec elle toutes les \
@@ -163,7 +165,7 @@ pub(super) static STORY: Story = Story {
             answer: |run| usize::from(!running_holders(run).is_empty()),
             explanation: [
                 "The last entry of the restarted node has the latest term, so it wins the election. Its entry replaces \
-                 the old one. If the leader in (c) had committed that one, a committed write would now be lost.",
+                 the old one. If the leader in (c) had committed the old entry, a committed write would now be lost.",
                 "La dernière entrée du nœud redémarré a le mandat le plus récent : il gagne l'élection. Son entrée \
                  remplace l'ancienne. Si le leader de (c) avait validé celle-ci, une écriture validée serait \
                  maintenant perdue.",
