@@ -5,7 +5,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 use bytes::Bytes;
 use event_loop::Socket;
 use kernel::FormatVersion;
-use store::{RedisVersion, commands::CommandSpec};
+use store::{RedisVersion, commands::CommandSpec, error_texts::NOT_DONE};
 use tokio::time::sleep;
 
 use super::{
@@ -84,7 +84,7 @@ impl Client {
             ))
         } else {
             Some(format!(
-                "ERR Not done: some nodes run an earlier version, which does not support '{}' with these arguments. \
+                "{NOT_DONE}: some nodes run an earlier version, which does not support '{}' with these arguments. \
                  Try again when all nodes run the new version.",
                 spec.name
             ))

@@ -10,6 +10,7 @@ use service::RetryBudget;
 use store::{
     Batch, CommandArgs, PIPELINE_REPLY_BYTES_MAX, ReadConditions, ReadResult, Reply, ReplyLimits,
     commands::{CommandSpec, lookup_command},
+    error_texts::NOT_DONE,
 };
 use tokio::time::{Instant, timeout_at};
 
@@ -342,11 +343,11 @@ pub(super) fn error_text(error: &RequestError) -> io::Result<String> {
         RequestError::Refused(Refusal::NotCaughtUp { .. }) => {
             "LOADING This node has not yet applied what you have seen. Try again, or ask another node.".to_owned()
         }
-        RequestError::Refused(refusal) => format!("ERR Not done: {refusal}"),
+        RequestError::Refused(refusal) => format!("{NOT_DONE}: {refusal}"),
         RequestError::Unknown => {
             return Err(io::Error::other("the outcome of the request is unknown"));
         }
-        error => format!("ERR Not done: {error}"),
+        error => format!("{NOT_DONE}: {error}"),
     };
     Ok(text)
 }

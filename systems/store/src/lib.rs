@@ -37,6 +37,7 @@ pub mod command;
 pub mod commands;
 mod context;
 mod dirty_nodes;
+pub mod error_texts;
 mod evict;
 pub mod export;
 mod field_expiry;

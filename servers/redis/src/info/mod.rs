@@ -6,7 +6,7 @@ mod sections;
 use std::{fmt::Write as _, io, time::Duration};
 
 use bytes::Bytes;
-use store::commands::CommandSpec;
+use store::{commands::CommandSpec, error_texts::NOT_SUPPORTED};
 
 use super::{
     client::{Client, NextStep},
@@ -103,7 +103,7 @@ impl Client {
     }
 
     fn refuse_unsupported(&mut self, name: &str) {
-        self.reply.error(format!("ERR '{name}' is not supported: {}", advice(name)).as_bytes());
+        self.reply.error(format!("ERR '{name}' {NOT_SUPPORTED}: {}", advice(name)).as_bytes());
     }
 
     /// `MEMORY` with subcommands about the node.

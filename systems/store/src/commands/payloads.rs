@@ -6,6 +6,7 @@ use crate::{
     context::{
         CommandContext, CommandResult, SYNTAX, integer, is, parse_integer, refuse, refuse_with,
     },
+    error_texts::PAYLOAD_TOO_LONG,
     payload::{self, PayloadError},
     pubsub::PubSubMessage,
     timers::add_ms,
@@ -20,7 +21,7 @@ pub(super) fn dump(context: &mut CommandContext<'_, '_>) -> CommandResult {
     match payload::encode(&context.keyspace.tables, &stored.value)? {
         Some(payload) => context.reply.bulk(&rdb::seal(payload)),
         None => {
-            return refuse("ERR The value is too long for a payload, which has at most 64 MiB.");
+            return refuse(PAYLOAD_TOO_LONG);
         }
     }
     Ok(())
