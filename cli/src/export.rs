@@ -14,7 +14,7 @@ use command::{
     stop_signals::StopSignals,
     table::{escape_line, print_json},
 };
-use import::{Connection, Server, SnapshotEnd};
+use import::{Connection, ErrorKind, Server, SnapshotEnd};
 use rdb::snapshot::{HEADER_BYTES, Header};
 use serde_json::json;
 
@@ -22,8 +22,9 @@ use crate::output_file::OutputFile;
 
 /// Export the Redis-compatible store as a file that Redis or Valkey loads.
 ///
-/// The file has all databases, expiry times and functions of one moment, with every write that was acknowledged before
-/// the export began. Clients continue meanwhile. If the store has users, the export needs the role root.
+/// The file is a consistent snapshot of all databases, expiry times and functions. It includes every write that was
+/// acknowledged before the export began. Clients can keep working during the export. If the store has users, the export
+/// needs the role root.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -35,15 +36,16 @@ pub(crate) struct ExportOptions {
     #[arg(long, value_name = "FILE")]
     rdb: PathBuf,
 
-    /// Write hash fields that expire as Valkey 9 does. Without such fields, Redis and Valkey load the same file.
+    /// Write expiring hash fields in Valkey 9's format. If there are no such fields, Redis and Valkey load the same
+    /// file.
     #[arg(long)]
     valkey: bool,
 
-    /// Print the result as JSON; on standard error if the file goes to standard output.
+    /// Print the result as JSON. If the file goes to standard output, the result goes to standard error.
     #[arg(long)]
     json: bool,
 
-    /// The nodes of the store, by their addresses for Redis clients.
+    /// The addresses at which the store's nodes accept Redis clients.
     #[arg(
         long,
         value_name = "HOST:PORT,...",
@@ -66,9 +68,10 @@ pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
         .map_err(|error| options.write_error(Exit::Usage, &error))?;
     if output.sink.is_terminal() {
         return Err(CommandError::usage(
-            "An RDB file is not written to a terminal. Name a file, or add a pipe.",
+            "An RDB file cannot be written to a terminal. Give a file name, or pipe the output to a program.",
         ));
     }
+
     let progress = Progress::new(options.json);
     let started = Instant::now();
     let stopped = async { Some(signals.as_mut()?.next().await) };
@@ -81,6 +84,7 @@ pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
     progress.clear();
     let (header, bytes) = received?;
     output.commit().map_err(|error| options.write_error(Exit::OutputError, &error))?;
+
     let file = options.rdb.display().to_string();
     let seconds = started.elapsed().as_secs_f64();
     let version = header.version;
@@ -120,6 +124,7 @@ impl ExportOptions {
             )
         };
         let broken = |error| incomplete(&client::describe_io_error(&error));
+
         progress.show("A node is preparing the export");
         let (mut connection, mut end) = self.request_from_any(nodes).await?;
         let mut start = Vec::new();
@@ -135,28 +140,32 @@ impl ExportOptions {
             checksum = rdb::crc64(checksum, &part);
             progress.show(&format!("{} MiB are written", bytes >> 20));
         }
+
         // The CRC of bytes that end with their CRC is 0.
-        let header = Header::parse(&start).filter(|_| checksum == 0);
-        Ok((header.ok_or_else(|| incomplete("its checksum is wrong"))?, bytes))
+        match Header::parse(&start) {
+            Some(header) if checksum == 0 => Ok((header, bytes)),
+            _ => Err(incomplete("its checksum is wrong")),
+        }
     }
 
-    /// Asks one node after the other, until one begins to send.
+    /// Tries each node in turn, until one starts sending a snapshot.
     async fn request_from_any(&self, nodes: &[Server]) -> CommandResult<(Connection, SnapshotEnd)> {
         let mut reasons = Vec::new();
         let mut exit = Exit::Unavailable;
-        let mut advice = "Give the addresses for Redis clients of a running store with --from, and --cacert for TLS.";
+        let mut advice =
+            "Give the Redis addresses of a running store with --from, and add --cacert for TLS.";
         for node in nodes {
-            let reason = match Connection::request_snapshot(node, self.valkey).await {
+            let (kind, reason) = match Connection::request_snapshot(node, self.valkey).await {
                 Ok(Ok(transfer)) => return Ok(transfer),
-                Ok(Err(text)) => text,
-                Err(error) => client::describe_io_error(&error),
+                Ok(Err(reply)) => (reply.kind, reply.text),
+                Err(error) => (ErrorKind::Other, client::describe_io_error(&error)),
             };
             reasons.push(format!("{}: {}.", node.address, reason.trim_end_matches('.')));
-            if ["NOAUTH", "WRONGPASS", "NOPERM"].iter().any(|code| reason.starts_with(code)) {
+            if kind == ErrorKind::AccessDenied {
                 exit = Exit::Refused;
-                advice = "Name a user with the role root with --user, and put the password into ARCHIPEL_PASSWORD.";
+                advice = "Use --user to log in with the role root, and put the password into ARCHIPEL_PASSWORD.";
                 break;
-            } else if reason.contains("is not supported") {
+            } else if kind == ErrorKind::Unsupported {
                 exit = Exit::Refused;
                 advice = "Upgrade the nodes first.";
             }

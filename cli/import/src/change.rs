@@ -1,4 +1,4 @@
-//! [`Change`]: one write for the store, and what is left of it where clients have written its keys.
+//! [`Change`]: one write command for the store, and the keys, databases and libraries that it affects.
 
 use bytes::Bytes;
 use resp::parse_number;
@@ -9,20 +9,29 @@ use store::{
 
 use crate::{ledger::Key, libraries, target::Args};
 
-/// Commands that add to a value, so that they undo no write of a client.
+/// Commands that only add to a value. Applying one never undoes a client's write.
 const ADDITIVE: [&str; 12] = [
     "decr", "decrby", "hincrby", "incr", "incrby", "lpush", "pfadd", "rpush", "sadd", "xack",
     "xadd", "zincrby",
 ];
 
-/// The first bytes of the payloads of streams.
+/// The RDB type codes of streams. The type code is the first byte of a `DUMP` payload.
 const STREAM_KINDS: [u8; 3] = [15, 19, 21];
 
-/// A command with its database.
+/// A write command, and the database in which it runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Change {
     pub(crate) database: u64,
     pub(crate) command: Args,
+}
+
+/// What remains of a change after the keys that clients have written are taken out.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Remainder {
+    /// The part of the change that is safe to send, if any.
+    pub(crate) change: Option<Change>,
+    /// True if the omitted part must be reported as not copied.
+    pub(crate) is_loss: bool,
 }
 
 impl Change {
@@ -43,7 +52,7 @@ impl Change {
         self.command.iter().map(Bytes::len).sum()
     }
 
-    /// The keys that it reads or writes.
+    /// The keys that the command reads or writes.
     pub(crate) fn keys(&self) -> Vec<Key> {
         let spec = lookup_command(&self.command[0]).filter(|spec| {
             spec.accepts_arg_count(self.command.len())
@@ -53,6 +62,8 @@ impl Change {
         let names = spec.map(|spec| spec.keys_in(&self.command)).unwrap_or_default();
         let mut keys: Vec<Key> =
             names.into_iter().map(|name| (self.database, name.clone())).collect();
+
+        // `MOVE` and `COPY ... DB` write their destination key in another database.
         if self.is(&["move"]) {
             keys.extend(self.database_at(2).map(|database| (database, self.command[1].clone())));
         } else if self.is(&["copy"])
@@ -64,31 +75,36 @@ impl Change {
         keys
     }
 
-    /// The databases of which it changes all keys.
+    /// The databases that the command flushes or swaps.
     pub(crate) fn whole_databases(&self) -> Vec<u64> {
-        match () {
-            () if self.is(&["flushall"]) => (0..u64::from(DATABASES)).collect(),
-            () if self.is(&["flushdb"]) => vec![self.database],
-            () if self.is(&["swapdb"]) && self.database_at(1) != self.database_at(2) => {
-                (1..=2).filter_map(|index| self.database_at(index)).collect()
-            }
-            () => Vec::new(),
+        if self.is(&["flushall"]) {
+            (0..u64::from(DATABASES)).collect()
+        } else if self.is(&["flushdb"]) {
+            vec![self.database]
+        } else if self.is(&["swapdb"]) && self.database_at(1) != self.database_at(2) {
+            (1..=2).filter_map(|index| self.database_at(index)).collect()
+        } else {
+            Vec::new()
         }
     }
 
-    /// The library that a `FUNCTION` command changes; `None` if it can change all.
+    /// The name of the library that a `FUNCTION` command changes, or `None` if the command can change every library.
     pub(crate) fn library(&self) -> Option<Bytes> {
         let last = self.command.last()?;
-        match () {
-            () if self.has_arg(1, "load") => Some(libraries::name(last)),
-            () if self.has_arg(1, "delete") => Some(last.clone()),
-            () => None,
+        if self.has_arg(1, "load") {
+            Some(libraries::name(last))
+        } else if self.has_arg(1, "delete") {
+            Some(last.clone())
+        } else {
+            None
         }
     }
 
-    /// True if one of its keys may be a stream afterwards.
+    /// True if one of the command's keys may hold a stream after the command has run.
     pub(crate) fn may_write_stream(&self) -> bool {
         let kind = self.command.get(3).and_then(|payload| payload.first());
+
+        // The names of all stream commands begin with X.
         self.command[0].first().is_some_and(|letter| letter.eq_ignore_ascii_case(&b'x'))
             || self.is(&["rename", "renamenx", "copy", "move"])
             || self.is(&["restore"]) && kind.is_some_and(|kind| STREAM_KINDS.contains(kind))
@@ -98,28 +114,33 @@ impl Change {
         self.is(&["del", "unlink"])
     }
 
-    /// The part that undoes no write of a client, and whether the rest is a loss. A deletion is none: it is how the
-    /// source says that its own copy has expired.
-    pub(crate) fn sparing(&self, is_by_client: impl Fn(&Key) -> bool) -> (Option<Self>, bool) {
+    /// Removes the parts of the change that would undo a client's write.
+    pub(crate) fn without_client_keys(&self, is_by_client: impl Fn(&Key) -> bool) -> Remainder {
         if self.is(&ADDITIVE) || !self.keys().iter().any(&is_by_client) {
-            return (Some(self.clone()), false);
+            return Remainder { change: Some(self.clone()), is_loss: false };
         }
-        let args_per_key = match () {
-            () if self.is_deletion() => 1,
-            () if self.is(&["mset", "msetnx"]) => 2,
-            () => return (None, true),
+
+        // Only commands that treat their keys independently can be split.
+        let args_per_key = if self.is_deletion() {
+            1
+        } else if self.is(&["mset", "msetnx"]) {
+            2
+        } else {
+            return Remainder { change: None, is_loss: true };
         };
         let parts = self.command[1..].chunks(args_per_key);
         let kept = parts.filter(|part| !is_by_client(&(self.database, part[0].clone())));
         let command: Args = self.command[..1].iter().chain(kept.flatten()).cloned().collect();
         let rest = (command.len() > 1).then_some(Self { database: self.database, command });
-        (rest, !self.is_deletion())
+
+        // An omitted deletion is not a loss, because the source also replicates the expiry of a key as a deletion.
+        Remainder { change: rest, is_loss: !self.is_deletion() }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Change;
+    use super::{Change, Remainder};
     use crate::target::args;
 
     fn change(line: &str) -> Change {
@@ -127,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_spares_the_keys_of_clients_in_any_database() {
+    fn keys_written_by_clients_are_removed_from_a_change_in_any_database() {
         for (sent, rest, is_loss) in [
             ("del a theirs b", Some("del a b"), false),
             ("unlink theirs", None, false),
@@ -139,8 +160,8 @@ mod tests {
             ("copy a moved", Some("copy a moved"), false),
         ] {
             let theirs = [(0, "theirs".into()), (2, "moved".into())];
-            let spared = change(sent).sparing(|key| theirs.contains(key));
-            assert_eq!(spared, (rest.map(change), is_loss), "{sent}");
+            let remainder = change(sent).without_client_keys(|key| theirs.contains(key));
+            assert_eq!(remainder, Remainder { change: rest.map(change), is_loss }, "{sent}");
         }
     }
 }

@@ -1,11 +1,12 @@
-//! Copies the changes that follow the snapshot.
+//! Applies the source's replication stream, which follows the snapshot, to the store.
 //!
-//! They arrive as commands: those of clients, made deterministic, so that a relative time has become a date, and a
-//! script has become the writes that it made. Each transaction on the target stores the position behind its last
-//! command.
+//! The stream contains the clients' commands in a deterministic form: Redis replaces relative times by absolute times,
+//! and a script by the writes that it made. Each transaction on the store also saves the replication position after its
+//! last command.
 //!
-//! A stale key is read from the source together with the source's offset. Its copy is written exactly at that offset,
-//! so it replaces the effect of all earlier changes, and the later ones apply to it.
+//! A stale key is one that must be copied again in full. It is read from the source together with the current
+//! replication offset, and written when the stream reaches exactly that offset. The copy thus supersedes all earlier
+//! changes, and later changes apply on top of it.
 
 use std::{
     cell::{Cell, RefCell},
@@ -34,28 +35,29 @@ use crate::{
     target::{Args, Target, args, select},
     translation::Translation,
     value::require_database,
-    writer::{WRITTEN_BY_CLIENT, Writer},
+    writer::{Loss, Writer},
 };
 
-/// How many bytes and commands a transaction has at most, unless the source has sent more as one transaction.
-const TRANSACTION_MAX: (usize, usize) = (1 << 20, 1000);
+/// The size limits of a transaction. A transaction of the source is never split, so it may exceed them.
+const TRANSACTION_BYTES_MAX: usize = 1 << 20;
+const TRANSACTION_CHANGES_MAX: usize = 1000;
 
 /// How many stale keys are read at once. They stay in memory until their offsets are reached.
 const STALE_KEYS_MAX: usize = 50;
 
-/// Copies changes, and says how far.
+/// Applies the replication stream to the store, and tracks the position that it has reached.
 pub(crate) struct ChangeCopy<'i> {
     pub(crate) feed: &'i Feed,
     pub(crate) report: &'i Report,
     pub(crate) stale: &'i StaleKeys,
     pub(crate) only_database: Option<u64>,
-    /// Behind the last change that was copied.
+    /// The position just after the last copied change.
     pub(crate) position: RefCell<Position>,
-    /// When the last change was copied that was no sign of life.
+    /// When the last write was copied. The source's pings do not count.
     pub(crate) last_change: &'i Cell<Instant>,
-    /// Wakes those who wait for a position.
+    /// Notified whenever the position advances.
     pub(crate) copied: Notify,
-    /// True if the source tells how many entries a consumer group has read.
+    /// True if the source replicates how many entries a consumer group has read.
     pub(crate) has_read_counters: bool,
     /// True if this import also copies the other shards of the source's cluster.
     pub(crate) has_other_shards: bool,
@@ -66,27 +68,36 @@ pub(crate) struct ChangeCopy<'i> {
 struct Transaction {
     changes: Vec<Change>,
     bytes: usize,
-    /// How many of them are the source's.
+    /// How many changes came from the replication stream.
     received: u64,
-    /// The stale keys that it replaces.
+    /// The stale keys that this transaction overwrites with fresh copies.
     replaced: Vec<Key>,
 }
 
-/// Copies of stale keys, each with the offset at which it was read.
-type Copies = VecDeque<(u64, Key, Change)>;
+/// A fresh copy of a stale key, waiting to be written.
+struct KeyCopy {
+    /// The source's replication offset at the moment when the key was read.
+    offset: u64,
+    key: Key,
+    change: Change,
+}
+
+type Copies = VecDeque<KeyCopy>;
 
 impl ChangeCopy<'_> {
     /// Copies changes until there is an error. Changes up to the offset `expired_before` may refer to keys that have
     /// expired on the store.
     pub(crate) async fn run(
         &self,
-        (source, writer): (&mut Target, &Mutex<Writer<'_>>),
+        source: &mut Target,
+        writer: &Mutex<Writer<'_>>,
         expired_before: u64,
     ) -> CommandResult<()> {
         let mut copies = Copies::new();
         let mut transaction = Transaction::default();
         let mut position = self.position.borrow().clone();
         let mut buffer = BytesMut::new();
+
         // The first transaction is empty, and only stores the position.
         loop {
             let losses = {
@@ -101,7 +112,10 @@ impl ChangeCopy<'_> {
                 losses,
                 self.position.borrow().offset < expired_before,
             );
-            transaction.replaced.iter().for_each(|key| self.stale.remove(key));
+            for key in &transaction.replaced {
+                self.stale.remove(key);
+            }
+
             self.report.numbers.borrow_mut().changes += transaction.received;
             if transaction.received > 0 {
                 self.last_change.set(Instant::now());
@@ -109,6 +123,7 @@ impl ChangeCopy<'_> {
             self.report.show("keys are copied", self.feed.waiting());
             self.position.replace(position.clone());
             self.copied.notify_waiters();
+
             while copies.is_empty() && !self.stale.is_empty() {
                 copies = self.read_stale_keys(source).await?;
             }
@@ -116,48 +131,54 @@ impl ChangeCopy<'_> {
         }
     }
 
-    /// Reports what was not copied. If the store has rejected a command, for example because it lacks an option, the
-    /// command's keys are copied again, and so are those that later changes have computed from them.
-    fn handle_losses(&self, changes: &[Change], losses: Vec<Option<String>>, is_catching_up: bool) {
+    /// Reports the changes that were not copied. If the store rejected a command, for example for an unsupported
+    /// option, the command's keys are marked as stale instead. So are the keys that later changes derived from them.
+    fn handle_losses(&self, changes: &[Change], losses: Vec<Option<Loss>>, is_catching_up: bool) {
         let mut wrong = BTreeSet::new();
         let has_expiring_fields = self.report.numbers.borrow().has_expiring_fields;
         for (change, loss) in changes.iter().zip(losses) {
-            match loss.as_deref() {
+            match loss {
                 // The field may have expired on the store during an interruption.
                 None if is_catching_up && change.is(&["hpexpireat", "hpersist"]) => {
                     wrong.extend(change.keys());
                 }
+
+                // The change succeeded, but it used a key whose value is wrong.
                 None if !wrong.is_empty()
                     && change.keys().iter().any(|key| wrong.contains(key)) =>
                 {
                     wrong.extend(change.keys());
                 }
                 None => {}
-                // This is how the source says that its own copy of a field has expired.
-                Some(WRITTEN_BY_CLIENT) if has_expiring_fields && change.is(&["hdel"]) => {}
-                Some(reason)
+                // The source replicates the expiry of a hash field as `HDEL`, so nothing is lost.
+                Some(Loss::WrittenByClient) if has_expiring_fields && change.is(&["hdel"]) => {}
+                Some(Loss::Rejected(reason))
                     if reason.starts_with("ERR")
                         && !change.is(&["restore"])
                         && !change.keys().is_empty() =>
                 {
                     wrong.extend(change.keys());
                 }
-                Some(reason) => self.skip(change, reason),
+                Some(loss) => self.skip(change, &loss.to_string()),
             }
         }
-        wrong.into_iter().for_each(|key| self.stale.add(key));
+        for key in wrong {
+            self.stale.add(key);
+        }
     }
 
-    /// Reads some stale keys, each in a transaction of its own: in a Redis Cluster, one cannot have several slots.
+    /// Reads the next stale keys from the source. Each key gets its own transaction, because a transaction in a Redis
+    /// Cluster cannot span hash slots.
     async fn read_stale_keys(&self, source: &mut Target) -> CommandResult<Copies> {
         let keys = self.stale.next(STALE_KEYS_MAX);
         let mut copies = Copies::new();
         let Some((_, first)) = keys.first() else {
             return Ok(copies);
         };
-        // An unknown command would make Redis 6 refuse the transaction.
+        // Redis 6 lacks `PEXPIRETIME`, and would abort a transaction that contains the command.
         let probe = source.call(vec!["pexpiretime".into(), first.clone()]).await?;
         let has_dates = probe.error().is_none();
+
         let mut commands = Vec::new();
         for (database, name) in &keys {
             let [payload, date, ttl] = stale::reads(name);
@@ -169,8 +190,10 @@ impl ChangeCopy<'_> {
             ]);
             commands.extend([args(&["info", "replication"]), args(&["exec"])]);
         }
+
         let replies = source.call_all(&commands).await?;
         for (key, replies) in keys.into_iter().zip(replies.as_chunks::<6>().0) {
+            // The last of each key's six commands is `EXEC`, whose reply contains the results.
             let copy = match &replies[5] {
                 Reply::List(items) if items.len() == 3 => {
                     let offset = SourceInfo::parse(&items[2].text()).offset;
@@ -185,7 +208,7 @@ impl ChangeCopy<'_> {
                     .to_owned()),
             };
             match copy {
-                Ok((offset, change)) => copies.push_back((offset, key, change)),
+                Ok((offset, change)) => copies.push_back(KeyCopy { offset, key, change }),
                 Err(reason) => {
                     self.report.skip(key.0, &key.1, reason);
                     self.stale.remove(&key);
@@ -206,7 +229,7 @@ impl ChangeCopy<'_> {
         }
     }
 
-    /// Collects the commands that have arrived, and waits for the first one.
+    /// Builds a transaction from the commands that have arrived. Waits if none has arrived yet.
     async fn next_transaction(
         &self,
         buffer: &mut BytesMut,
@@ -214,23 +237,24 @@ impl ChangeCopy<'_> {
         copies: &mut Copies,
     ) -> CommandResult<Transaction> {
         let mut transaction = Transaction::default();
+
+        // True between the source's `MULTI` and `EXEC`, where the transaction must not be split.
         let mut is_open = false;
         let mut has_read = false;
         loop {
-            let is_full = |it: &Transaction| {
-                it.bytes >= TRANSACTION_MAX.0 || it.changes.len() >= TRANSACTION_MAX.1
-            };
+            // Insert the copies of stale keys whose offsets the stream has reached.
             while !is_open
-                && !is_full(&transaction)
-                && copies.front().is_some_and(|(offset, ..)| *offset <= position.offset)
-                && let Some((_, key, change)) = copies.pop_front()
+                && !transaction.is_full()
+                && copies.front().is_some_and(|copy| copy.offset <= position.offset)
+                && let Some(KeyCopy { key, change, .. }) = copies.pop_front()
             {
                 transaction.push(change);
                 transaction.replaced.push(key);
             }
-            if !is_open && (is_full(&transaction) || !transaction.replaced.is_empty()) {
+            if !is_open && (transaction.is_full() || !transaction.replaced.is_empty()) {
                 return Ok(transaction);
             }
+
             match next_command(buffer).map_err(|error| malformed(&error))? {
                 Some((command, length)) => {
                     has_read = true;
@@ -249,7 +273,7 @@ impl ChangeCopy<'_> {
                         }
                     }
                 }
-                // What has arrived is copied, unless the source's transaction is not complete.
+                // Commit the commands read so far instead of waiting for more.
                 None if has_read && !is_open => {
                     if !self.feed.read_now(buffer)? {
                         return Ok(transaction);
@@ -263,13 +287,17 @@ impl ChangeCopy<'_> {
         }
     }
 
+    /// Translates a change and adds it to the transaction, or reports why it cannot be copied.
     fn add(&self, transaction: &mut Transaction, change: Change) {
         let Some(mut change) = self.restrict(change) else {
             return;
         };
+
+        // These commands ignore the selected database, which may not exist in the store.
         if change.is(&["flushall", "swapdb", "function"]) {
             change.database = 0;
         }
+
         match require_database(change.database).and_then(|()| change.translate(self.report)) {
             Ok(Translation::Send) => {}
             Ok(Translation::Drop) => return,
@@ -280,26 +308,33 @@ impl ChangeCopy<'_> {
             Err(reason) => return self.skip(&change, &reason),
         }
         if change.command.iter().any(|arg| arg.len() as u64 > VALUE_BYTES_MAX) {
-            let reason = format!("it has a value of more than {} MiB", VALUE_BYTES_MAX >> 20);
+            let reason = format!("it contains a value larger than {} MiB", VALUE_BYTES_MAX >> 20);
             return self.skip(&change, &reason);
         }
-        let reset = change.read_counter_reset().filter(|_| !self.has_read_counters);
+
+        let reset = if self.has_read_counters { None } else { change.read_counter_reset() };
         transaction.received += 1;
         transaction.push(change);
-        reset.into_iter().for_each(|reset| transaction.push(reset));
+        if let Some(reset) = reset {
+            transaction.push(reset);
+        }
     }
 
-    /// What a change means for the only database that is copied, if there is one.
+    /// If only one database is imported, reduces a change to its effect on that database.
     fn restrict(&self, change: Change) -> Option<Change> {
-        let Some(only) = self.only_database.filter(|_| !change.is(&["function"])) else {
+        let Some(only) = self.only_database else {
             return Some(change);
         };
+        // Functions belong to the whole server, not to a database.
+        if change.is(&["function"]) {
+            return Some(change);
+        }
         if change.is(&["flushall"]) {
             return Some(Change { database: only, command: args(&["flushdb"]) });
         }
         if change.is(&["swapdb"]) {
             if change.whole_databases().contains(&only) {
-                self.skip(&change, "it brings the keys of a database that is not copied");
+                self.skip(&change, "it swaps in a database that is not being imported");
             }
             return None;
         }
@@ -308,8 +343,10 @@ impl ChangeCopy<'_> {
         if outside.is_empty() {
             return (change.database == only).then_some(change);
         }
-        // `MOVE` or `COPY` from or to another database.
-        inside.into_iter().for_each(|key| self.stale.add(key));
+        // A `MOVE` or `COPY` across databases cannot be replayed, so the affected key is copied again.
+        for key in inside {
+            self.stale.add(key);
+        }
         None
     }
 
@@ -323,6 +360,10 @@ impl ChangeCopy<'_> {
 }
 
 impl Transaction {
+    const fn is_full(&self) -> bool {
+        self.bytes >= TRANSACTION_BYTES_MAX || self.changes.len() >= TRANSACTION_CHANGES_MAX
+    }
+
     fn push(&mut self, change: Change) {
         self.bytes += change.bytes();
         self.changes.push(change);
@@ -346,6 +387,7 @@ fn next_command(buffer: &mut BytesMut) -> io::Result<Option<(Args, u64)>> {
     Ok(Some((command, length as u64)))
 }
 
+/// Parses a RESP array of bulk strings. Returns `None` if the command is still incomplete.
 fn parse_command(rest: &mut &[u8]) -> io::Result<Option<Args>> {
     let number = |rest: &mut &[u8], kind: u8| -> io::Result<Option<usize>> {
         let Ok(line) = take_line(rest) else {
@@ -353,8 +395,9 @@ fn parse_command(rest: &mut &[u8]) -> io::Result<Option<Args>> {
         };
         let number = line.strip_prefix(&[kind]).map(parse_number).transpose()?;
         let number = number.and_then(|number| usize::try_from(number).ok());
-        number.map(Some).ok_or_else(|| io::Error::other("a change is no command"))
+        number.map(Some).ok_or_else(|| io::Error::other("a change is not a valid command"))
     };
+
     let Some(count) = number(rest, b'*')? else {
         return Ok(None);
     };
@@ -376,7 +419,7 @@ fn parse_command(rest: &mut &[u8]) -> io::Result<Option<Args>> {
 
 fn malformed(error: &io::Error) -> CommandError {
     let message =
-        format!("The changes of the source cannot be read: {error}. Start the import again.");
+        format!("The source's replication stream cannot be read: {error}. Start the import again.");
     CommandError::new(Exit::Refused, message)
 }
 
@@ -399,7 +442,7 @@ mod tests {
         bytes
     }
 
-    /// The next transaction, if what has arrived is complete.
+    /// Returns the next transaction, or `None` if its commands have not fully arrived.
     fn next(copy: &ChangeCopy<'_>, buffer: &mut BytesMut) -> Option<(Transaction, Position)> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         let mut position = copy.position.borrow().clone();
@@ -413,7 +456,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_of_the_source_stays_whole() {
+    fn a_source_transaction_is_never_split() {
         let feed = Feed::new(&std::env::temp_dir());
         let report = Report::new(true);
         let stale = StaleKeys::default();
@@ -433,6 +476,7 @@ mod tests {
         let whole = stream(&all);
         feed.push(&whole[..whole.len() - 1]).unwrap();
         assert!(next(&copy(None), &mut BytesMut::new()).is_none(), "the last byte is missing");
+
         feed.push(&whole).unwrap();
         let (transaction, position) = next(&copy(None), &mut BytesMut::new()).unwrap();
         let change = |(database, line): (u64, &str)| Change {
@@ -444,6 +488,7 @@ mod tests {
             [(2, "incr a"), (3, "incr b"), (0, "flushall")].map(change)
         );
         assert_eq!((position.offset, position.database), (whole.len() as u64, 3));
+
         feed.push(&whole).unwrap();
         let (transaction, _) = next(&copy(Some(2)), &mut BytesMut::new()).unwrap();
         assert_eq!(transaction.changes, [(2, "incr a"), (2, "flushdb")].map(change));

@@ -1,9 +1,9 @@
-//! Compares all keys of the source with those of the target, by their decoded payloads and their dates of expiry, and
-//! the libraries of functions.
+//! Verifies an import by comparing the source with the store: the decoded value and expiry time of every key, and the
+//! function libraries.
 //!
-//! Clients may still write. A key that differs is compared again a few times, since its change may be on its way. What
-//! clients have written on the store is no difference. A stream that differs is copied again: Redis does not tell all
-//! changes of its consumer groups.
+//! Clients may still be writing, so a key that differs is compared again a few times in case its change is in flight.
+//! Keys that clients have written on the store do not count as differences. A stream whose consumer groups lag behind
+//! is copied again, because Redis does not replicate every change to them.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -25,13 +25,13 @@ use crate::{
     writer::{Writer, is_bookmark},
 };
 
-/// How often a key that differs is compared again, and after which pause.
+/// How many times a differing key is compared again, and the pause before each round.
 const ROUNDS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(500);
 
 type Differences = BTreeMap<Bytes, Difference>;
 
-/// Compares both sides.
+/// Compares the source with the store.
 pub(crate) struct Comparison<'i, 'w> {
     pub(crate) source: Target,
     pub(crate) target: Target,
@@ -46,16 +46,20 @@ pub(crate) struct Comparison<'i, 'w> {
 }
 
 impl Comparison<'_, '_> {
-    /// Compares everything, and adds what differs to the report. The source has keys in `databases`.
+    /// Compares all keys and libraries, and reports the differences. `databases` lists the source's non-empty
+    /// databases.
     pub(crate) async fn run(&mut self, databases: &[u64]) -> CommandResult<()> {
         let mut compared = 0;
         for database in 0..u64::from(DATABASES) {
             if self.only_database.is_some_and(|only| only != database) {
                 continue;
             }
+
             let mut different = Differences::new();
             if databases.contains(&database) {
                 compared += self.compare_all(database, false, &mut different).await?;
+
+                // When only one shard is imported, extra keys in the store may belong to other shards.
                 if !self.is_one_shard {
                     self.compare_all(database, true, &mut different).await?;
                 }
@@ -63,6 +67,7 @@ impl Comparison<'_, '_> {
             } else if !self.is_one_shard {
                 self.add_all(database, &mut different).await?;
             }
+
             let different = self.without_client_writes(database, different, true).await?;
             let mut numbers = self.report.numbers.borrow_mut();
             for (name, difference) in different {
@@ -72,18 +77,19 @@ impl Comparison<'_, '_> {
                         numbers.different.add(database, &name, "its consumer groups differ");
                     }
                     Difference::Expiry => {
-                        numbers.different.add(database, &name, "it expires at another time");
+                        numbers.different.add(database, &name, "it expires at a different time");
                     }
                     Difference::Other(reason) => numbers.different.add(database, &name, reason),
                 }
             }
         }
+
         self.compare_libraries().await?;
         *self.report.numbers.borrow_mut().compared.get_or_insert(0) += compared;
         Ok(())
     }
 
-    /// Compares keys that differ a few more times. Returns those that still do.
+    /// Compares the differing keys a few more times, and returns the keys that still differ.
     async fn compare_again(
         &mut self,
         database: u64,
@@ -94,10 +100,14 @@ impl Comparison<'_, '_> {
             if different.is_empty() {
                 break;
             }
+
+            // A fresh copy of the key repairs these two kinds of difference.
             let behind = different.iter().filter(|(_, difference)| {
                 matches!(difference, Difference::GroupsBehind | Difference::Expiry)
             });
-            behind.for_each(|(name, _)| self.stale.add((database, name.clone())));
+            for (name, _) in behind {
+                self.stale.add((database, name.clone()));
+            }
             sleep(PAUSE).await;
             self.stale.wait_until_copied().await;
             let names: Vec<Bytes> = std::mem::take(&mut different).into_keys().collect();
@@ -139,14 +149,15 @@ impl Comparison<'_, '_> {
                 return Ok(());
             }
         };
+
         let changed = in_source.symmetric_difference(&in_store);
-        for (name, code) in
-            changed.map(|code| (libraries::name(code), code)).collect::<BTreeMap<_, _>>()
-        {
+        let changed: BTreeMap<_, _> = changed.map(|code| (libraries::name(code), code)).collect();
+        for (name, code) in changed {
             let find = |all: &libraries::Libraries| {
                 all.iter().find(|code| libraries::name(code) == name).cloned()
             };
             let reason = match (find(&in_source), find(&in_store)) {
+                // The library may come from another shard.
                 (None, _) if self.shard.is_some() => continue,
                 (_, stored) if stored != find(&writer.libraries) => {
                     numbers.written_by_clients += 1;
@@ -162,7 +173,8 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    /// Compares the keys of the source, or finds those that only the target has. Returns how many there are.
+    /// Compares every key of the source or, with `from_target`, looks for keys that exist only in the store. Returns
+    /// the number of keys scanned.
     async fn compare_all(
         &mut self,
         database: u64,
@@ -183,7 +195,7 @@ impl Comparison<'_, '_> {
         }
     }
 
-    /// Adds all keys of a database that is empty in the source.
+    /// Records every key in a database of the store as a difference, because the source's database is empty.
     async fn add_all(&mut self, database: u64, different: &mut Differences) -> CommandResult<()> {
         let mut cursor = "0".to_owned();
         loop {
@@ -211,7 +223,7 @@ impl Comparison<'_, '_> {
         Ok((next, names))
     }
 
-    /// The keys that differ, each with the difference. With `only_missing`, only keys that the source does not have.
+    /// Compares the named keys. With `only_missing`, checks only whether they exist in the source.
     async fn differences(
         &mut self,
         database: u64,
@@ -229,13 +241,14 @@ impl Comparison<'_, '_> {
                 .map(|(name, _)| (name, Difference::Other(ONLY_IN_TARGET.to_owned())))
                 .collect());
         }
+
         let now_ms = host_io::wall_ms();
         let mut different = Differences::new();
-        let source = contents(&mut self.source, (database, &names), &[], now_ms).await?;
-        let target = contents(&mut self.target, (database, &names), &source, now_ms).await?;
+        let source = contents(&mut self.source, database, &names, &[], now_ms).await?;
+        let target = contents(&mut self.target, database, &names, &source, now_ms).await?;
         for (name, (source, target)) in names.into_iter().zip(source.into_iter().zip(target)) {
             let found = match target {
-                Content::Unknown(reason, expiry) if reason.contains("too long for a payload") => {
+                Content::TooLarge(expiry) => {
                     LargeValue { store: &mut self.target, database, name: &name, expiry }
                         .compare(&source)
                         .await?

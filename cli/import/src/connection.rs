@@ -13,23 +13,23 @@ use client::Stream;
 use resp::Reply;
 use tokio::time::timeout;
 
-use crate::server::Server;
+use crate::{error_reply::ErrorReply, server::Server};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest time without a byte of a reply.
+/// How long a server may stay silent while a reply is expected.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
-/// Redis announces the end of a snapshot of unknown length by a mark of this length.
+/// The length of the EOF marker that ends a snapshot whose size Redis did not announce.
 pub(crate) const MARK_BYTES: usize = 40;
 
-/// Where a snapshot that is arriving ends.
+/// How the end of an incoming snapshot is recognized.
 pub enum SnapshotEnd {
-    /// At this text.
+    /// The snapshot ends with this marker.
     Mark(String),
-    /// After this many more bytes.
+    /// The snapshot ends after this many more bytes.
     AfterBytes(usize),
 }
 
-/// A connection to a server, logged in.
+/// An authenticated connection to a server.
 #[derive(Debug)]
 pub struct Connection(resp::Connection<Stream>);
 
@@ -48,7 +48,7 @@ impl DerefMut for Connection {
 }
 
 impl Connection {
-    /// Connects and logs in. The inner error is what the server says about the login.
+    /// Connects and logs in. The inner error is the server's reply to a rejected login.
     pub(crate) async fn open(server: &Server) -> io::Result<Result<Self, String>> {
         let connecting = server.entry.connect(&server.address, None);
         let stream = timeout(CONNECT_TIMEOUT, connecting).await;
@@ -56,6 +56,8 @@ impl Connection {
         let mut connection = Self(resp::Connection::new(stream, Some(REPLY_TIMEOUT)));
         if let Some((user, password)) = &server.login {
             let mut args = vec!["auth", user, password];
+
+            // With a single argument, `AUTH` logs in as the default user.
             if user.is_empty() {
                 args.remove(1);
             }
@@ -66,28 +68,32 @@ impl Connection {
         Ok(Ok(connection))
     }
 
-    /// Requests an RDB file without the changes after it. The inner error is the server's refusal.
+    /// Requests an RDB file without the replication stream that normally follows. The inner error is the server's
+    /// refusal.
     pub async fn request_snapshot(
         server: &Server,
         is_for_valkey: bool,
-    ) -> io::Result<Result<(Self, SnapshotEnd), String>> {
+    ) -> io::Result<Result<(Self, SnapshotEnd), ErrorReply>> {
         let mut connection = match Self::open(server).await? {
             Ok(connection) => connection,
-            Err(text) => return Ok(Err(text)),
+            Err(text) => return Ok(Err(ErrorReply::parse(text))),
         };
+
         let mut replconf = vec!["replconf", "capa", "eof", "rdb-only", "1"];
         if is_for_valkey {
             replconf.extend(["version", "9.0.0"]);
         }
         if let Some(text) = connection.call(&replconf).await?.error() {
-            return Ok(Err(text.to_owned()));
+            return Ok(Err(ErrorReply::parse(text.to_owned())));
         }
+
         connection.add(&["sync"]);
         connection.send().await?;
-        Ok(connection.begin_snapshot().await?.map(|end| (connection, end)))
+        let end = connection.begin_snapshot().await?.map_err(ErrorReply::parse);
+        Ok(end.map(|end| (connection, end)))
     }
 
-    /// Reads the line in front of a snapshot. The inner error is the server's refusal.
+    /// Reads the line that announces a snapshot's length or EOF marker. The inner error is the server's refusal.
     pub(crate) async fn begin_snapshot(&mut self) -> io::Result<Result<SnapshotEnd, String>> {
         let line = self.line().await?;
         let end = match line.strip_prefix("$EOF:") {
@@ -110,11 +116,12 @@ impl Connection {
                     *missing -= length;
                     length
                 }
-                // After the mark the server waits for an acknowledgement, so the mark is the last that arrives.
+                // Nothing follows the marker, because the server then waits for an acknowledgement.
                 SnapshotEnd::Mark(mark) if self.received == mark.as_bytes() => {
                     self.received.clear();
                     return Ok(None);
                 }
+                // Hold back the last bytes, which may be the marker.
                 SnapshotEnd::Mark(_) => self.received.len().saturating_sub(MARK_BYTES),
             };
             if length > 0 {
@@ -125,7 +132,7 @@ impl Connection {
     }
 }
 
-/// A key for messages: as text, with bytes that are no text escaped, and cut if it is long.
+/// Formats a key for a message. Invalid UTF-8 is escaped, and a long key is truncated.
 pub(crate) fn shown(name: &[u8]) -> String {
     const LENGTH_MAX: usize = 100;
     let mut text = match str::from_utf8(name) {
@@ -144,7 +151,7 @@ mod tests {
     use super::shown;
 
     #[test]
-    fn long_names_are_cut_in_messages() {
+    fn key_names_are_escaped_and_truncated_in_messages() {
         assert_eq!(shown(b"a\xff"), "a\\xff");
         assert_eq!(shown("é".repeat(101).as_bytes()), "é".repeat(100) + "... (202 bytes)");
     }

@@ -1,16 +1,18 @@
-//! [`Content`]: what one side has under a key, in a form that is the same for all versions, and how two of them differ.
+//! [`Content`]: the value and expiry of a key, normalized so that different servers and versions can be compared.
 
 use bytes::Bytes;
 use command::exit::CommandResult;
 use rdb::{Group, HashField, Stream, StreamId, Value};
 use resp::Reply;
+use store::error_texts::PAYLOAD_TOO_LONG;
 
 use crate::{
+    error_reply::ErrorKind,
     target::{Target, select},
     value::{SourceValue, command},
 };
 
-/// By how much two times to live may differ, if the source does not tell the date.
+/// How far two TTLs may differ and still count as equal. Used if the source cannot report absolute expiry times.
 const TTL_TOLERANCE_MS: u64 = 10_000;
 
 /// The length of the header of a HyperLogLog.
@@ -19,32 +21,34 @@ const SKETCH_HEADER_BYTES: usize = 16;
 pub(crate) const ONLY_IN_TARGET: &str = "only the Redis-compatible store has it";
 pub(crate) const ONLY_IN_SOURCE: &str = "only the source has it";
 
-/// What a key has: its decoded value, and when it expires.
+/// The decoded value of a key, and its expiry time.
 #[derive(Debug)]
 pub(crate) enum Content {
     Nothing,
     Value(Value, Expiry),
     /// A stream of Redis 6, which does not count the entries that were added, deleted and read.
     UncountedStream(Stream, Expiry),
-    /// It is too large for a payload, or of a module.
-    Unknown(String, Expiry),
+    /// The value is too large for the store's `DUMP`, so it must be read in pages.
+    TooLarge(Expiry),
+    /// The value cannot be read or decoded for this reason, for example because it belongs to a module.
+    Unknown(String),
 }
 
-/// When a key expires, in milliseconds; -1 for never. Redis 6 tells no date.
+/// When a key expires, in milliseconds, or -1 if it never does. Redis 6 reports only the TTL.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Expiry {
     date: Option<i64>,
     ttl: Option<i64>,
 }
 
-/// How a key differs.
+/// How a key differs between the source and the store.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Difference {
-    /// The consumer groups of a stream have gone on in the source.
+    /// A stream's consumer groups have advanced further in the source than in the store.
     GroupsBehind,
-    /// They have gone on in the store, so its clients use them.
+    /// A stream's consumer groups have advanced further in the store, so the store's clients are using them.
     GroupsAhead,
-    /// Only the time of expiry. Redis 6 sends times to live, which end later by the delay of the import.
+    /// Only the expiry time differs. Redis 6 replicates relative TTLs, so replication lag postpones the expiry.
     Expiry,
     Other(String),
 }
@@ -54,7 +58,10 @@ pub(crate) fn difference(source: &Content, target: &Content) -> Option<Differenc
         (Content::Nothing, Content::Nothing) => return None,
         (Content::Nothing, _) => ONLY_IN_TARGET,
         (_, Content::Nothing) => ONLY_IN_SOURCE,
-        (Content::Unknown(reason, _), _) | (_, Content::Unknown(reason, _)) => {
+        (Content::TooLarge(_), _) | (_, Content::TooLarge(_)) => {
+            return Some(Difference::Other(format!("it cannot be compared: {PAYLOAD_TOO_LONG}")));
+        }
+        (Content::Unknown(reason), _) | (_, Content::Unknown(reason)) => {
             return Some(Difference::Other(format!("it cannot be compared: {reason}")));
         }
         (Content::Value(one, expiry), Content::Value(other, other_expiry)) if one == other => {
@@ -87,7 +94,7 @@ fn without_counters(stream: &Stream, expiry: Expiry) -> Content {
     Content::Value(Value::Stream(stream), expiry)
 }
 
-/// True if something was read, claimed or acknowledged in a stream that was not in the other one.
+/// True if an entry was added, read, claimed or acknowledged in `stream` but not in `other`.
 fn is_ahead(stream: &Stream, other: &Stream) -> bool {
     // Unlike Redis 6, the store forgets a pending entry that is claimed after its message was deleted.
     let exists = |id| stream.entries.binary_search_by_key(&id, |entry| entry.id).is_ok();
@@ -99,6 +106,7 @@ fn is_ahead(stream: &Stream, other: &Stream) -> bool {
             other.pending.iter().filter(|entry| entry.id <= group.last_id && exists(entry.id));
         group.last_id > other.last_id
             || delivered.any(|entry| {
+                // An entry that is no longer pending was acknowledged. An entry with a later delivery time was claimed.
                 let found = group.pending.binary_search_by_key(&entry.id, |own| own.id);
                 found
                     .ok()
@@ -120,11 +128,12 @@ impl Expiry {
     }
 }
 
-/// Reads some keys. `expected` has their contents on the other side, if these are known: a string is then read with
-/// `GET`, because the store executes each `DUMP` by itself, and short reads together.
+/// Reads the named keys from one server. `expected` holds their contents on the other server, if known. Expected
+/// strings are read with `GET`, which is faster: the store batches short reads, but runs each `DUMP` separately.
 pub(crate) async fn contents(
     side: &mut Target,
-    (database, names): (u64, &[Bytes]),
+    database: u64,
+    names: &[Bytes],
     expected: &[Content],
     now_ms: u64,
 ) -> CommandResult<Vec<Content>> {
@@ -136,6 +145,7 @@ pub(crate) async fn contents(
     commands.extend(
         names.iter().flat_map(|name| ["pexpiretime", "pttl"].map(|verb| command(verb, name, []))),
     );
+
     let replies = side.call_all(&commands).await?;
     let (values, times) = replies[1..].split_at(names.len());
     let replies = values.iter().zip(times.as_chunks().0).enumerate();
@@ -149,13 +159,17 @@ fn content(value: &Reply, is_string: bool, [date, ttl]: &[Reply; 2], now_ms: u64
     let expires = Expiry { date: number(date), ttl: number(ttl) };
     let value = match value {
         Reply::Bytes(text) if is_string => {
-            return Content::Value(in_order(Value::String(text.clone())), expires);
+            return Content::Value(normalize(Value::String(text.clone())), expires);
         }
         Reply::Nothing => return Content::Nothing,
+        Reply::Error(text) if ErrorKind::of(text) == ErrorKind::PayloadTooLong => {
+            return Content::TooLarge(expires);
+        }
         Reply::Bytes(payload) => SourceValue::of_payload(payload),
         other => Err(other.error().unwrap_or("an unexpected reply").to_owned()),
     };
-    match value.map(|value| (value.lacks_counters(), in_order(value.value))) {
+
+    match value.map(|value| (value.lacks_counters(), normalize(value.value))) {
         Ok((true, Value::Stream(stream))) => Content::UncountedStream(stream, expires),
         // The two sides remove expired fields at different moments.
         Ok((_, Value::Hash(mut fields))) => {
@@ -167,13 +181,13 @@ fn content(value: &Reply, is_string: bool, [date, ttl]: &[Reply; 2], now_ms: u64
             }
         }
         Ok((_, value)) => Content::Value(value, expires),
-        Err(reason) => Content::Unknown(reason, expires),
+        Err(reason) => Content::Unknown(reason),
     }
 }
 
-/// Sorts what has no order of its own, and removes what changes with each read: when a consumer was seen, and the
-/// cached count of a HyperLogLog.
-fn in_order(value: Value) -> Value {
+/// Normalizes a value for comparison. Sorts unordered collections, and clears the state that reads modify: the
+/// timestamps of stream consumers, and the cached count of a HyperLogLog.
+fn normalize(value: Value) -> Value {
     match value {
         Value::String(text) if text.len() >= SKETCH_HEADER_BYTES && text.starts_with(b"HYLL") => {
             // The cached count of a HyperLogLog is in the second half of its header.
@@ -199,23 +213,7 @@ fn in_order(value: Value) -> Value {
             stream.has_idempotent_producers = false;
             stream.groups.sort_unstable_by(|one, other| one.name.cmp(&other.name));
             for group in &mut stream.groups {
-                let names: Vec<Bytes> =
-                    group.consumers.iter().map(|consumer| consumer.name.clone()).collect();
-                // The store keeps the consumer that stands for `XNACK` when its entries are claimed.
-                let has_released =
-                    group.pending.iter().any(|entry| names[entry.consumer].is_empty());
-                group.consumers.retain(|consumer| has_released || !consumer.name.is_empty());
-                group.consumers.sort_unstable_by(|one, other| one.name.cmp(&other.name));
-                for consumer in &mut group.consumers {
-                    consumer.seen_ms = 0;
-                    consumer.active_ms = None;
-                }
-                for entry in &mut group.pending {
-                    let name = &names[entry.consumer];
-                    let position =
-                        group.consumers.iter().position(|consumer| consumer.name == *name);
-                    entry.consumer = position.expect("consumers with pending entries are kept");
-                }
+                normalize_group(group);
             }
             Value::Stream(stream)
         }
@@ -223,19 +221,40 @@ fn in_order(value: Value) -> Value {
     }
 }
 
+fn normalize_group(group: &mut Group) {
+    let names: Vec<Bytes> = group.consumers.iter().map(|consumer| consumer.name.clone()).collect();
+
+    // Entries released by `XNACK` belong to a consumer with an empty name. The store keeps that consumer even after
+    // all its entries have been claimed.
+    let has_released = group.pending.iter().any(|entry| names[entry.consumer].is_empty());
+    group.consumers.retain(|consumer| has_released || !consumer.name.is_empty());
+    group.consumers.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+    for consumer in &mut group.consumers {
+        consumer.seen_ms = 0;
+        consumer.active_ms = None;
+    }
+
+    // Pending entries refer to consumers by index, and sorting has changed the indexes.
+    for entry in &mut group.pending {
+        let name = &names[entry.consumer];
+        let position = group.consumers.iter().position(|consumer| consumer.name == *name);
+        entry.consumer = position.expect("consumers with pending entries are kept");
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use rdb::{Group, Pending, Stream, Value};
 
-    use super::{Content, Difference, Expiry, ONLY_IN_TARGET, difference, in_order};
+    use super::{Content, Difference, Expiry, ONLY_IN_TARGET, difference, normalize};
 
     fn set(members: [&'static str; 2], date: Option<i64>, ttl: i64) -> Content {
-        let value = in_order(Value::Set(members.map(Into::into).to_vec()));
+        let value = normalize(Value::Set(members.map(Into::into).to_vec()));
         Content::Value(value, Expiry { date, ttl: Some(ttl) })
     }
 
     #[test]
-    fn the_order_of_a_set_is_no_difference() {
+    fn sets_are_compared_regardless_of_member_order() {
         let set = |members| set(members, Some(-1), -1);
         let other = |text: &str| Some(Difference::Other(text.into()));
         assert_eq!(difference(&set(["a", "b"]), &set(["b", "a"])), None);
@@ -244,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_without_dates_is_compared_by_times_to_live() {
+    fn ttls_are_compared_if_the_source_reports_no_absolute_expiry_time() {
         for (ttl, stored, is_equal) in
             [(-1, -1, true), (60_000, 59_900, true), (5, -1, false), (60_000, 9, false)]
         {
@@ -254,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_of_redis_6_has_no_counters_and_keeps_deleted_entries_pending() {
+    fn a_redis_6_stream_is_compared_by_its_pending_entries_but_not_its_counters() {
         let stream = |entries_added, pending| Stream {
             entries_added,
             groups: vec![Group { pending, ..Group::default() }],
@@ -270,7 +289,7 @@ mod tests {
 
     #[test]
     fn values_that_cannot_be_read_are_not_equal() {
-        let unknown = || Content::Unknown("refused".to_owned(), Expiry::default());
+        let unknown = || Content::Unknown("refused".to_owned());
         assert!(difference(&unknown(), &unknown()).is_some());
     }
 }

@@ -1,7 +1,7 @@
-//! [`Feed`]: what has arrived from the source and waits to be copied.
+//! [`Feed`]: an on-disk buffer for data that has arrived from the source but is not yet copied.
 //!
-//! The source must never wait for the target: it would keep all changes in memory, and disconnect at its limit
-//! (`client-output-buffer-limit replica`). So everything is written to temporary files at once, and read from there.
+//! A slow store must never hold up the source, which would buffer all changes in memory and disconnect on reaching
+//! `client-output-buffer-limit replica`. So incoming data is written to temporary files immediately.
 
 use std::{
     cell::RefCell,
@@ -17,7 +17,7 @@ use bytes::BytesMut;
 use command::exit::{CommandError, CommandResult};
 use tokio::sync::Notify;
 
-/// The size of a file. Each is removed as soon as it is read.
+/// The maximum size of one buffer file. A file is deleted as soon as it has been read.
 const FILE_BYTES: u64 = 64 << 20;
 
 /// How many bytes are read from a file at once.
@@ -33,11 +33,11 @@ pub(crate) struct Feed {
 
 #[derive(Debug, Default)]
 struct Files {
-    /// Each with its length.
+    /// The buffer files with their lengths, oldest first.
     files: VecDeque<(File, u64)>,
     /// How much of the first file was read.
     start: u64,
-    /// How many bytes wait.
+    /// The number of unread bytes.
     waiting: u64,
 }
 
@@ -46,7 +46,7 @@ impl Feed {
         Self { folder: folder.to_owned(), files: RefCell::default(), changed: Notify::new() }
     }
 
-    /// A feed with the content of a file, to which nothing is pushed.
+    /// Creates a read-only feed from an existing file.
     pub(crate) fn of_file(file: File) -> io::Result<Self> {
         let feed = Self::new(Path::new(""));
         let length = file.metadata()?.len();
@@ -54,18 +54,18 @@ impl Feed {
         Ok(feed)
     }
 
-    /// How many bytes wait.
+    /// The number of unread bytes.
     pub(crate) fn waiting(&self) -> u64 {
         self.files.borrow().waiting
     }
 
-    /// Adds bytes.
+    /// Appends bytes and wakes the reader.
     pub(crate) fn push(&self, bytes: &[u8]) -> CommandResult<()> {
         let mut files = self.files.borrow_mut();
         let result = files.push(&self.folder, bytes);
         result.map_err(|error| {
             let message = format!(
-                "{} bytes that wait to be copied cannot be written to {}: {error}. Choose a folder with more space \
+                "{} bytes of incoming data cannot be written to {}: {error}. Choose a folder with more space \
                  with --buffer-dir.",
                 files.waiting,
                 self.folder.display()
@@ -91,7 +91,8 @@ impl Feed {
         Ok(length > 0)
     }
 
-    /// Copies the first bytes of a range of those that wait into `buffer`. Returns how many.
+    /// Appends the start of `range` to `buffer` without consuming it, and returns the number of bytes appended. The
+    /// range is relative to the first unread byte.
     pub(crate) fn peek(&self, range: Range<u64>, buffer: &mut BytesMut) -> CommandResult<u64> {
         let files = self.files.borrow();
         let mut offset = files.start + range.start;
@@ -114,7 +115,7 @@ impl Feed {
         Ok(0)
     }
 
-    /// Removes the first bytes.
+    /// Consumes `length` bytes, and deletes the files that are no longer needed.
     pub(crate) fn discard(&self, length: u64) {
         let Files { files, start, waiting } = &mut *self.files.borrow_mut();
         *waiting -= length;
@@ -123,7 +124,7 @@ impl Feed {
             files.pop_front();
             *start -= FILE_BYTES;
         }
-        // The only file is used again from its beginning.
+        // When the feed is empty, the remaining file is reused from its beginning.
         if let (0, Some((_, end))) = (*waiting, files.front_mut()) {
             *start = 0;
             *end = 0;
@@ -156,7 +157,7 @@ mod tests {
     use super::{FILE_BYTES, Feed};
 
     #[test]
-    fn bytes_come_out_as_they_went_in() {
+    fn bytes_are_read_back_in_order_across_file_boundaries() {
         let feed = Feed::new(&std::env::temp_dir());
         let mut buffer = BytesMut::new();
         let mut written = 0_u64;

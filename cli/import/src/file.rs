@@ -13,7 +13,7 @@ use rdb::snapshot::{HEADER_BYTES, Header};
 
 use crate::{feed::Feed, report::Report};
 
-/// How compressed files begin, and the programs that decompress them. They are started as `tar` starts them.
+/// The magic bytes of each compression format, and the external program that decompresses it.
 const DECOMPRESSORS: [(&[u8], &str); 5] = [
     (b"\x1f\x8b", "gzip"),
     (b"\x28\xb5\x2f\xfd", "zstd"),
@@ -22,20 +22,20 @@ const DECOMPRESSORS: [(&[u8], &str); 5] = [
     (b"\x04\x22\x4d\x18", "lz4"),
 ];
 
-/// True if a file is meant as a snapshot of Redis, by its name or its first bytes.
+/// True if a file's name or first bytes suggest an RDB file.
 pub(crate) fn is_rdb(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let has_header = || {
         File::open(path)
             .and_then(|file| read_start(&file))
-            .is_ok_and(|it| Header::parse(&it).is_some())
+            .is_ok_and(|start| Header::parse(&start).is_some())
     };
     name == "-"
         || name.split('.').skip(1).any(|part| part == "rdb")
         || path.is_file() && has_header()
 }
 
-/// Returns the name of a file for messages, and its uncompressed content.
+/// Opens an RDB file. Returns its display name and its uncompressed content.
 pub(crate) fn open(
     path: &Path,
     buffer_dir: &Path,
@@ -55,23 +55,28 @@ pub(crate) fn open(
         );
         CommandError::from_io_error(&error, message)
     };
+
     let mut file = file.map_err(unreadable)?;
     if file.is_terminal() {
         return Err(CommandError::usage(format!(
-            "{name} is a terminal. Name a file, or pipe one in."
+            "{name} is a terminal. Give the path of an RDB file, or pipe the file in."
         )));
     }
+
     let start = read_start(&file).map_err(unreadable)?;
     let decompressor = DECOMPRESSORS.iter().find(|(magic, _)| start.starts_with(magic));
     if decompressor.is_none() {
         require_header(&name, &start)?;
     }
+
+    // A pipe can be read only once, so its content is saved to a file.
     if !file.metadata().map_err(unreadable)?.is_file() {
         report.show_status(&format!("{name} is being read"));
         let mut copy = tempfile::tempfile_in(buffer_dir).map_err(unbuffered)?;
         io::copy(&mut start.chain(file), &mut copy).map_err(unbuffered)?;
         file = copy;
     }
+
     if let Some((_, program)) = decompressor {
         report.show_status(&format!("{name} is being decompressed"));
         let mut plain = tempfile::tempfile_in(buffer_dir).map_err(unbuffered)?;
@@ -88,6 +93,7 @@ pub(crate) fn open(
         require_header(&name, &read_start(&plain).map_err(unreadable)?)?;
         file = plain;
     }
+
     let feed = Feed::of_file(file).map_err(unreadable)?;
     Ok((name, feed))
 }
@@ -99,14 +105,16 @@ fn read_start(file: &File) -> io::Result<Vec<u8>> {
 }
 
 fn require_header(name: &str, start: &[u8]) -> CommandResult<()> {
+    if Header::parse(start).is_some() {
+        return Ok(());
+    }
     Err(CommandError::usage(match start {
-        _ if Header::parse(start).is_some() => return Ok(()),
         [] => format!("{name} is empty."),
         [b'*', ..] => {
             format!("{name} is an append-only file. Load it into Redis, and import that server.")
         }
         _ => format!(
-            "{name} is no RDB file: it begins with \"{}\", not with REDIS or VALKEY and a version. If it is an \
+            "{name} is not an RDB file: it begins with \"{}\", not with REDIS or VALKEY and a version. If it is an \
              archive such as tar or zip, unpack it first.",
             start.escape_ascii()
         ),

@@ -1,4 +1,5 @@
-//! [`ImportJob`]: what an import's shards share: its beginning, the switch of the clients, signals, and the cleanup.
+//! [`ImportJob`]: coordinates the shards of an import, from the first write through the clients' switchover to the
+//! cleanup. It also handles signals.
 
 use std::{cell::Cell, time::Duration};
 
@@ -15,23 +16,23 @@ use crate::{
     options::{Existing, Method, RedisImportOptions},
     replica::Position,
     report::Report,
-    writer::Writer,
+    writer::{Inspection, Writer},
 };
 
-/// How often it is checked whether the source is idle.
+/// How often the import checks whether the source is idle.
 pub(crate) const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long the end of an import waits for a write that is on its way.
+/// How long the import waits for an in-flight write before it ends.
 const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct ImportJob<'i> {
     pub(crate) options: &'i RedisImportOptions,
     pub(crate) report: &'i Report,
-    /// One for each shard.
+    /// One writer for each shard.
     pub(crate) writers: Vec<Mutex<Writer<'i>>>,
     pub(crate) last_change: Cell<Instant>,
     all_shards: Barrier,
-    /// True if the import has ended after the check.
+    /// True if the import only checks the source, because of `--dry-run` or a failed `--strict` check.
     is_dry_run: Cell<bool>,
     /// True once all keys are copied, and only changes follow.
     is_complete: Cell<bool>,
@@ -57,13 +58,15 @@ impl<'i> ImportJob<'i> {
         }
     }
 
-    /// Copies, cleans up however that ends, and prints the summary.
+    /// Runs `copy`, cleans up whether it succeeds or fails, and prints the summary.
     pub(crate) async fn run(&self, copy: impl Future<Output = CommandResult<()>>) -> CommandResult {
         let mut signals = StopSignals::listen()?;
         let result = tokio::select! {
             result = copy => result,
             error = self.wait_for_interruption(&mut signals) => Err(error),
         };
+
+        // Another signal interrupts the cleanup, which may be waiting for an unreachable store.
         tokio::select! {
             result = self.clean_up(result) => result?,
             signal = signals.next() => return Err(CommandError::new(Exit::Unavailable, format!(
@@ -71,6 +74,7 @@ impl<'i> ImportJob<'i> {
                 signal.name()
             ))),
         }
+
         self.report.print(self.is_dry_run.get(), self.options.one_shard);
         Ok(if self.report.has_problems() { Exit::Missing } else { Exit::Success })
     }
@@ -79,6 +83,7 @@ impl<'i> ImportJob<'i> {
         if self.is_dry_run.get() {
             return result;
         }
+
         let can_resume = self.options.method == Method::Replica;
         let mut left = None;
         for writer in &self.writers {
@@ -91,13 +96,16 @@ impl<'i> ImportJob<'i> {
         result.map_err(|error| with_state(&error, left.as_deref()))
     }
 
-    /// Waits for a signal, other than the one that says that the clients have switched.
+    /// Waits for a signal that aborts the import.
     async fn wait_for_interruption(&self, signals: &mut StopSignals) -> CommandError {
         let mut signal = self.between_writes(signals.next()).await;
+
+        // Once all keys are copied, the first Ctrl-C only means that the clients have switched to the store.
         if self.is_complete.get() && !self.options.once {
             self.has_switched.notify_one();
             signal = self.between_writes(signals.next()).await;
         }
+
         let rest = match (self.is_complete.get(), self.options.method) {
             (false, _) => "all keys were copied.",
             (true, Method::Replica) => {
@@ -112,8 +120,8 @@ impl<'i> ImportJob<'i> {
         CommandError::new(Exit::Unavailable, format!("Stopped by {} before {rest}", signal.name()))
     }
 
-    /// Returns the result of a future that ends the import, once no write is on its way: that one could take effect
-    /// after the cleanup.
+    /// Awaits `end`, a future that ends the import, and then waits for in-flight writes. Otherwise such a write could
+    /// take effect after the cleanup.
     pub(crate) async fn between_writes<T>(&self, end: impl Future<Output = T>) -> T {
         let result = end.await;
         let mut locks = Vec::new();
@@ -124,8 +132,9 @@ impl<'i> ImportJob<'i> {
         result
     }
 
-    /// Waits until all shards are checked, and makes the first changes. Returns false if nothing is to be written.
+    /// Waits until all shards are checked, and prepares the store. Returns false if nothing must be written.
     pub(crate) async fn begin(&self, writer: &Mutex<Writer<'i>>) -> CommandResult<bool> {
+        // The barrier picks one shard to do the work that is needed only once.
         if self.all_shards.wait().await.is_leader() {
             self.prepare_store(&mut *writer.lock().await).await?;
         }
@@ -168,7 +177,7 @@ impl<'i> ImportJob<'i> {
         self.all_shards.wait().await;
     }
 
-    /// Never ends without the option `--until-idle`.
+    /// Waits until the source has been idle for `--until-idle`. Without that option, it waits forever.
     async fn wait_until_idle(&self) {
         let Some(idle_time) = self.options.idle_time() else {
             return std::future::pending().await;
@@ -178,8 +187,8 @@ impl<'i> ImportJob<'i> {
         }
     }
 
-    /// Checks the option `--existing`. Returns the position of an interrupted import, which continues whatever that
-    /// option says: clients may have switched.
+    /// Checks that `--existing` allows the keys that the store already holds. Returns the position of an interrupted
+    /// import, if any. Such an import resumes regardless of the option, because clients may already have switched.
     pub(crate) async fn inspect_store(
         &self,
         writer: &Mutex<Writer<'i>>,
@@ -187,9 +196,10 @@ impl<'i> ImportJob<'i> {
         if self.options.dry_run {
             return Ok(None);
         }
+
         let refuses_keys = self.options.existing == Existing::Refuse;
         let is_one_server = self.writers.len() == 1 && self.options.rdb.is_empty();
-        let (keys, interrupted) =
+        let Inspection { keys, interrupted } =
             writer.lock().await.inspect(refuses_keys && is_one_server).await?;
         match interrupted.as_deref().map(Position::parse) {
             Some(Some(position)) => Ok(Some(position)),
@@ -209,19 +219,19 @@ impl<'i> ImportJob<'i> {
         } else {
             let keys = bookmarks.join(" and ");
             format!(
-                " To do that all the same, delete {keys} of the Redis-compatible store, and start the import again."
+                " To copy them anyway, delete {keys} of the Redis-compatible store, and start the import again."
             )
         };
         CommandError::usage(format!(
             "An import was interrupted, and {reason}, so all keys must be copied again. If clients have switched to \
-             the Redis-compatible store, that would undo their writes.{first_step} The keys that are there need an \
-             option. {CHOICE}"
+             the Redis-compatible store, that would undo their writes.{first_step} Choose what happens to the \
+             existing keys. {CHOICE}"
         ))
     }
 }
 
-const CHOICE: &str = "With --existing delete they are deleted first. With --existing replace, keys that the source has \
-                      too are overwritten, and the others stay.";
+const CHOICE: &str = "With --existing delete they are deleted first. With --existing replace, keys that also exist in \
+                      the source are overwritten, and the others are kept.";
 
 fn not_empty(keys: u64) -> CommandError {
     CommandError::usage(format!("The Redis-compatible store already has {keys} keys. {CHOICE}"))
@@ -233,7 +243,7 @@ fn interrupted_early(keys: u64) -> CommandError {
     ))
 }
 
-/// Adds to an error what the import has left in the store, if anything.
+/// Appends to an error message the state in which the import has left the store.
 pub(crate) fn with_state(error: &CommandError, left: Option<&str>) -> CommandError {
     let left = left.unwrap_or("The Redis-compatible store was not changed.");
     CommandError::new(error.exit, format!("{} {left}", error.message))

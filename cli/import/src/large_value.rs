@@ -1,4 +1,4 @@
-//! Compares a value that is too large for a payload of the store, by reading it in pages.
+//! Compares a value that is too large for the store's `DUMP`, by reading the value in pages.
 
 use bytes::Bytes;
 use command::exit::CommandResult;
@@ -11,7 +11,7 @@ use crate::{
     value::{command, id_text},
 };
 
-/// A key of the store.
+/// A key in the store whose value is too large to read at once.
 pub(crate) struct LargeValue<'v> {
     pub(crate) store: &'v mut Target,
     pub(crate) database: u64,
@@ -20,14 +20,14 @@ pub(crate) struct LargeValue<'v> {
 }
 
 impl LargeValue<'_> {
-    /// How it differs from the source.
+    /// Returns how the value differs from the source's value, if at all.
     pub(crate) async fn compare(mut self, source: &Content) -> CommandResult<Option<Difference>> {
         let (is_equal, expiry) = match source {
             Content::Value(value, expiry) => (self.equals(value).await?, *expiry),
             Content::UncountedStream(stream, expiry) => {
                 (self.equals_stream(stream).await?, *expiry)
             }
-            Content::Nothing | Content::Unknown(..) => (false, self.expiry),
+            Content::Nothing | Content::TooLarge(_) | Content::Unknown(_) => (false, self.expiry),
         };
         Ok(if is_equal {
             (!expiry.matches(self.expiry)).then_some(Difference::Expiry)
@@ -38,18 +38,19 @@ impl LargeValue<'_> {
 
     async fn equals(&mut self, value: &Value) -> CommandResult<bool> {
         match value {
-            // A string of the store is read without a payload.
+            // Strings are read with `GET`, so a value that was too large for `DUMP` is of another type.
             Value::String(_) => Ok(false),
             Value::List(items) => {
                 let range = |start: usize, page: &[Bytes]| {
                     args(&[&start.to_string(), &(start + page.len() - 1).to_string()])
                 };
-                self.has_items(["llen", "lrange"], items, range, |item, found| *found == bulk(item))
+                self.has_items("llen", "lrange", items, range, |item, found| *found == bulk(item))
                     .await
             }
             Value::Set(members) => {
                 self.has_items(
-                    ["scard", "smismember"],
+                    "scard",
+                    "smismember",
                     members,
                     |_, page| page.to_vec(),
                     |_, found| found.count() == 1,
@@ -59,7 +60,7 @@ impl LargeValue<'_> {
             Value::SortedSet(members) => {
                 let names =
                     |_, page: &[(Bytes, f64)]| page.iter().map(|(name, _)| name.clone()).collect();
-                self.has_items(["zcard", "zmscore"], members, names, |(_, score), found| {
+                self.has_items("zcard", "zmscore", members, names, |(_, score), found| {
                     found.text().parse() == Ok(*score)
                 })
                 .await
@@ -71,21 +72,23 @@ impl LargeValue<'_> {
 
     async fn equals_hash(&mut self, fields: &[HashField]) -> CommandResult<bool> {
         let names = |_, page: &[HashField]| page.iter().map(|field| field.name.clone()).collect();
+        let has_value = |field: &HashField, found: &Reply| *found == bulk(&field.value);
+        if !self.has_items("hlen", "hmget", fields, names, has_value).await? {
+            return Ok(false);
+        }
+        if fields.iter().all(|field| field.expires_ms.is_none()) {
+            return Ok(true);
+        }
+
         let counted = |_, page: &[HashField]| {
             [args(&["fields", &page.len().to_string()]), names(0, page)].concat()
         };
         let has_deadline =
             |field: &HashField, found: &Reply| found.count() == field.expires_ms.unwrap_or(0);
-        Ok(self
-            .has_items(["hlen", "hmget"], fields, names, |field, found| {
-                *found == bulk(&field.value)
-            })
-            .await?
-            && (fields.iter().all(|field| field.expires_ms.is_none())
-                || self.has_items(["hlen", "hpexpiretime"], fields, counted, has_deadline).await?))
+        self.has_items("hlen", "hpexpiretime", fields, counted, has_deadline).await
     }
 
-    /// Of consumer groups, it compares the names, the numbers of pending entries and the last delivered ids.
+    /// Compares a stream's entries, and each consumer group's name, pending count and last delivered id.
     async fn equals_stream(&mut self, stream: &Stream) -> CommandResult<bool> {
         let range = |_, page: &[StreamEntry]| {
             args(&[&id_text(page[0].id), &id_text(page[page.len() - 1].id)])
@@ -105,28 +108,31 @@ impl LargeValue<'_> {
         let expected = stream
             .groups
             .iter()
-            .map(|it| (bulk(&it.name), it.pending.len() as u64, id_text(it.last_id)));
+            .map(|group| (bulk(&group.name), group.pending.len() as u64, id_text(group.last_id)));
         Ok(found.eq(expected)
-            && self.has_items(["xlen", "xrange"], &stream.entries, range, is_entry).await?)
+            && self.has_items("xlen", "xrange", &stream.entries, range, is_entry).await?)
     }
 
-    /// True if the key has exactly these items. `page_args` gets the index of a page's first item, and the page.
+    /// True if the key holds exactly these items. `page_args` builds the arguments of `read_command` from a page's
+    /// start index and its items.
     async fn has_items<T>(
         &mut self,
-        [count, read]: [&'static str; 2],
+        count_command: &'static str,
+        read_command: &'static str,
         items: &[T],
         page_args: impl Fn(usize, &[T]) -> Args,
         is_equal: impl Fn(&T, &Reply) -> bool,
     ) -> CommandResult<bool> {
         for (number, page) in items.chunks(KEYS_PER_STEP).enumerate() {
-            let found = self.read(read, page_args(number * KEYS_PER_STEP, page)).await?.items();
+            let found =
+                self.read(read_command, page_args(number * KEYS_PER_STEP, page)).await?.items();
             if found.len() != page.len()
                 || !page.iter().zip(&found).all(|(item, found)| is_equal(item, found))
             {
                 return Ok(false);
             }
         }
-        Ok(self.read(count, Args::new()).await?.count() == items.len() as u64)
+        Ok(self.read(count_command, Args::new()).await?.count() == items.len() as u64)
     }
 
     async fn read(&mut self, verb: &'static str, rest: Args) -> CommandResult<Reply> {

@@ -1,10 +1,10 @@
-//! [`Ledger`]: tells the keys that clients have written on the store from those that the import has written.
+//! [`Ledger`]: distinguishes the keys that clients have written on the store from the keys that the import wrote.
 //!
-//! The store has a revision for each key: the log entry that wrote it last. The ledger has the revision in which the
-//! import left the key. If they differ, a client has written it. Consumer groups change without a new revision, so a
-//! stream also has a hash of its groups.
+//! Each key in the store has a revision, which identifies the log entry that last wrote it. The ledger records the
+//! revision of the import's own last write. If the two revisions differ, a client has written the key. Consumer groups
+//! change without a new revision, so the ledger also records a hash of each stream's groups.
 //!
-//! The ledger is in memory. An import that continues has only [`OwnRevisions`], which are stored with the position.
+//! The ledger is kept in memory. A resumed import starts with only [`OwnRevisions`], which are saved in the bookmark.
 
 use std::{
     collections::{BTreeMap, HashMap, VecDeque},
@@ -15,24 +15,24 @@ use std::{
 use bytes::Bytes;
 use resp::Reply;
 
-/// A database and a name in it.
+/// A database number and a key name.
 pub(crate) type Key = (u64, Bytes);
 
-/// Stands for the revision of a key that a client has written.
+/// A placeholder revision that marks a key as written by a client.
 const BY_CLIENT: u64 = u64::MAX;
 
 /// How many ranges of revisions are stored with each transaction.
 const RANGES_MAX: usize = 128;
 
-/// How many items of a group in `XINFO GROUPS` all versions of Redis have: up to the last delivered id.
+/// The number of leading items per group in `XINFO GROUPS` that are the same in all Redis versions.
 const GROUP_ITEMS: usize = 8;
 
-/// What the store has under a key.
+/// The metadata of a key in the store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyState {
-    /// 0 if the key does not exist.
+    /// The revision of the last write, or 0 if the key does not exist.
     pub(crate) revision: u64,
-    /// When it expires, in milliseconds since 1970; 0 for never.
+    /// The expiry time in Unix milliseconds, or 0 if the key never expires.
     pub(crate) expires_ms: u64,
     /// The hash of the consumer groups of a stream; 0 if it has none.
     pub(crate) groups: Option<u64>,
@@ -41,36 +41,37 @@ pub(crate) struct KeyState {
 /// Who has changed a key last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Author {
-    /// The import, or nobody since it began.
+    /// The import wrote the key last, or the key has not changed since the import began.
     Import,
     Client,
-    /// The import has written the key, and it is gone: a client has deleted it, or the store.
+    /// The import wrote the key, and it has since been deleted by a client, or has expired or been evicted.
     Remover,
 }
 
 /// The revisions in which no client has written a key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct OwnRevisions {
-    /// All revisions up to this one.
+    /// All revisions up to and including this one are free of client writes.
     through: u64,
-    /// The first and the last revision of later transactions that follow each other.
+    /// Inclusive ranges of later revisions that belong to the import's transactions.
     ranges: VecDeque<(u64, u64)>,
-    /// True once a client is known to write.
+    /// True once a client's write has been detected.
     has_clients: bool,
 }
 
-/// The keys as the import has left them.
+/// The state of each key after the import's last write to it.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     hasher: RandomState,
-    /// For each database, the revisions by the hashes of the names, which take less memory than the names.
+    /// The revisions, by database and hash of the key name. Hashes take less memory than names.
     revisions: BTreeMap<u64, HashMap<u64, u64>>,
-    /// In the same way, the dates of the keys that expire.
+    /// The expiry times, indexed like `revisions`.
     dates: BTreeMap<u64, HashMap<u64, u64>>,
+    /// The hash of each stream's consumer groups.
     streams: BTreeMap<Key, u64>,
-    /// Decides about keys that are not in `revisions`.
+    /// Determines the author of keys that are not in `revisions`.
     inherited: OwnRevisions,
-    /// What an import that continues this one inherits.
+    /// The revisions that are saved in the bookmark, in case this import must be resumed.
     pub(crate) own: OwnRevisions,
     /// True if the import has written keys that are not in `revisions`.
     pub(crate) is_partial: bool,
@@ -92,18 +93,18 @@ impl OwnRevisions {
             Some((_, last)) if revision <= *last + 1 => *last = revision.max(*last),
             _ => self.ranges.push_back((revision, revision)),
         }
-        // A key of a forgotten revision is taken for a client's, so that it is not overwritten.
+        // Dropping a range is safe: its keys then count as written by clients, and are never overwritten.
         if self.ranges.len() > RANGES_MAX {
             self.ranges.pop_front();
         }
     }
 
-    /// True if revisions will soon be forgotten, which [`Self::confirm`] could prevent.
+    /// True if old ranges will soon be dropped, unless [`Self::confirm`] merges them first.
     pub(crate) fn needs_confirmation(&self) -> bool {
         !self.has_clients && self.ranges.len() >= RANGES_MAX / 2
     }
 
-    /// Records that no key has a client's write from this revision or an earlier one.
+    /// Records that no key was last written by a client at or before this revision.
     pub(crate) fn confirm(&mut self, revision: u64) {
         if !self.has_clients {
             self.through = self.through.max(revision);
@@ -136,11 +137,12 @@ impl Ledger {
         Self { inherited: own.clone(), own, is_partial, ..Self::default() }
     }
 
-    fn revision(&self, (database, name): &Key) -> Option<u64> {
+    fn revision(&self, key: &Key) -> Option<u64> {
+        let (database, name) = key;
         self.revisions.get(database)?.get(&self.hasher.hash_one(name)).copied()
     }
 
-    /// True if the key is known from this run.
+    /// True if this run of the import has recorded the key.
     pub(crate) fn contains(&self, key: &Key) -> bool {
         self.revision(key).is_some()
     }
@@ -153,14 +155,15 @@ impl Ledger {
         self.streams.contains_key(key)
     }
 
-    /// True if the import has left the key with a date of expiry that has come.
-    pub(crate) fn is_due(&self, (database, name): &Key, now_ms: u64) -> bool {
+    /// True if the expiry time that the import gave the key has passed.
+    pub(crate) fn is_due(&self, key: &Key, now_ms: u64) -> bool {
+        let (database, name) = key;
         let date =
             self.dates.get(database).and_then(|dates| dates.get(&self.hasher.hash_one(name)));
         date.is_some_and(|date| *date <= now_ms)
     }
 
-    /// Who has changed a key that now has this state.
+    /// Determines who last changed a key, given its current state in the store.
     pub(crate) fn author(&self, key: &Key, state: KeyState) -> Author {
         let has_same_groups = self.streams.get(key).is_none_or(|hash| Some(*hash) == state.groups);
         match self.revision(key) {
@@ -177,19 +180,22 @@ impl Ledger {
         if self.is_by_client(key) {
             return;
         }
+
         let revisions = self.revisions.entry(key.0).or_default();
         let hash = self.hasher.hash_one(&key.1);
         match state.revision {
             0 => revisions.remove(&hash),
             revision => revisions.insert(hash, revision),
         };
+
         let dates = self.dates.entry(key.0).or_default();
         match state.expires_ms {
             0 => dates.remove(&hash),
             date => dates.insert(hash, date),
         };
+
         match state.groups {
-            // A name may be a slice of a large buffer, which it would keep in memory.
+            // The name may be a slice of a large buffer. Copying it lets that buffer be freed.
             Some(groups) => self.streams.insert((key.0, Bytes::copy_from_slice(&key.1)), groups),
             None => self.streams.remove(key),
         };
@@ -216,13 +222,13 @@ impl Ledger {
         self.is_partial = true;
     }
 
-    /// The streams that have consumer groups, each with their hash.
+    /// The streams that have consumer groups, each with the hash of its groups.
     pub(crate) fn groups(&self) -> Vec<(Key, u64)> {
         let with_groups = self.streams.iter().filter(|(_, hash)| **hash != 0);
         with_groups.map(|(key, hash)| (key.clone(), *hash)).collect()
     }
 
-    /// Hashes a reply to `XINFO GROUPS`, in any order of the groups; `None` if the key is no stream.
+    /// Hashes a reply to `XINFO GROUPS`, ignoring the order of the groups. Returns `None` if the key is not a stream.
     pub(crate) fn hash_groups(&self, reply: Reply) -> Option<u64> {
         let Reply::List(groups) = reply else {
             return None;
@@ -239,7 +245,7 @@ mod tests {
     use super::{Author, KeyState, Ledger, OwnRevisions, RANGES_MAX};
 
     #[test]
-    fn a_key_that_is_not_as_the_import_left_it_has_another_author() {
+    fn a_key_that_changed_after_it_was_copied_is_not_attributed_to_the_import() {
         let mut ledger = Ledger::new(OwnRevisions::through(10), false);
         let copied = (0, "a".into());
         let other = (1, "a".into());
@@ -260,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn forgotten_revisions_are_those_of_clients_until_they_are_confirmed() {
+    fn dropped_revisions_count_as_client_writes_until_they_are_confirmed() {
         for has_clients in [false, true] {
             let mut own = OwnRevisions { has_clients, ..OwnRevisions::through(5) };
             (1..=RANGES_MAX as u64 + 1).for_each(|number| own.add(number * 10));

@@ -7,18 +7,19 @@
 //!      ├──── acknowledgements ────┘                             ledger      │
 //!      └──────────────────────── comparison ────────────────────────────────┘
 //! ```
-//! The program connects as a replica, so the source sends a snapshot and then each change. The position in the changes
-//! is stored on the target with them, so an interrupted import continues where it was, and no change is copied twice.
-//! While the import runs, the target keeps keys that have expired: a change that is on its way may set a later date.
+//! The program connects as a replica, so the source sends a snapshot and then each change. The replication position is
+//! saved in the same transaction as the changes, so an interrupted import can resume without applying a change twice.
+//! During the import the store keeps expired keys, because an in-flight change may extend their lifetime.
 //!
-//! The store is not changed before everything is read and checked. What clients write on the store is never undone:
-//! the ledger tells their keys from those of the import.
+//! The store is not changed until all the source's data has been read and checked. Writes that clients make on the
+//! store are never undone: the ledger tracks who last wrote each key.
 
 mod change;
 mod changes;
 mod comparison;
 mod connection;
 mod content;
+mod error_reply;
 mod feed;
 mod file;
 mod job;
@@ -46,6 +47,7 @@ use futures_util::future::try_join_all;
 
 pub use self::{
     connection::{Connection, SnapshotEnd},
+    error_reply::{ErrorKind, ErrorReply},
     options::RedisImportOptions,
     server::Server,
 };
@@ -89,8 +91,9 @@ async fn import_servers(
         .map_or_else(|| server.address.clone(), |only| format!("{}/{only}", server.address));
     let sources = find_sources(&server, only_database, options.one_shard).await;
     let sources = sources.map_err(|error| with_state(&error, None))?;
+
     let writers = sources.iter().map(|source| {
-        // The name of a shard's bookmark has no address, because any node can fail.
+        // A shard's bookmark is named after its first slot, because a failover changes its address.
         let name = source
             .shard
             .as_ref()
@@ -100,11 +103,12 @@ async fn import_servers(
         writer
     });
     let job = &ImportJob::new(options, report, writers.collect());
+
     let copy_all = async {
         let positions =
             try_join_all(job.writers.iter().map(|writer| job.inspect_store(writer))).await?;
         if positions.iter().any(Option::is_some) && positions.contains(&None) {
-            return Err(job.cannot_resume("not every shard has a position").await);
+            return Err(job.cannot_resume("not every shard has a saved position").await);
         }
         let copies = sources.iter().zip(&job.writers).zip(positions).map(
             async |((source, writer), position)| {
@@ -116,7 +120,7 @@ async fn import_servers(
     job.run(copy_all).await
 }
 
-/// The server itself, or the masters of its cluster in the order of their slots.
+/// Returns the servers to copy: `server` itself, or all masters of its Redis Cluster in slot order.
 async fn find_sources(
     server: &Server,
     only_database: Option<u64>,
@@ -131,6 +135,7 @@ async fn find_sources(
     if is_one_shard || !SourceInfo::read(server).await?.is_cluster {
         return Ok(vec![source(server.address.clone(), None)]);
     }
+
     let mut shards = shards::read(server).await?;
     shards.sort_by_key(|shard| *shard.slots[0].start());
     let are_several = shards.len() > 1;
@@ -147,6 +152,7 @@ async fn import_files(
 ) -> CommandResult {
     let files = options.rdb.iter().map(|path| file::open(path, &options.buffer_dir(), report));
     let files = files.collect::<CommandResult<Vec<_>>>()?;
+
     let stale = StaleKeys::default();
     let writer = Writer::new(Target::new(store), &format!("file:{}", files[0].0), report, &stale);
     let job = ImportJob::new(options, report, vec![writer]);
@@ -160,7 +166,9 @@ async fn import_files(
         only_database: None,
         expired_before_ms,
     });
+
     let copy_all = async {
+        // Check every file before the first write, so that a damaged file leaves the store unchanged.
         for copy in copies.clone() {
             copy.check().await?;
         }

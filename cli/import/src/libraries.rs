@@ -1,4 +1,4 @@
-//! The libraries of functions that a server has.
+//! Reads and validates libraries of Redis functions.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::target::{Target, args};
 /// The code of each library.
 pub(crate) type Libraries = BTreeSet<Bytes>;
 
-/// Reads all libraries. The inner error is why the server does not tell them.
+/// Reads all libraries of a server. The inner error explains why the server did not return them.
 pub(crate) async fn read(server: &mut Target) -> CommandResult<Result<Libraries, String>> {
     Ok(match server.call(args(&["function", "dump"])).await? {
         Reply::Bytes(payload) => rdb::unseal(&payload, rdb::Versions::Any)
@@ -27,7 +27,7 @@ pub(crate) async fn read(server: &mut Target) -> CommandResult<Result<Libraries,
     })
 }
 
-/// Loads a library into an empty store in this process. The error is why the store refuses it.
+/// Checks that the store accepts a library, by loading it into an empty in-process store.
 pub(crate) fn check(code: &Bytes) -> Result<(), String> {
     let mut store = SingleReplica::<StoreMachine>::of_format(FormatVersion::LATEST);
     store.applies_twice = false;
@@ -40,7 +40,7 @@ pub(crate) fn check(code: &Bytes) -> Result<(), String> {
     }
 }
 
-/// The first line of a library, which has its name.
+/// The first line of a library's code, such as `#!lua name=mylib`.
 pub(crate) fn first_line(code: &[u8]) -> &[u8] {
     code.split(|byte| *byte == b'\n').next().unwrap_or_default()
 }

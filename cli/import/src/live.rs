@@ -31,11 +31,11 @@ use crate::{
     writer::{RENEW_INTERVAL, Writer},
 };
 
-/// A server that is copied.
+/// A running server from which data is imported.
 pub(crate) struct LiveSource {
     pub(crate) server: Server,
     pub(crate) only_database: Option<u64>,
-    /// Its slots, if the import copies several shards.
+    /// The server's hash slots, if the import copies several shards.
     pub(crate) shard: Option<Shard>,
     pub(crate) stale: StaleKeys,
 }
@@ -52,11 +52,14 @@ impl LiveCopy<'_, '_> {
         let options = self.job.options;
         let info = self.read_info().await?;
         let is_scan = options.method == Method::Scan;
+
+        // Scanning and the final comparison both read keys. If the source forbids that, fail before copying.
         if is_scan || !options.dry_run && !options.no_check {
             let database = self.source.only_database.or_else(|| info.databases.first().copied());
             source::require_reads(&mut self.connect_to_source(), database.unwrap_or(0), is_scan)
                 .await?;
         }
+
         match resumed {
             Some(_) if is_scan => {
                 Err(self.job.cannot_resume("--method scan cannot continue it").await)
@@ -66,6 +69,7 @@ impl LiveCopy<'_, '_> {
         }
     }
 
+    /// Reads the source's `INFO`, and fails if the source's hash slots have moved.
     async fn read_info(&self) -> CommandResult<SourceInfo> {
         let info = SourceInfo::read(&self.source.server).await?;
         if let Some(shard) = &self.source.shard {
@@ -74,7 +78,7 @@ impl LiveCopy<'_, '_> {
         Ok(info)
     }
 
-    /// Copies the source as its replica.
+    /// Connects to the source as a replica, and copies its snapshot and its changes.
     async fn replicate(&self, info: &SourceInfo, resumed: Option<Position>) -> CommandResult<()> {
         let job = self.job;
         let address = &self.source.server.address;
@@ -89,6 +93,7 @@ impl LiveCopy<'_, '_> {
             }
             Start::Changes(position) | Start::Snapshot(position) => position.clone(),
         };
+
         let copy = async {
             let mut expired_before = 0;
             if resumed.is_some() {
@@ -96,7 +101,7 @@ impl LiveCopy<'_, '_> {
                 job.report
                     .say(&format!("The import of {address} continues where it was interrupted."));
                 let has_expired = self.writer.lock().await.resume(position.to_text()).await?;
-                // Another shard may just have made the store keep expired keys again.
+                // With several shards, `has_expired` is unreliable: another shard may just have suspended expiry again.
                 if has_expired || self.source.shard.is_some() {
                     expired_before = self.read_info().await?.offset;
                 }
@@ -121,6 +126,7 @@ impl LiveCopy<'_, '_> {
             }
             self.copy_changes(&feed, info, position, expired_before).await
         };
+
         tokio::select! {
             result = job.between_writes(replica.receive(subscription)) => result,
             result = self.keep_expired_keys(&replica.is_connected) => result,
@@ -128,7 +134,7 @@ impl LiveCopy<'_, '_> {
         }
     }
 
-    /// Copies changes, and ends as the options say.
+    /// Applies the replication stream until the import is finished.
     async fn copy_changes(
         &self,
         feed: &Feed,
@@ -153,15 +159,16 @@ impl LiveCopy<'_, '_> {
             self.source.stale.wait_until_copied().await;
             Ok(info)
         };
+
         let mut source = self.connect_to_source();
         self.job.last_change.set(Instant::now());
         tokio::select! {
-            result = changes.run((&mut source, self.writer), expired_before) => result,
+            result = changes.run(&mut source, self.writer, expired_before) => result,
             result = self.job.between_writes(self.finish(catch_up)) => result,
         }
     }
 
-    /// Copies a source that accepts no replica.
+    /// Copies the source key by key, for servers that do not accept replicas.
     async fn scan(&self) -> CommandResult<()> {
         let job = self.job;
         let copy = ScanCopy {
@@ -175,17 +182,18 @@ impl LiveCopy<'_, '_> {
             uncopied: RefCell::default(),
         };
         let events = copy.subscribe().await?;
-        // A database that gets its first key from now on is known by the event.
+        // List the databases after subscribing, so that an event reveals any database that gets its first key later.
         let info = self.read_info().await?;
         job.report.say(&format!("Copying {} ({}) key by key.", copy.source.address, info.version));
         let catch_up = async || {
             let info = self.read_info().await?;
             copy.copy_libraries(&mut self.connect_to_source()).await?;
-            // The last events are on their way.
+            // Give the last keyspace events time to arrive.
             sleep(IDLE_CHECK_INTERVAL).await;
             self.source.stale.wait_until_copied().await;
             Ok(info)
         };
+
         let copy_all = async {
             let mut source = self.connect_to_source();
             copy.check(&mut source, &info.databases).await?;
@@ -200,6 +208,7 @@ impl LiveCopy<'_, '_> {
                 result = job.between_writes(self.finish(catch_up)) => result,
             }
         };
+
         let is_connected = Cell::new(true);
         tokio::select! {
             result = job.between_writes(copy.collect(events)) => result,
@@ -208,7 +217,7 @@ impl LiveCopy<'_, '_> {
         }
     }
 
-    /// Makes the store keep expired keys while changes can arrive. Never ends without an error.
+    /// Keeps expiry suspended on the store while the source is connected. Returns only on an error.
     async fn keep_expired_keys(&self, is_connected: &Cell<bool>) -> CommandResult<()> {
         loop {
             sleep(RENEW_INTERVAL).await;
@@ -218,8 +227,8 @@ impl LiveCopy<'_, '_> {
         }
     }
 
-    /// Waits until the import may end and everything is copied, and compares both sides. `catch_up` waits until the
-    /// source's changes so far are copied.
+    /// Waits for the clients to switch, copies the last changes, and compares the source with the store. `catch_up`
+    /// must wait until all changes that the source has made so far are copied.
     async fn finish(
         &self,
         catch_up: impl AsyncFn() -> CommandResult<SourceInfo>,
@@ -230,6 +239,7 @@ impl LiveCopy<'_, '_> {
             self.job.wait_for_switch().await;
             info = catch_up().await?;
         }
+
         if options.no_check {
             return Ok(());
         }

@@ -18,9 +18,9 @@ use crate::{file, server::Server};
 /// Copies a live Redis or its files into a running Redis-compatible store.
 #[derive(Args, Clone, Debug)]
 pub struct RedisImportOptions {
-    /// The Redis or Valkey server to copy, which stays in use, or any node of a Redis Cluster. rediss:// uses TLS. With
-    /// a number at the end, only that database is copied. The password can also be in the environment variable
-    /// REDISCLI_AUTH.
+    /// The Redis or Valkey server to copy, or any node of a Redis Cluster. The server can stay in use. rediss:// uses
+    /// TLS. If the URL ends with a database number, only that database is copied. The password can also be set in the
+    /// environment variable REDISCLI_AUTH.
     #[arg(
         long,
         value_name = "redis://USER:PASSWORD@HOST:PORT/DATABASE",
@@ -28,8 +28,8 @@ pub struct RedisImportOptions {
     )]
     from: Option<String>,
 
-    /// The RDB files to copy, such as one of each shard; - is standard input. They may be compressed with gzip, zstd,
-    /// xz, bzip2 or lz4.
+    /// The RDB files to copy, for example one for each shard, or - for standard input. They may be compressed with
+    /// gzip, zstd, xz, bzip2 or lz4.
     #[arg(
         long,
         value_name = "FILE",
@@ -43,7 +43,7 @@ pub struct RedisImportOptions {
     #[arg(long, value_name = "FILE", requires = "from", help_heading = "From Redis")]
     from_cacert: Option<PathBuf>,
 
-    /// The nodes of the target cluster, by their addresses for Redis clients.
+    /// The addresses at which the target cluster's nodes accept Redis clients.
     #[arg(
         long,
         value_name = "HOST:PORT,...",
@@ -57,7 +57,7 @@ pub struct RedisImportOptions {
     #[arg(long, value_enum, default_value_t, help_heading = "From Redis")]
     pub(crate) existing: Existing,
 
-    /// How the source is read. Managed services often accept no replicas.
+    /// How to read the source. Use scan for managed services that do not accept replicas.
     #[arg(long, value_enum, default_value_t, requires = "from", help_heading = "From Redis")]
     pub(crate) method: Method,
 
@@ -69,15 +69,15 @@ pub struct RedisImportOptions {
     #[arg(long, conflicts_with = "node_options", help_heading = "From Redis")]
     pub(crate) dry_run: bool,
 
-    /// Write nothing if the source has a key or a library that cannot be copied. Otherwise the rest is copied.
+    /// Write nothing if any key or library cannot be copied. By default, such keys and libraries are skipped.
     #[arg(long, conflicts_with = "node_options", help_heading = "From Redis")]
     pub(crate) strict: bool,
 
-    /// End when everything is copied that the source had at the beginning, instead of copying changes until Ctrl-C.
+    /// Stop after the initial copy, instead of copying changes until Ctrl-C.
     #[arg(long, requires = "from", conflicts_with = "until_idle", help_heading = "From Redis")]
     pub(crate) once: bool,
 
-    /// End when the source has had no changes for this long, instead of copying them until Ctrl-C.
+    /// Stop when the source has not changed for this long, instead of copying changes until Ctrl-C.
     #[arg(
         long,
         value_name = "DURATION",
@@ -87,11 +87,11 @@ pub struct RedisImportOptions {
     )]
     until_idle: Option<Duration>,
 
-    /// Do not compare the keys of both sides at the end.
+    /// Skip the final comparison of the source with the target.
     #[arg(long, help_heading = "From Redis")]
     pub(crate) no_check: bool,
 
-    /// The folder for what has arrived and waits to be copied. Default: the folder for temporary files.
+    /// The folder in which incoming data is buffered. Default: the folder for temporary files.
     #[arg(long, value_name = "FOLDER", help_heading = "From Redis")]
     buffer_dir: Option<PathBuf>,
 
@@ -109,7 +109,7 @@ pub(crate) enum Existing {
     /// Import only into an empty cluster, or continue an interrupted import.
     #[default]
     Refuse,
-    /// Overwrite keys that the source has too, and keep the others.
+    /// Overwrite keys that also exist in the source, and keep the others.
     Replace,
     /// Delete all keys and functions, once the source has accepted the import.
     Delete,
@@ -118,21 +118,24 @@ pub(crate) enum Existing {
 /// How the source is read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Method {
-    /// As a replica: a snapshot, then each change once.
+    /// Connect as a replica, which receives a snapshot and then every change.
     #[default]
     Replica,
-    /// Key by key. A key is copied again when a keyspace event says that it has changed.
+    /// Read the keys with SCAN, and copy a key again when a keyspace event reports a change.
     Scan,
 }
 
 impl RedisImportOptions {
-    /// The options together with the argument FILE; `None` if that is meant as a snapshot of etcd.
+    /// Adds the positional argument FILE to the options. Returns `None` if the file should be imported as an etcd
+    /// snapshot instead.
     pub fn with_file(&self, path: Option<&Path>, is_etcd: fn(&Path) -> bool) -> Option<Self> {
         let from_file =
             self.from.as_deref().map(Path::new).filter(|from| from.is_file() && file::is_rdb(from));
         let Some(path) = path.or(from_file) else {
             return Some(self.clone());
         };
+
+        // Options that apply only to Redis suggest an RDB file, even if the file does not look like one.
         let has_options = self.json
             || self.no_check
             || self.buffer_dir.is_some()
@@ -142,7 +145,7 @@ impl RedisImportOptions {
             .then(|| Self { rdb: vec![path.to_owned()], ..self.clone() })
     }
 
-    /// The source, and the only database to copy.
+    /// Parses `--from` into the source server and, if the URL names one, the database to copy.
     pub(crate) fn source(&self) -> CommandResult<(Server, Option<u64>)> {
         let url = self.from.as_deref().unwrap_or_default();
         Server::from_url(url, self.from_cacert.as_deref())

@@ -23,7 +23,7 @@ pub(crate) struct Snapshot<'s> {
 pub(crate) struct Records<'s> {
     snapshot: Snapshot<'s>,
     pub(crate) header: Header,
-    /// The part that is not in the buffer yet.
+    /// The byte range of the snapshot that has not been loaded into the buffer yet.
     unread: Range<u64>,
     buffer: BytesMut,
     checksum: u64,
@@ -56,7 +56,7 @@ impl<'s> Records<'s> {
                     }
                     return Ok(Some((record, bytes)));
                 }
-                // An object is measured from its beginning. Reading twice the bytes keeps the work linear.
+                // Parsing restarts at the beginning of the record, so doubling the buffer keeps the total work linear.
                 Err(rdb::Error::Incomplete) if !self.unread.is_empty() => {
                     self.fill(self.buffer.len() * 2 + 1).await?;
                 }
@@ -71,8 +71,9 @@ impl<'s> Records<'s> {
         if self.header.has_checksum()
             && ![0, expected].contains(&self.take(CHECKSUM_BYTES).await?.get_u64_le())
         {
-            return Err(self.error("is damaged: its checksum is not that of its content."));
+            return Err(self.error("is damaged: its checksum does not match its content."));
         }
+
         // `redis-cli --rdb -` also prints the mark that ends the transfer.
         self.fill(MARK_BYTES + 1).await?;
         let is_mark =
@@ -81,17 +82,17 @@ impl<'s> Records<'s> {
             return Ok(());
         }
         Err(self.error(&format!(
-            "has more data behind the snapshot, which ends at byte {}. If it is an append-only file, load it into \
+            "has more data after the snapshot, which ends at byte {}. If it is an append-only file, load it into \
              Redis and import that server.",
             self.offset()
         )))
     }
 
-    /// Reads until the buffer has so many bytes, or all.
+    /// Reads until the buffer holds `length` bytes or the snapshot ends.
     async fn fill(&mut self, length: usize) -> CommandResult<()> {
         while self.buffer.len() < length && !self.unread.is_empty() {
             self.unread.start += self.snapshot.feed.peek(self.unread.clone(), &mut self.buffer)?;
-            // Changes and signals arrive meanwhile.
+            // Let the tasks that receive changes and signals run.
             yield_now().await;
         }
         Ok(())
@@ -111,7 +112,7 @@ impl<'s> Records<'s> {
         let offset = self.offset();
         let version = self.header.version;
         self.error(&match error {
-            rdb::Error::Incomplete => format!("is truncated or damaged: the record at byte {offset} has no end."),
+            rdb::Error::Incomplete => format!("is truncated or damaged: the record at byte {offset} is incomplete."),
             rdb::Error::Unsupported(_) => format!(
                 "(RDB version {version}) cannot be read from byte {offset} on: {error}. Unless it is damaged, \
                  --method scan copies the other keys from the running server."

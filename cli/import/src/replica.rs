@@ -27,16 +27,17 @@ const ACK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// How long the source may be unreachable before the import ends.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(300);
-/// After so long without a byte the connection counts as broken. By default Redis sends a ping every ten seconds.
+/// The connection counts as broken after this much silence. By default, Redis pings every ten seconds.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A place in the changes of the source.
+/// A position in the source's replication stream.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Position {
+    /// The replication id.
     pub(crate) history: String,
-    /// How many bytes of changes there were before it.
+    /// The number of bytes in the stream before this position.
     pub(crate) offset: u64,
-    /// The database that the changes behind it affect.
+    /// The database that is selected at this position.
     pub(crate) database: u64,
 }
 
@@ -58,12 +59,12 @@ impl Position {
     }
 }
 
-/// How the source begins to send.
+/// The source's answer to `PSYNC`.
 #[derive(Debug)]
 pub(crate) enum Start {
-    /// With a snapshot, after which the changes follow from this position on.
+    /// Full resynchronization: a snapshot, followed by the changes from this position on.
     Snapshot(Position),
-    /// With the changes behind the position for which it was asked.
+    /// Partial resynchronization: only the changes after the requested position.
     Changes(Position),
 }
 
@@ -72,7 +73,7 @@ pub(crate) enum Start {
 pub(crate) struct Replica<'f> {
     server: Server,
     feed: &'f Feed,
-    /// Behind the last change that has arrived.
+    /// The position just after the last received byte.
     received: RefCell<Position>,
     report: &'f Report,
     /// Notified when the whole snapshot is in the feed.
@@ -82,7 +83,7 @@ pub(crate) struct Replica<'f> {
     pub(crate) is_connected: Cell<bool>,
 }
 
-/// A source that sends what a replica receives.
+/// A connection on which the source has accepted `PSYNC`.
 pub(crate) struct Subscription {
     connection: Connection,
     pub(crate) start: Start,
@@ -109,7 +110,8 @@ impl<'f> Replica<'f> {
         self.snapshot_bytes.get()
     }
 
-    /// Asks the source for everything, or for the changes behind a position if it still has them.
+    /// Starts replication. The source resumes at `from` if its backlog reaches back that far, and otherwise sends a
+    /// snapshot.
     pub(crate) async fn subscribe(&self, from: Option<&Position>) -> CommandResult<Subscription> {
         let connection = Connection::open(&self.server).await;
         let mut connection =
@@ -126,17 +128,20 @@ impl<'f> Replica<'f> {
         connection: &mut Connection,
         from: Option<&Position>,
     ) -> io::Result<CommandResult<Start>> {
-        // Redis refuses options that it does not know, and goes on without them.
+        // The replies are ignored, because replication still works if Redis rejects an unknown option.
         connection.call(&["replconf", "capa", "eof", "capa", "psync2"]).await?;
-        // Valkey sends hash fields that expire only to replicas of a version that has them.
+        // Valkey sends expiring hash fields only to replicas that announce a recent enough version.
         connection.call(&["replconf", "version", "9.1.0"]).await?;
+
         match from {
             None => connection.add(&["psync", "?", "-1"]),
             Some(position) => {
+                // `PSYNC` takes the offset of the first missing byte, counted from 1.
                 connection.add(&["psync", &position.history, &format!("{}", position.offset + 1)]);
             }
         }
         connection.send().await?;
+
         let line = connection.line().await?;
         let words: Vec<&str> = line.split(' ').collect();
         Ok(match (&words[..], from) {
@@ -158,14 +163,14 @@ impl<'f> Replica<'f> {
         unreachable(&self.server, error)
     }
 
-    /// Moves everything that arrives into the feed, and reconnects when the connection breaks. Never ends without an
-    /// error.
+    /// Appends all incoming data to the feed, and reconnects when the connection breaks. Returns only on an error.
     pub(crate) async fn receive(&self, subscription: Subscription) -> CommandResult<()> {
         let Subscription { mut connection, start } = subscription;
         if let Start::Snapshot(_) = start {
             self.receive_snapshot(&mut connection).await?;
             self.has_snapshot.notify_one();
         }
+
         loop {
             let error = self.receive_changes(&mut connection).await?;
             self.report.warn(&format!(
@@ -184,10 +189,11 @@ impl<'f> Replica<'f> {
             CommandError::new(
                 Exit::Unavailable,
                 format!(
-                    "The source broke off while it sent its snapshot: {error}. Start the import again."
+                    "The source disconnected while sending its snapshot: {error}. Start the import again."
                 ),
             )
         };
+
         let mut end = connection.begin_snapshot().await.map_err(broken)?.map_err(refused)?;
         while let Some(part) = connection.snapshot_part(&mut end).await.map_err(broken)? {
             self.feed.push(&part)?;
@@ -199,7 +205,7 @@ impl<'f> Replica<'f> {
         Ok(())
     }
 
-    /// Receives changes until the connection breaks. Returns why.
+    /// Receives and acknowledges changes until the connection breaks. Returns the connection's error.
     async fn receive_changes(&self, connection: &mut Connection) -> CommandResult<io::Error> {
         let mut ticks = interval(ACK_INTERVAL);
         let mut last_arrival = Instant::now();
@@ -210,6 +216,7 @@ impl<'f> Replica<'f> {
                 self.received.borrow_mut().offset += connection.received.len() as u64;
                 connection.received.clear();
             }
+
             let result = tokio::select! {
                 received = connection.receive(1) => received,
                 _ = ticks.tick() => {
@@ -227,7 +234,7 @@ impl<'f> Replica<'f> {
         }
     }
 
-    /// Connects again, and continues behind the last change that has arrived.
+    /// Reconnects, and resumes replication after the last received byte.
     async fn reconnect(&self, reason: &io::Error) -> CommandResult<Connection> {
         let deadline = Instant::now() + RECONNECT_TIMEOUT;
         loop {
@@ -271,7 +278,7 @@ pub(crate) fn refused(reason: String) -> CommandError {
             "The user needs the commands PSYNC and REPLCONF: ACL SETUSER name +psync +replconf."
         }
         "LOADING" | "NOMASTERLINK" => "Try again when the source has loaded its data.",
-        _ => "Managed services often refuse replicas. Copy by keys instead: --method scan.",
+        _ => "Managed services often refuse replicas. Copy key by key instead: --method scan.",
     };
     CommandError::new(Exit::Refused, format!("The source refuses the import: {reason}. {advice}"))
 }

@@ -12,19 +12,19 @@ use crate::{
     value::SourceValue,
 };
 
-/// How many names are kept. The others are only counted.
+/// The maximum number of problems that are listed. Further problems are only counted.
 const NAMES_MAX: usize = 1000;
 
-/// How many of them are printed for people.
+/// The maximum number of problems in the human-readable output.
 const PRINTED_MAX: usize = 20;
 
-/// The progress of the check is shown after so many keys.
+/// The number of keys that are checked between two updates of the progress line.
 const CHECKS_PER_UPDATE: u64 = 1000;
 
 pub(crate) const IDEMPOTENT_PRODUCERS: &str = "The source has streams with idempotent producers. Their entries are \
-    copied, but the Redis-compatible store has no XADD IDMP.";
+    copied, but the Redis-compatible store does not support XADD IDMP.";
 
-/// Something that could not be copied, or differs.
+/// A key or library that could not be copied, or that differs from the source.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Problem {
     pub(crate) database: u64,
@@ -39,7 +39,7 @@ pub(crate) struct Problems {
     pub(crate) count: u64,
 }
 
-/// The numbers of an import.
+/// The counters and findings of an import.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers {
     /// The number of keys that can be copied.
@@ -47,20 +47,20 @@ pub(crate) struct Numbers {
     pub(crate) keys: u64,
     /// The keys of a file that have expired since it was written.
     pub(crate) expired: u64,
-    /// The libraries of functions that are copied. All shards of a cluster have the same.
+    /// The function libraries that are copied. This is a set because every shard sends the same libraries.
     pub(crate) libraries: Libraries,
     skipped_libraries: Libraries,
     /// True if the source is known to have hash fields that expire.
     pub(crate) has_expiring_fields: bool,
-    /// What is left out besides keys and libraries.
+    /// Warnings about omitted data other than keys and libraries.
     notes: BTreeSet<String>,
     pub(crate) changes: u64,
     pub(crate) skipped: Problems,
     pub(crate) different: Problems,
     pub(crate) compared: Option<u64>,
-    /// True if the source has refused to tell its functions.
+    /// True if the source refused to return its functions.
     pub(crate) has_uncompared_functions: bool,
-    /// Keys and libraries that are not as in the source because clients have written them on the store.
+    /// The number of keys and libraries that differ from the source because clients wrote them on the store.
     pub(crate) written_by_clients: u64,
 }
 
@@ -118,7 +118,7 @@ impl Report {
         }
     }
 
-    /// Prints a sentence for people about what happens now.
+    /// Prints a status message, unless the output is JSON.
     pub(crate) fn say(&self, sentence: &str) {
         self.progress.clear();
         if !self.wants_json {
@@ -126,25 +126,25 @@ impl Report {
         }
     }
 
-    /// Shows how far the import is.
+    /// Updates the progress line.
     pub(crate) fn show(&self, what: &str, waiting_bytes: u64) {
         let numbers = self.numbers.borrow();
         let Numbers { keys, keys_total, changes, .. } = *numbers;
         let waiting = match waiting_bytes >> 20 {
             0 => String::new(),
-            mib => format!(", {mib} MiB wait"),
+            mib => format!(", {mib} MiB buffered"),
         };
         let count = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
         let what = format!("{what}, {changes} changes{waiting}");
         self.progress.show_count(count(keys), count(keys_total.max(keys)), &what);
     }
 
-    /// Shows what happens before keys are copied.
+    /// Shows a status text in place of the progress line.
     pub(crate) fn show_status(&self, text: &str) {
         self.progress.show(&escape_line(text));
     }
 
-    /// Says once that something is left out that is no key.
+    /// Warns about omitted data other than a key. Each distinct warning is printed only once.
     pub(crate) fn note(&self, sentence: &str) {
         if self.numbers.borrow_mut().notes.insert(sentence.to_owned()) {
             self.warn(sentence);
@@ -187,13 +187,14 @@ impl Report {
         }
     }
 
-    /// Prints a warning, also beside JSON.
+    /// Prints a warning to standard error, even with `--json`.
     pub(crate) fn warn(&self, sentence: &str) {
         self.progress.clear();
         eprintln!("archipel: {}", escape_line(sentence));
     }
 
-    /// Records something that cannot be copied. The first ones are printed at once, while the switch can be put off.
+    /// Records a key that cannot be copied. The first few are printed immediately, so that the user sees them before
+    /// switching clients to the store.
     pub(crate) fn skip(&self, database: u64, key: &[u8], reason: impl Into<String>) {
         let skipped = &mut self.numbers.borrow_mut().skipped;
         let reason = reason.into();
@@ -207,7 +208,7 @@ impl Report {
         self.numbers.borrow().skipped.count > 0
     }
 
-    /// Says that the clients can switch.
+    /// Tells the user to switch the clients to the store.
     pub(crate) fn ask_for_switch(&self) {
         let copied = match self.numbers.borrow().skipped.count {
             0 => "All keys are copied".to_owned(),
@@ -228,6 +229,7 @@ impl Report {
         let functions = numbers.libraries.len() as u64;
         let written = numbers.written_by_clients;
         let seconds = self.started.elapsed().as_secs_f64();
+
         if self.wants_json {
             command::table::print_json(&json!({
                 "dryRun": is_dry_run, "keys": keys, "functions": functions, "changes": changes, "seconds": seconds,
@@ -238,6 +240,7 @@ impl Report {
             }));
             return;
         }
+
         let keys = things(keys, "key", "keys");
         let changes = things(*changes, "change", "changes");
         let functions = things(functions, "library of functions", "libraries of functions");
@@ -253,6 +256,7 @@ impl Report {
             "{} could not be copied:",
             things(skipped.count, "key or change", "keys or changes")
         ));
+
         let source = if is_one_shard { "this shard" } else { "the source" };
         let except = match written {
             0 => String::new(),
@@ -279,7 +283,7 @@ impl Report {
             None => {}
         }
         if numbers.has_uncompared_functions {
-            println!("The functions were not compared, because the source does not tell them.");
+            println!("The functions were not compared, because the source did not return them.");
         }
     }
 

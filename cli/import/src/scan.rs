@@ -4,8 +4,8 @@
 //!   SCAN ─▶ names ──────────┬▶ DUMP, PEXPIRETIME ─▶ RESTORE, or DEL if the key is gone
 //!   keyspace events ─▶ set ─┘
 //! ```
-//! A key that changes is copied again as a whole, so it does not matter how often. Redis has no events for
-//! functions, nor for the reads and acknowledgements of consumer groups, so these are polled.
+//! A key that changes is copied again in full, so copying it twice is harmless. Redis publishes no events for functions
+//! or for the reads and acknowledgements of consumer groups, so the import polls for those changes.
 
 use std::{
     cell::{Cell, RefCell},
@@ -36,16 +36,16 @@ use crate::{
     writer::Writer,
 };
 
-/// How long changes are collected, so that a key that changes all the time is not copied each time.
+/// How long events are batched, so that a hot key is not copied after every write.
 const COLLECT_TIME: Duration = Duration::from_millis(50);
 
 /// The pause between two polls of consumer groups and functions.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How many bytes a transaction has before it ends.
+/// A transaction is sent once it reaches this size.
 const TRANSACTION_BYTES: usize = 1 << 20;
 
-/// The position of such an import, from which none can continue.
+/// The placeholder for the position in the bookmark. An import by scanning cannot be resumed.
 const POSITION: &str = "scan";
 
 /// Copies keys one by one.
@@ -57,7 +57,7 @@ pub(crate) struct ScanCopy<'i, 'w> {
     /// Changed keys that are not copied yet.
     pub(crate) stale: &'i StaleKeys,
     pub(crate) last_change: &'i Cell<Instant>,
-    /// The libraries of the source that were copied last.
+    /// The source's libraries as of the last copy.
     pub(crate) libraries: Mutex<Libraries>,
     /// The keys that were reported as not copied.
     pub(crate) uncopied: RefCell<BTreeSet<Key>>,
@@ -71,7 +71,7 @@ impl ScanCopy<'_, '_> {
         let mut connection = connection.map_err(refused)?;
         let setting = connection.call(&["config", "get", "notify-keyspace-events"]).await;
         let setting = setting.map_err(failed)?;
-        // A service may forbid CONFIG. Then the events are checked by nobody.
+        // A managed service may forbid `CONFIG`, in which case the setting cannot be checked.
         if setting.error().is_none() {
             let flags = setting.items().get(1).map(Reply::text).unwrap_or_default();
             if !flags.contains('E') || !flags.contains('A') {
@@ -81,6 +81,7 @@ impl ScanCopy<'_, '_> {
                 )));
             }
         }
+
         let reply = connection.call(&["psubscribe", "__keyevent@*__:*"]).await.map_err(failed)?;
         match reply {
             Reply::Error(text) => Err(refused(text)),
@@ -88,7 +89,7 @@ impl ScanCopy<'_, '_> {
         }
     }
 
-    /// Collects the keys that change. Never ends without an error.
+    /// Marks keys as stale as their keyspace events arrive. Returns only on an error.
     pub(crate) async fn collect(&self, mut events: Connection) -> CommandResult<()> {
         loop {
             let message = loop {
@@ -106,6 +107,7 @@ impl ScanCopy<'_, '_> {
                 );
                 CommandError::new(Exit::Unavailable, message)
             })?;
+
             let message = message.items();
             let [_, _, channel, Reply::Bytes(key)] = &message[..] else { continue };
             let channel = channel.text();
@@ -119,12 +121,13 @@ impl ScanCopy<'_, '_> {
         }
     }
 
-    /// Reads the functions and all keys of these databases, and names what cannot be copied.
+    /// Reads the functions and all keys of these databases, and reports any that cannot be copied.
     pub(crate) async fn check(&self, source: &mut Target, databases: &[u64]) -> CommandResult<()> {
         match libraries::read(source).await? {
             Ok(libraries) => libraries.iter().for_each(|code| self.report.check_library(code)),
             Err(reason) => self.report.skip(0, b"functions", reason),
         }
+
         self.each_page(source, databases, async |source, database, names| {
             let mut reads = vec![select(database)];
             reads.extend(names.iter().map(|name| command("dump", name, [])));
@@ -189,7 +192,7 @@ impl ScanCopy<'_, '_> {
         Ok(())
     }
 
-    /// Copies the keys that change. Never ends without an error.
+    /// Copies stale keys as they appear. Returns only on an error.
     pub(crate) async fn copy_changes(&self, source: &mut Target) -> CommandResult<()> {
         loop {
             if self.stale.is_between_rounds() {
@@ -204,15 +207,16 @@ impl ScanCopy<'_, '_> {
         }
     }
 
-    /// Looks for the changes that have no event. Never ends without an error.
+    /// Polls functions and consumer groups, whose changes cause no keyspace events. Returns only on an error.
     pub(crate) async fn poll(&self) -> CommandResult<()> {
         let mut source = Target::new(vec![self.source.clone()]);
         let mut seen = BTreeMap::new();
         loop {
             sleep(POLL_INTERVAL).await;
             self.copy_libraries(&mut source).await?;
-            let (streams, before) =
-                (self.writer.lock().await.ledger.groups(), std::mem::take(&mut seen));
+
+            let streams = self.writer.lock().await.ledger.groups();
+            let before = std::mem::take(&mut seen);
             for streams in streams.chunks(KEYS_PER_STEP) {
                 let read = |((database, name), _): &(Key, u64)| {
                     [select(*database), vec!["xinfo".into(), "groups".into(), name.clone()]]
@@ -220,6 +224,8 @@ impl ScanCopy<'_, '_> {
                 let replies =
                     source.call_all(&streams.iter().flat_map(read).collect::<Vec<Args>>()).await?;
                 let writer = self.writer.lock().await;
+
+                // Every other reply answers a `SELECT`.
                 for ((key, copied), reply) in
                     streams.iter().zip(replies.into_iter().skip(1).step_by(2))
                 {
@@ -235,13 +241,15 @@ impl ScanCopy<'_, '_> {
         }
     }
 
-    /// Copies the libraries that have changed. A source that does not tell them was reported by the check.
+    /// Copies the libraries that have changed. If the source refuses to return them, [`Self::check`] has already
+    /// reported that.
     pub(crate) async fn copy_libraries(&self, source: &mut Target) -> CommandResult<()> {
         let mut copied = self.libraries.lock().await;
         let current = match libraries::read(source).await? {
             Ok(current) if current != *copied => current,
             _ => return Ok(()),
         };
+
         let change = |words: &[&str], last| Change {
             database: 0,
             command: [args(words), vec![last]].concat(),
@@ -253,17 +261,18 @@ impl ScanCopy<'_, '_> {
         let loads =
             added.clone().map(|code| change(&["function", "load", "replace"], code.clone()));
         let changes: Vec<Change> = deletions.chain(loads).collect();
+
         let losses = self.writer.lock().await.write(&changes, POSITION).await?;
         for (code, loss) in removed.chain(added).zip(losses) {
             if let Some(reason) = loss {
-                self.report.skip_library(code, reason);
+                self.report.skip_library(code, reason.to_string());
             }
         }
         *copied = current;
         Ok(())
     }
 
-    /// Copies the present state of some keys of one database. Returns how many exist.
+    /// Copies the current state of keys that share a database. Returns how many of the keys still exist.
     async fn copy_keys(&self, source: &mut Target, keys: &[Key]) -> CommandResult<u64> {
         let Some((database, _)) = keys.first() else {
             return Ok(0);
@@ -271,6 +280,7 @@ impl ScanCopy<'_, '_> {
         let mut reads = vec![select(*database)];
         reads.extend(keys.iter().flat_map(|(_, name)| stale::reads(name)));
         let replies = source.call_all(&reads).await?;
+
         let mut changes = Vec::new();
         let mut bytes = 0;
         let mut copied = 0;
@@ -294,15 +304,18 @@ impl ScanCopy<'_, '_> {
         Ok(copied + self.write(&changes).await?)
     }
 
-    /// Writes copies of keys. Returns how many of them exist.
+    /// Writes the copies of keys. Returns how many were written, not counting deletions.
     async fn write(&self, changes: &[Change]) -> CommandResult<u64> {
         if changes.is_empty() {
             return Ok(0);
         }
-        let (losses, mut copied) = (self.writer.lock().await.write(changes, POSITION).await?, 0);
+        let losses = self.writer.lock().await.write(changes, POSITION).await?;
+        let mut copied = 0;
         for (change, loss) in changes.iter().zip(losses) {
             match loss {
-                Some(reason) => self.report.skip(change.database, &change.command[1], reason),
+                Some(loss) => {
+                    self.report.skip(change.database, &change.command[1], loss.to_string());
+                }
                 None => copied += u64::from(!change.is_deletion()),
             }
         }
@@ -313,6 +326,6 @@ impl ScanCopy<'_, '_> {
 fn refused(reason: String) -> CommandError {
     CommandError::new(
         Exit::Refused,
-        format!("The source refuses to tell which keys change: {reason}."),
+        format!("The source refuses the subscription to keyspace events: {reason}."),
     )
 }

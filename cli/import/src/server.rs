@@ -13,10 +13,10 @@ use command::{
 
 const PORT: &str = "6379";
 
-/// The password of a URL without one, as for `redis-cli`.
+/// The environment variable that supplies the password if the URL has none. `redis-cli` reads it too.
 const PASSWORD_VARIABLE: &str = "REDISCLI_AUTH";
 
-/// Where systems keep the certificates of public authorities.
+/// Where operating systems keep their bundles of CA certificates.
 const SYSTEM_AUTHORITIES: [&str; 4] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -24,7 +24,7 @@ const SYSTEM_AUTHORITIES: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 
-/// How to connect to a server for Redis clients.
+/// The address, TLS settings and login for a server that speaks Redis' protocol.
 #[derive(Clone, Debug)]
 pub struct Server {
     /// `host:port`
@@ -44,10 +44,10 @@ struct Url {
 }
 
 impl Server {
-    /// The addresses for Redis clients of the nodes of `archipel up`.
+    /// The Redis addresses of the nodes that `archipel up` starts.
     pub const LOCAL_NODES: &str = "127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381";
 
-    /// The nodes of a Redis-compatible store, whose addresses were given with `option`.
+    /// Parses the addresses of a store's nodes. `option` names the command-line option in error messages.
     pub fn nodes(
         addresses: &[String],
         option: &str,
@@ -58,11 +58,12 @@ impl Server {
         let server = |address: &String| {
             let address = address.trim().trim_start_matches("redis://");
             let address = match address.rsplit_once(':') {
+                // A bare port refers to this machine.
                 _ if address.parse::<u16>().is_ok() => format!("127.0.0.1:{address}"),
                 Some((_, port)) if port.parse::<u16>().is_ok() => address.to_owned(),
                 _ => {
                     return Err(CommandError::usage(format!(
-                        "{address:?} in {option} is no address. Write host:port, for example 127.0.0.1:6379."
+                        "{address:?} in {option} is not an address. Write host:port, for example 127.0.0.1:6379."
                     )));
                 }
             };
@@ -71,8 +72,8 @@ impl Server {
         addresses.iter().map(server).collect()
     }
 
-    /// The server of a URL, and the database that it names. `authority` has the certificate to trust; without it, the
-    /// public authorities of this machine are trusted.
+    /// Parses a URL into a server and an optional database number. `authority` is the CA certificate to trust, and
+    /// defaults to the system's CA bundle.
     pub(crate) fn from_url(
         url: &str,
         authority: Option<&Path>,
@@ -84,11 +85,12 @@ impl Server {
         {
             login = Some((login.map(|(user, _)| user).unwrap_or_default(), password));
         }
+
         let entry = if has_tls {
             let system = || SYSTEM_AUTHORITIES.iter().map(PathBuf::from).find(|path| path.exists());
             let Some(authority) = authority.map(Path::to_owned).or_else(system) else {
                 return Err(CommandError::usage(
-                    "This machine has no certificates of public authorities. Name the authority of the Redis server \
+                    "No CA certificates were found on this machine. Give the CA certificate of the Redis server \
                      with --from-cacert.",
                 ));
             };
@@ -100,7 +102,7 @@ impl Server {
     }
 }
 
-/// The errors do not repeat the URL, because it may contain a password.
+/// Parses a Redis URL. Errors never quote the whole URL, because it may contain a password.
 fn parse(url: &str) -> Result<Url, String> {
     const FORM: &str = "Write it as redis://host:6379, or redis://user:password@host:6379/0 with login and database";
     let (has_tls, rest) = match url.split_once("://") {
@@ -109,11 +111,13 @@ fn parse(url: &str) -> Result<Url, String> {
         Some((scheme, _)) => {
             let scheme = scheme.rsplit(['@', ':']).next().unwrap_or_default();
             return Err(format!(
-                "The URL of the source begins with {scheme:?}. {FORM}; rediss:// is with TLS."
+                "The URL of the source begins with {scheme:?}. {FORM}; rediss:// uses TLS."
             ));
         }
         None => (false, url),
     };
+
+    // Split at the last `@`, because a password may contain one.
     let (login, place) = match rest.rsplit_once('@') {
         None => (None, rest),
         Some((login, place)) => {
@@ -121,6 +125,7 @@ fn parse(url: &str) -> Result<Url, String> {
             (Some((decode(user)?, decode(password)?)), place)
         }
     };
+
     let (host, database) = place.split_once('/').unwrap_or((place, ""));
     let database = match database {
         "" => None,
@@ -128,6 +133,8 @@ fn parse(url: &str) -> Result<Url, String> {
             format!("The URL of the source ends with {number:?}, which is not the number of a database. {FORM}.")
         })?),
     };
+
+    // The colons in an IPv6 address such as `[::1]` do not introduce a port.
     let address = match host.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')) {
         Some((host, port)) if !host.is_empty() && port.parse::<u16>().is_ok() => {
             format!("{host}:{port}")
@@ -138,7 +145,7 @@ fn parse(url: &str) -> Result<Url, String> {
     Ok(Url { has_tls, address, login, database })
 }
 
-/// Decodes `%40` and so on.
+/// Decodes percent-encoding, such as `%40` for `@`.
 fn decode(text: &str) -> Result<String, String> {
     let mut bytes = Vec::new();
     let mut rest = text.as_bytes();
@@ -166,7 +173,7 @@ mod tests {
     use super::{Url, parse};
 
     #[test]
-    fn a_url_names_the_server_its_login_and_a_database() {
+    fn a_url_is_parsed_into_address_login_and_database() {
         let url = |has_tls, address: &str, login: Option<(&str, &str)>, database| Url {
             has_tls,
             address: address.to_owned(),

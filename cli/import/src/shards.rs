@@ -10,13 +10,13 @@ use crate::{
     target::{Target, args},
 };
 
-/// A master that has slots.
+/// A master node of a Redis Cluster that serves at least one hash slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Shard {
     pub(crate) address: String,
-    /// In ascending order.
+    /// The shard's slot ranges, in ascending order.
     pub(crate) slots: Vec<RangeInclusive<u16>>,
-    /// True if slots are moving from or to it. A node tells that only of itself.
+    /// True if slots are migrating to or from this shard. A node reports only its own migrations.
     is_migrating: bool,
 }
 
@@ -26,14 +26,15 @@ impl Shard {
         self.slots.iter().any(|slots| slots.contains(&slot))
     }
 
-    /// Fails if the shard's slots have changed or are changing. `server` is its node.
+    /// Asks the shard's node `server` for its slots, and fails if they have changed or are migrating.
     pub(crate) async fn require_same_slots(&self, server: &Server) -> CommandResult<()> {
         let is_same = |shard: &Self| shard.slots == self.slots && !shard.is_migrating;
         if read(server).await?.iter().any(is_same) { Ok(()) } else { Err(resharding()) }
     }
 }
 
-/// A key that moves is deleted by one shard and written by another, and their changes have no common order.
+/// The error for resharding during an import. One shard deletes a migrating key and another writes it, and the import
+/// cannot tell in which order to apply the two changes.
 pub(crate) fn resharding() -> CommandError {
     CommandError::new(
         Exit::Refused,
@@ -49,6 +50,7 @@ pub(crate) async fn read(node: &Server) -> CommandResult<Vec<Shard>> {
         reply.text().lines().filter_map(|line| parse(line, &node.address)).collect();
     let slots: usize =
         shards.iter().flat_map(|shard| &shard.slots).map(ExactSizeIterator::len).sum();
+
     let problem = match reply.error() {
         Some(text) => format!("refuses CLUSTER NODES: {text}"),
         None if slots == usize::from(SLOTS) => return Ok(shards),
@@ -67,18 +69,21 @@ fn parse(line: &str, own_address: &str) -> Option<Shard> {
         return None;
     };
     let (ip, port) = endpoint.split(['@', ',']).next()?.rsplit_once(':')?;
-    // A certificate is usually for the host name.
+    // Prefer the host name to the IP address, because TLS certificates are usually issued for names.
     let address = match endpoint.split(',').nth(1).filter(|name| !name.is_empty()) {
         _ if flags.contains("myself") => own_address.to_owned(),
         Some(name) => format!("{name}:{port}"),
         None if ip.contains(':') => format!("[{ip}]:{port}"),
         None => format!("{ip}:{port}"),
     };
+
     let range = |text: &&str| {
         let (first, last) = text.split_once('-').unwrap_or((text, text));
         Some(first.parse().ok()?..=last.parse().ok()?)
     };
     let slots: Vec<_> = ranges.iter().filter_map(range).collect();
+
+    // A migrating slot is listed as `[slot->-node]` or `[slot-<-node]`.
     let is_migrating = ranges.iter().any(|range| range.starts_with('['));
     (!slots.is_empty()).then_some(Shard { address, slots, is_migrating })
 }
@@ -88,7 +93,7 @@ mod tests {
     use super::parse;
 
     #[test]
-    fn a_master_is_reached_by_the_given_address_its_name_or_its_ip() {
+    fn a_shard_address_is_taken_from_the_user_or_the_host_name_or_the_ip() {
         for (node, address) in [
             ("10.0.0.1:7000@17000 myself,master", "given:1"),
             ("10.0.0.1:7000@17000,db1,shard-id=a master", "db1:7000"),

@@ -1,6 +1,7 @@
 //! Copies a snapshot, from a server or a file.
 //!
-//! It is read twice. The first pass writes nothing: it finds damage, and names what cannot be copied.
+//! The snapshot is read twice. The first pass writes nothing: it detects corruption and reports the keys that cannot be
+//! copied. The second pass writes the keys.
 
 use bytes::Bytes;
 use command::exit::{CommandError, CommandResult, Exit};
@@ -18,10 +19,10 @@ use crate::{
     writer::Writer,
 };
 
-/// How many commands are sent in one step.
+/// The maximum number of commands in a batch.
 const COMMANDS_MAX: usize = 2000;
 
-/// The position of an import that has not copied the whole snapshot.
+/// The placeholder for the position in the bookmark while the snapshot is still being copied.
 pub(crate) const IN_SNAPSHOT: &str = "snapshot";
 
 /// Copies a snapshot.
@@ -32,7 +33,8 @@ pub(crate) struct SnapshotCopy<'i, 'w> {
     pub(crate) writer: &'i Mutex<Writer<'w>>,
     /// The only database to copy.
     pub(crate) only_database: Option<u64>,
-    /// Keys with an earlier date are left out. It is 0 for a server, whose changes may set a later one.
+    /// Keys that expired before this time are skipped. For a live source it is 0, because a later change may extend a
+    /// key's lifetime.
     pub(crate) expired_before_ms: u64,
 }
 
@@ -45,7 +47,7 @@ struct Batch {
 }
 
 impl Batch {
-    /// Returns true if the batch is full.
+    /// Adds a command, and returns true if the batch is now full.
     fn push(&mut self, command: Args) -> bool {
         self.bytes += command.iter().map(Bytes::len).sum::<usize>();
         self.commands.push(command);
@@ -59,7 +61,7 @@ impl Batch {
 }
 
 impl SnapshotCopy<'_, '_> {
-    /// The first pass.
+    /// The first pass: validates the snapshot without writing anything.
     pub(crate) async fn check(&self) -> CommandResult<()> {
         let mut records = Records::open(self.snapshot).await?;
         let mut database = 0;
@@ -88,7 +90,7 @@ impl SnapshotCopy<'_, '_> {
         Ok(())
     }
 
-    /// The second pass.
+    /// The second pass: writes the snapshot's keys and functions to the store.
     pub(crate) async fn copy(&self) -> CommandResult<()> {
         let mut records = Records::open(self.snapshot).await?;
         let mut batch = Batch::default();
@@ -109,6 +111,9 @@ impl SnapshotCopy<'_, '_> {
                     else {
                         continue;
                     };
+
+                    // A small value needs a single `RESTORE`, which can be batched. A large value needs several
+                    // commands.
                     match <[Args; 1]>::try_from(commands) {
                         Ok([restore]) => {
                             if batch.push(restore) {
@@ -144,7 +149,7 @@ impl SnapshotCopy<'_, '_> {
         Ok(())
     }
 
-    /// Sends the keys that wait.
+    /// Sends the batched `RESTORE` commands, and reports the keys that the store rejects.
     async fn flush(&self, batch: &mut Batch) -> CommandResult<()> {
         if batch.commands.is_empty() {
             return Ok(());
@@ -164,7 +169,7 @@ impl SnapshotCopy<'_, '_> {
         Ok(())
     }
 
-    /// Copies a large value. If a part fails, the others are removed.
+    /// Copies a large value in parts. If a part fails, the incomplete key is deleted.
     async fn copy_parts(&self, database: u64, name: &Bytes, parts: Vec<Args>) -> CommandResult<()> {
         let mut batch = Batch::default();
         let count = parts.len();
@@ -185,15 +190,8 @@ impl SnapshotCopy<'_, '_> {
     async fn write(&self, database: u64, commands: Vec<Args>) -> CommandResult<Option<String>> {
         let changes: Vec<Change> =
             commands.into_iter().map(|command| Change { database, command }).collect();
-        Ok(self
-            .writer
-            .lock()
-            .await
-            .write(&changes, IN_SNAPSHOT)
-            .await?
-            .into_iter()
-            .flatten()
-            .next())
+        let losses = self.writer.lock().await.write(&changes, IN_SNAPSHOT).await?;
+        Ok(losses.iter().flatten().next().map(ToString::to_string))
     }
 }
 
@@ -207,7 +205,7 @@ fn decode(
     SourceValue::decode([&[kind], object].concat().into(), records.header.dialect())
 }
 
-/// Ends the import if this error of the store says that it is full. Otherwise all further keys would be skipped.
+/// Fails if an error reply means that the store is full. Continuing would only skip every remaining key.
 pub(crate) fn check_has_room(text: &str) -> CommandResult<()> {
     let message = match text.split(' ').next() {
         Some("OOM") => format!(
@@ -215,7 +213,7 @@ pub(crate) fn check_has_room(text: &str) -> CommandResult<()> {
              start the import again."
         ),
         Some("MISCONF") => format!(
-            "The Redis-compatible store has no disk space left: {text} Start the import again when it has enough."
+            "The Redis-compatible store has no disk space left: {text} Free some space, and start the import again."
         ),
         _ => return Ok(()),
     };

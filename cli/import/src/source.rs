@@ -1,4 +1,4 @@
-//! [`SourceInfo`]: what the source says about itself, and whether it can be copied.
+//! [`SourceInfo`]: reads the source's `INFO`, and checks that the source allows the reads that an import needs.
 
 use std::io;
 
@@ -6,13 +6,13 @@ use command::exit::{CommandError, CommandResult, Exit};
 
 use crate::{connection::Connection, replica, server::Server, stale, target::Target};
 
-/// What the source says about itself.
+/// The fields of the source's `INFO` that the import uses.
 pub(crate) struct SourceInfo {
-    /// Such as `Redis 7.0.12`.
+    /// The product and version, such as `Redis 7.0.12`.
     pub(crate) version: String,
     /// The databases that have keys.
     pub(crate) databases: Vec<u64>,
-    /// How many bytes of changes it has had.
+    /// The current replication offset.
     pub(crate) offset: u64,
     /// True for a node of a Redis Cluster.
     pub(crate) is_cluster: bool,
@@ -37,7 +37,7 @@ impl SourceInfo {
         for (name, value) in text.lines().filter_map(|line| line.trim_end().split_once(':')) {
             match name {
                 "redis_version" => info.version = format!("Redis {value}"),
-                // It follows the version of Redis with which Valkey is compatible.
+                // Valkey also reports a `redis_version`. This field comes later and overrides it.
                 "valkey_version" => info.version = format!("Valkey {value}"),
                 "master_repl_offset" => info.offset = value.parse().unwrap_or(0),
                 "cluster_enabled" => info.is_cluster = value == "1",
@@ -49,24 +49,30 @@ impl SourceInfo {
         info
     }
 
-    /// True if the source is known to tell replicas how many entries a consumer group has read.
+    /// True if the source replicates how many entries a consumer group has read, as versions from 7.4 on do.
     pub(crate) fn sends_read_counters(&self) -> bool {
         let numbers = self.version.split([' ', '.']).filter_map(|part| part.parse::<u32>().ok());
         numbers.ge([7, 4])
     }
 }
 
-/// Fails if the source does not list its keys, or with `reads_values` does not return their values.
+/// Checks that the source allows `SCAN` and, if `reads_values` is set, `DUMP`.
 pub(crate) async fn require_reads(
     source: &mut Target,
     database: u64,
     reads_values: bool,
 ) -> CommandResult<()> {
     let (_, names) = source.scan(database, "0").await?;
-    let Some(name) = names.first().filter(|_| reads_values) else {
+    if !reads_values {
+        return Ok(());
+    }
+
+    let Some(name) = names.first() else {
         return Ok(());
     };
     let replies = source.call_all(&stale::reads(name)).await?;
+
+    // Redis words a missing ACL permission as "no permissions to run the ... command".
     let is_refusal = |text: &&str| {
         text.starts_with("MOVED") || text.contains("unknown command") || text.contains("to run the")
     };
@@ -86,7 +92,7 @@ mod tests {
     use super::SourceInfo;
 
     #[test]
-    fn the_source_tells_its_version_databases_and_offset() {
+    fn version_databases_and_offset_are_parsed_from_info() {
         let info = SourceInfo::parse(
             "# Server\r\nredis_version:7.0.12\r\nmaster_repl_offset:42\r\n# Keyspace\r\n\
              db0:keys=1,expires=0,avg_ttl=0\r\ndb12:keys=9,expires=0,avg_ttl=0\r\n",

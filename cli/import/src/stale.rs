@@ -1,4 +1,4 @@
-//! [`StaleKeys`]: keys that have to be copied again as a whole, and how such a key is read.
+//! [`StaleKeys`]: the keys that must be copied again in full, and the commands that read such a key.
 
 use std::{
     cell::{Cell, RefCell},
@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 use crate::{change::Change, ledger::Key, target::Args, value::SourceValue};
 
-/// Keys that are copied in rounds. A round has the keys that were added before it began.
+/// A queue of stale keys, which are copied in rounds. A round covers the keys that were added before it began.
 #[derive(Debug, Default)]
 pub(crate) struct StaleKeys {
     waiting: RefCell<BTreeSet<Key>>,
@@ -36,7 +36,8 @@ impl StaleKeys {
         self.waiting.borrow().is_empty() && self.current.borrow().is_empty()
     }
 
-    /// Up to `count` keys of one database that are copied next. They stay stale until they are removed.
+    /// Returns up to `count` keys to copy next, all from one database. They stay stale until [`Self::remove`] is
+    /// called.
     pub(crate) fn next(&self, count: usize) -> Vec<Key> {
         let mut current = self.current.borrow_mut();
         if current.is_empty() && !self.waiting.borrow().is_empty() {
@@ -47,12 +48,12 @@ impl StaleKeys {
         current.iter().take_while(|key| Some(key.0) == database).take(count).cloned().collect()
     }
 
-    /// True if the next keys begin a round.
+    /// True if no round is in progress.
     pub(crate) fn is_between_rounds(&self) -> bool {
         self.current.borrow().is_empty()
     }
 
-    /// Ends the copy of a key. If it was added again since its round began, it is also in the next one.
+    /// Marks a key as copied in this round. If the key has been added again meanwhile, the next round copies it again.
     pub(crate) fn remove(&self, key: &Key) {
         self.current.borrow_mut().remove(key);
         self.changed.notify_waiters();
@@ -65,6 +66,7 @@ impl StaleKeys {
 
     /// Waits until the keys that are stale now are copied, however often they change meanwhile.
     pub(crate) async fn wait_until_copied(&self) {
+        // Waiting keys belong to the next round, and a round in progress does not count as finished.
         let round = self.rounds.get() + u64::from(!self.waiting.borrow().is_empty());
         self.wait_until(|| self.rounds.get() >= round + u64::from(!self.is_between_rounds())).await;
     }
@@ -80,16 +82,16 @@ impl StaleKeys {
     }
 }
 
-/// The commands that read all of a key. Redis 6 has no `PEXPIRETIME`.
+/// The commands that read a key's value and expiry. `PTTL` is the fallback for Redis 6, which lacks `PEXPIRETIME`.
 pub(crate) fn reads(name: &Bytes) -> [Args; 3] {
     ["dump", "pexpiretime", "pttl"].map(|command| vec![command.into(), name.clone()])
 }
 
-/// The change that gives a key the state in the replies to [`reads`]. The error is why there is none.
+/// Turns the replies to [`reads`] into a `RESTORE` or `DEL`. The error explains why the key cannot be copied.
 pub(crate) fn copy_of(key: &Key, [payload, date, ttl]: &[Reply; 3]) -> Result<Change, String> {
     let (database, name) = key.clone();
     let (payload, time, is_date) = match (payload, date, ttl) {
-        // -2 says that the key has expired since its payload was read.
+        // A reply of -2 means that the key expired after its payload was read.
         (Reply::Nothing, ..)
         | (_, Reply::Integer(-2), _)
         | (_, Reply::Error(_), Reply::Integer(-2)) => {
@@ -105,10 +107,13 @@ pub(crate) fn copy_of(key: &Key, [payload, date, ttl]: &[Reply; 3]) -> Result<Ch
                 .to_owned());
         }
     };
+
     // For `RESTORE`, 0 means that the key does not expire.
     let time = Bytes::from(if time < 0 { 0 } else { time.max(1) }.to_string());
     let payload = SourceValue::of_payload(payload)?.payload()?;
     let mut command = vec!["restore".into(), name, time, payload, "replace".into()];
-    command.extend(is_date.then(|| Bytes::from("absttl")));
+    if is_date {
+        command.push("absttl".into());
+    }
     Ok(Change { database, command })
 }

@@ -1,4 +1,4 @@
-//! [`Target`]: a client that goes on to the next node when one fails. It is also used to read the source.
+//! [`Target`]: a Redis client that fails over to the next node. It writes to the store, and also reads the source.
 
 use std::{io, time::Duration};
 
@@ -7,12 +7,12 @@ use command::exit::{CommandError, CommandResult, Exit};
 use resp::Reply;
 use tokio::time::{Instant, sleep};
 
-use crate::{connection::Connection, server::Server};
+use crate::{connection::Connection, error_reply::ErrorKind, server::Server};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// How long the nodes may be unavailable before the import ends: at the beginning, when an address may be wrong, and
-/// later.
+/// How long to retry before the first successful call. This is short because the address may simply be wrong.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to retry once a call has succeeded.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// How many keys are listed, copied or compared in one step.
@@ -29,24 +29,24 @@ pub(crate) struct Target {
     current: usize,
     connection: Option<Connection>,
     timeout: Duration,
-    /// False once the timeout is to stay short.
+    /// False during the cleanup after a failure, when the timeout must stay short.
     is_patient: bool,
 }
 
 /// How an attempt to execute a transaction has ended.
 #[derive(Debug)]
 pub(crate) enum Outcome {
-    /// With a reply for each command, which may be an error.
+    /// The transaction ran. There is a reply for each command, which may be an error.
     Done(Vec<Reply>),
     /// Nothing was done, because the commands with these indexes are refused.
     Refused(Vec<(usize, Reply)>),
     /// Nothing was done, because a watched key has changed.
     Conflict,
-    /// The node has failed or has no majority. The next request goes to another one.
+    /// The transaction may or may not have run, because the node failed or lost its majority.
     Unknown,
 }
 
-/// Makes the arguments of a command from texts.
+/// Builds a command from strings.
 pub(crate) fn args(texts: &[&str]) -> Args {
     texts.iter().map(|text| Bytes::copy_from_slice(text.as_bytes())).collect()
 }
@@ -61,13 +61,12 @@ impl Target {
         Self { servers, current: 0, connection: None, timeout: FIRST_TIMEOUT, is_patient: true }
     }
 
-    /// Sends commands and reads their replies, on the first node that responds. After a failure they are sent again, so
-    /// they must have the same effect when they are executed twice.
+    /// Sends commands in a pipeline and returns their replies. After a failure the commands are retried on the next
+    /// node, so they must be idempotent.
     pub(crate) async fn call_all(&mut self, commands: &[Args]) -> CommandResult<Vec<Reply>> {
         let deadline = Instant::now() + self.timeout;
         loop {
             let reason = match self.try_all(commands).await {
-                // The node has no majority, and nothing was done.
                 Ok(replies) => match replies.iter().find_map(unavailable) {
                     None => {
                         if self.is_patient {
@@ -83,13 +82,13 @@ impl Target {
         }
     }
 
-    /// Sends one command, as [`Target::call_all`].
+    /// Sends one command, with the same retries as [`Target::call_all`].
     pub(crate) async fn call(&mut self, command: Args) -> CommandResult<Reply> {
         let replies = self.call_all(&[command]).await?;
         Ok(replies.into_iter().next().expect("each command has a reply"))
     }
 
-    /// Lists some keys of a database. Returns the cursor for the next ones, which is `0` at the end.
+    /// Reads one page of `SCAN`. Returns the next cursor, which is `0` after the last page, and the key names.
     pub(crate) async fn scan(
         &mut self,
         database: u64,
@@ -104,11 +103,12 @@ impl Target {
                 Exit::Refused,
                 format!(
                     "{address} refuses to list its keys: {text}. The import needs the commands SCAN, DUMP, PEXPIRETIME \
-                     and PTTL there. Without --method scan, only the comparison at the end does, which --no-check \
-                     leaves out."
+                     and PTTL there. Unless you use --method scan, only the final comparison needs them, and \
+                     --no-check skips it."
                 ),
             ));
         }
+
         let mut items = reply.items().into_iter();
         let cursor = items.next().map_or_else(|| "0".to_owned(), |cursor| cursor.text());
         let names = items.next().map(Reply::items).unwrap_or_default();
@@ -116,11 +116,12 @@ impl Target {
         Ok((cursor, names.into_iter().filter_map(name).collect()))
     }
 
+    /// Switches to the next node after a pause, or fails if the deadline has passed.
     async fn retry(&mut self, deadline: Instant, reason: &str) -> CommandResult<()> {
         if Instant::now() > deadline {
             let address = &self.servers[self.current].address;
             let message = format!(
-                "{address} cannot be used: {reason}. Start the same import again: it continues, or says what to do."
+                "{address} cannot be used: {reason}. Start the same import again to resume it."
             );
             return Err(CommandError::new(Exit::Unavailable, message));
         }
@@ -130,7 +131,8 @@ impl Target {
         Ok(())
     }
 
-    /// The connection is put back only after the last reply, so a call that is dropped leaves no replies behind.
+    /// Makes one attempt on the current node. If the future is cancelled, the connection is dropped with it, so a later
+    /// call never reads leftover replies.
     async fn try_all(&mut self, commands: &[Args]) -> io::Result<Vec<Reply>> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
@@ -138,6 +140,7 @@ impl Target {
                 Connection::open(&self.servers[self.current]).await?.map_err(io::Error::other)?
             }
         };
+
         commands.iter().for_each(|command| connection.add(command));
         connection.send().await?;
         let mut replies = Vec::with_capacity(commands.len());
@@ -148,12 +151,13 @@ impl Target {
         Ok(replies)
     }
 
-    /// Until when a transaction that begins now is tried again.
+    /// The retry deadline for a transaction that starts now.
     pub(crate) fn deadline() -> Instant {
         Instant::now() + RETRY_TIMEOUT
     }
 
-    /// Sends commands as a transaction, once, on the connection of the last call.
+    /// Sends commands between `MULTI` and `EXEC`, without retrying. It reuses the last call's connection, so an earlier
+    /// `WATCH` applies.
     pub(crate) async fn transact(
         &mut self,
         commands: Vec<Args>,
@@ -164,6 +168,8 @@ impl Target {
         let reason = match self.try_all(&all).await {
             Ok(mut replies) => {
                 let result = replies.pop().expect("each command has a reply");
+
+                // The first reply answers `MULTI`. Each further reply is `QUEUED` or an error.
                 let queued = replies.into_iter().skip(1).enumerate();
                 let refused: Vec<_> = queued.filter(|(_, reply)| reply.error().is_some()).collect();
                 let errors = refused.iter().map(|(_, reply)| reply);
@@ -182,16 +188,16 @@ impl Target {
         Ok(Outcome::Unknown)
     }
 
-    /// Waits only briefly for the nodes from now on.
+    /// Shortens the retry timeout for all further calls.
     pub(crate) const fn give_up_early(&mut self) {
         self.timeout = FIRST_TIMEOUT;
         self.is_patient = false;
     }
 }
 
-/// The text of an error after which the same request can be sent again.
+/// Returns the error text if the reply is a temporary failure, so that the request can be retried.
 fn unavailable(reply: &Reply) -> Option<&str> {
-    reply.error().filter(|text| text.starts_with("LOADING") || text.starts_with("ERR Not done"))
+    reply.error().filter(|text| ErrorKind::of(text) == ErrorKind::Unavailable)
 }
 
 /// The error for a command that the store refuses.
@@ -200,15 +206,15 @@ pub(crate) fn refusal(reply: &Reply) -> CommandError {
     let text = text.split(", with args").next().unwrap_or_default().trim_end_matches('.');
     let advice = match text.split(' ').next().unwrap_or_default() {
         "NOAUTH" | "WRONGPASS" => {
-            "Name a user with --user, and put the password into ARCHIPEL_PASSWORD."
+            "Specify a user with --user, and put the password into ARCHIPEL_PASSWORD."
         }
         "NOPERM" => "The user needs permission to read and write all keys.",
         "OOM" | "EXECABORT" => {
             "If its memory is full, raise maxmemory. Then start the same import again."
         }
         _ if text.contains("unknown command") => {
-            "Give the address for Redis clients of a Redis-compatible store with --to. All its nodes must run this \
-             version."
+            "Use --to to give the Redis addresses of a Redis-compatible store. All its nodes must run this version of \
+             archipel."
         }
         _ => "Start the same import again within an hour, and it continues.",
     };

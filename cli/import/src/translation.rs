@@ -6,31 +6,32 @@ use crate::{
     value::SourceValue,
 };
 
-/// What becomes of a change.
+/// How the import handles a replicated command.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Translation {
-    /// It is sent to the store.
+    /// The command is sent to the store.
     Send,
-    /// It affects nothing that the store has.
+    /// The command is dropped, because it has no effect on the store's data.
     Drop,
-    /// No command of the store has its effect, so the key in the argument with this index is copied again.
+    /// The store has no equivalent command, so the key at this argument index is copied again.
     CopyKey(usize),
 }
 
 impl Change {
-    /// Rewrites the command. The error is why it cannot be copied.
+    /// Rewrites the command for the store. The error explains why the command cannot be copied.
     pub(crate) fn translate(&mut self, report: &Report) -> Result<Translation, String> {
         match (&self.command[0].to_ascii_lowercase()[..], self.command.len()) {
             (b"restore" | b"restore-asking", 4..) => {
                 let value = SourceValue::of_payload(&self.command[3])?;
                 report.observe(&value);
-                (self.command[0], self.command[3]) = ("restore".into(), value.payload()?);
+                self.command[3] = value.payload()?;
+                self.command[0] = "restore".into();
             }
             (b"set", _) => self.remove_comparison(),
             (b"xadd" | b"xtrim", _) => return Ok(self.translate_stream_options(report)),
             (b"xcfgset" | b"xidmprecord", _) => return Ok(Translation::Drop),
             (b"xnack", 2..) => return Ok(Translation::CopyKey(1)),
-            // The last bits of a distance depend on the source's library for mathematics.
+            // The store could compute slightly different distances, because rounding depends on the math library.
             (name @ (b"geosearchstore" | b"georadius" | b"georadiusbymember"), count) => {
                 match (5..count).find(|index| self.has_arg(*index, "storedist")) {
                     Some(_) if name == b"geosearchstore" => return Ok(Translation::CopyKey(1)),
@@ -46,13 +47,13 @@ impl Change {
         Ok(Translation::Send)
     }
 
-    /// True if it belongs to the move of a slot between shards.
+    /// True if the command is part of a slot migration between shards.
     pub(crate) fn is_resharding(&self) -> bool {
         self.is(&["restore-asking", "trimslots"])
             || self.is(&["cluster"]) && (self.has_arg(1, "setslot") || self.has_arg(1, "syncslots"))
     }
 
-    /// A conditional `SET` is only sent if its condition was true.
+    /// Removes the condition from a `SET`. The source replicates the command only if the condition held.
     fn remove_comparison(&mut self) {
         let is_comparison = |index: &usize| {
             ["ifeq", "ifne", "ifdeq", "ifdne"].iter().any(|name| self.has_arg(*index, name))
@@ -62,6 +63,7 @@ impl Change {
         }
     }
 
+    /// Removes the options of `XADD` and `XTRIM` that the store does not accept.
     fn translate_stream_options(&mut self, report: &Report) -> Translation {
         let mut index = 2;
         while index + 1 < self.command.len() {
@@ -79,7 +81,7 @@ impl Change {
                     (3, true)
                 }
                 b"maxlen" | b"minid" => (2, true),
-                // An entry that got no id was a duplicate of an idempotent producer.
+                // If the id is still `*`, the source discarded the entry as a duplicate from an idempotent producer.
                 b"*" => return Translation::Drop,
                 _ => break,
             };
@@ -111,7 +113,7 @@ mod tests {
     use crate::target::args;
 
     #[test]
-    fn options_are_removed_and_data_with_their_names_stays() {
+    fn unsupported_options_are_removed_but_data_that_looks_like_an_option_is_kept() {
         let words = |line: &str| args(&line.split(' ').collect::<Vec<_>>());
         for (sent, expected) in [
             ("XADD s MAXLEN = 1 LIMIT 9 1-0 limit 1", "XADD s MAXLEN = 1 1-0 limit 1"),

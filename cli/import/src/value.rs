@@ -11,19 +11,19 @@ use crate::target::{Args, args};
 /// Larger values are copied in parts of this size.
 pub(crate) const PART_BYTES: usize = 1 << 20;
 
-/// What an item adds to a part besides its bytes.
+/// The estimated encoding overhead of each argument in a part.
 const ITEM_OVERHEAD_BYTES: usize = 8;
 
-/// The last type that every version of the store reads.
+/// The highest RDB type code that every version of the store can read.
 const SHARED_KIND_MAX: u8 = 21;
 
-/// The type of streams before Redis 7.
+/// The RDB type code of streams before Redis 7.
 const STREAM_WITHOUT_COUNTERS: u8 = 15;
 
 /// A decoded value that the store can hold. All errors in this module are reasons why a key is not copied.
 pub(crate) struct SourceValue {
     pub(crate) value: Value,
-    /// Its payload without the footer.
+    /// The value's `DUMP` payload, without the trailing version and checksum.
     content: Bytes,
 }
 
@@ -31,7 +31,7 @@ pub(crate) fn require_database(database: u64) -> Result<(), String> {
     if database < u64::from(DATABASES) {
         return Ok(());
     }
-    Err(format!("the Redis-compatible store has the databases 0 to {}", DATABASES - 1))
+    Err(format!("the Redis-compatible store has only the databases 0 to {}", DATABASES - 1))
 }
 
 impl SourceValue {
@@ -49,6 +49,8 @@ impl SourceValue {
                     None => error.to_string(),
                 },
             )?;
+
+        // The size limit applies to each item, not to the collection as a whole.
         let longest = match &value {
             Value::String(text) => Some(text.len()),
             Value::List(items) | Value::Set(items) => items.iter().map(Bytes::len).max(),
@@ -61,9 +63,9 @@ impl SourceValue {
             }
         };
         if longest.is_none() && !matches!(value, Value::Stream(_)) {
-            return Err("it is a collection without items".to_owned());
+            return Err("it is an empty collection".to_owned());
         }
-        require_size(longest.unwrap_or(0), "the Redis-compatible store accepts")?;
+        require_size(longest.unwrap_or(0), "the Redis-compatible store accepts only")?;
         Ok(Self { value, content })
     }
 
@@ -80,7 +82,7 @@ impl SourceValue {
         self.content.len() > PART_BYTES
     }
 
-    /// The payload for `RESTORE`, in the oldest version that holds the value.
+    /// The payload for `RESTORE`, in the oldest RDB version that can represent the value.
     pub(crate) fn payload(&self) -> Result<Bytes, String> {
         let is_shared = self.content[0] <= SHARED_KIND_MAX;
         seal(match &self.value {
@@ -90,7 +92,7 @@ impl SourceValue {
         })
     }
 
-    /// The commands that replace a key by this value: one `RESTORE`, unless it is large.
+    /// The commands that set a key to this value: a single `RESTORE`, or several commands for a large value.
     pub(crate) fn into_commands(
         self,
         name: &Bytes,
@@ -101,6 +103,7 @@ impl SourceValue {
         if !self.is_large() {
             return Ok(vec![restore(name, expires_ms, self.payload()?)]);
         }
+
         let mut commands = vec![command("del", name, [])];
         commands.extend(match self.value {
             Value::String(text) => vec![command("set", name, [text])],
@@ -125,7 +128,7 @@ fn require_size(length: usize, limit: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "a value of {} MiB, and {limit} up to {} MiB",
+        "it holds a value of {} MiB, but {limit} up to {} MiB",
         length.div_ceil(1 << 20),
         VALUE_BYTES_MAX >> 20
     ))
@@ -133,7 +136,7 @@ fn require_size(length: usize, limit: &str) -> Result<(), String> {
 
 fn seal(content: Vec<u8>) -> Result<Bytes, String> {
     let payload = rdb::seal(content);
-    require_size(payload.len(), "a key is copied as a whole")?;
+    require_size(payload.len(), "a key can be copied in one piece only")?;
     Ok(payload.into())
 }
 
@@ -155,12 +158,15 @@ fn restore(name: &Bytes, expires_ms: Option<u64>, payload: Bytes) -> Args {
     command("restore", name, [expires.into(), payload, "replace".into(), "absttl".into()])
 }
 
+/// Spreads items over as many `verb` commands as needed to keep each near [`PART_BYTES`].
 fn in_parts<const ARGS: usize>(
     verb: &'static str,
     name: &Bytes,
     items: impl Iterator<Item = [Bytes; ARGS]>,
 ) -> Vec<Args> {
     let mut commands = Vec::new();
+
+    // Start as if a part were full, so that the first item opens a new part.
     let mut bytes = PART_BYTES;
     for item in items {
         let item_bytes: usize = item.iter().map(|arg| arg.len() + ITEM_OVERHEAD_BYTES).sum();
@@ -191,7 +197,8 @@ fn hash_in_parts(name: &Bytes, fields: &[HashField]) -> Vec<Args> {
     commands
 }
 
-/// The groups come first, in a payload: no other command creates a pending entry whose message was deleted.
+/// The commands that rebuild a large stream. The consumer groups are restored first, because only `RESTORE` can create
+/// a pending entry for a deleted message.
 fn stream_in_parts(name: &Bytes, stream: Stream) -> Result<Vec<Args>, String> {
     let groups = rdb::encode_stream(&Stream { groups: stream.groups, ..Stream::default() });
     let mut commands = vec![restore(name, None, seal(groups)?)];
@@ -202,6 +209,7 @@ fn stream_in_parts(name: &Bytes, stream: Stream) -> Result<Vec<Args>, String> {
             [id_text(entry.id).into()].into_iter().chain(entry.fields),
         ));
     }
+
     let last = id_text(stream.last_id);
     let deleted = id_text(stream.max_deleted_id);
     let counters =

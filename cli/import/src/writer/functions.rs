@@ -1,13 +1,14 @@
-//! Changes of functions. They spare the libraries that others have written: clients, or the imports of other shards.
+//! Guards `FUNCTION` commands, so that they do not overwrite libraries written by clients or by the imports of other
+//! shards.
 
 use bytes::Bytes;
 use command::exit::CommandResult;
 
-use super::Writer;
+use super::{Loss, Writer};
 use crate::{change::Change, libraries};
 
 impl Writer<'_> {
-    /// True if a `FUNCTION` command affects a library that is not as the import has left it.
+    /// True if a `FUNCTION` command affects a library that someone other than this import has changed.
     pub(super) async fn meets_foreign_library(&mut self, change: &Change) -> CommandResult<bool> {
         let stored = self.read_libraries().await?;
         let name = change.library();
@@ -15,18 +16,22 @@ impl Writer<'_> {
         Ok(foreign.any(|code| is_affected(name.as_ref(), code)))
     }
 
-    /// Records the libraries that a transaction has changed. A change that was refused is no loss if the store has its
-    /// result already: all shards of a Redis Cluster get the same libraries.
+    /// Records the libraries that a transaction has changed. A refused change does not count as a loss if the store is
+    /// already in the intended state, which happens because every shard replicates the same libraries.
     pub(super) async fn record_libraries(
         &mut self,
         changes: &[Change],
-        losses: &mut [Option<String>],
+        losses: &mut [Option<Loss>],
     ) -> CommandResult<()> {
         if !changes.iter().any(|change| change.is(&["function"])) {
             return Ok(());
         }
         let stored = self.read_libraries().await?;
-        for (change, loss) in changes.iter().zip(losses).filter(|(it, _)| it.is(&["function"])) {
+        for (change, loss) in changes.iter().zip(losses) {
+            if !change.is(&["function"]) {
+                continue;
+            }
+
             let name = change.library();
             let affected = || stored.iter().filter(|code| is_affected(name.as_ref(), code));
             let has_result = if change.has_arg(1, "load") {
@@ -44,7 +49,7 @@ impl Writer<'_> {
     }
 }
 
-/// True if a change of the library with this name, or of all libraries, affects the one with this code.
+/// True if `code` is the library called `name`. A `name` of `None` matches every library.
 fn is_affected(name: Option<&Bytes>, code: &Bytes) -> bool {
     name.is_none_or(|name| *name == libraries::name(code))
 }

@@ -1,14 +1,14 @@
-//! Transactions that are executed exactly once, and undo no write of a client.
+//! Transactions that run exactly once and never undo a client's write.
 //!
 //! ```text
 //!   WATCH keys, bookmark ─▶ REVISION of each ─▶ leave out clients' keys ─▶ MULTI changes, bookmark, REVISION, EXEC
 //!     ▲                                                                                                         │
 //!     └─────────────────────────── a client was faster, or the outcome is unknown ──────────────────────────────┘
 //! ```
-//! The bookmark says whether a transaction with an unknown outcome took effect. Since it is watched, only one of two
-//! attempts can.
+//! The bookmark shows whether a transaction with an unknown outcome took effect. Every attempt watches the bookmark, so
+//! at most one attempt can commit.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
 use command::exit::{CommandError, CommandResult, Exit};
 use resp::Reply;
@@ -22,30 +22,59 @@ use crate::{
     target::{Args, Outcome, Target, args, select},
 };
 
-/// How many keys are watched at most, since all of them are in the log entry. The rest are only checked before.
+/// The maximum number of watched keys, which bounds the size of the log entry. Further keys are only checked before the
+/// transaction.
 const WATCHED_MAX: usize = 4000;
 
-/// After so many conflicts, missing keys are only checked before. The deletion of other keys can cause a conflict for
-/// them, and with many deletions it always would.
+/// After this many conflicts, keys that do not exist are no longer watched. Deleting an unrelated key can trigger such
+/// a watch, so a steady stream of deletions would block the import forever.
 const CONFLICTS_MAX: u32 = 3;
 
-pub(crate) const WRITTEN_BY_CLIENT: &str =
-    "a client has written it on the Redis-compatible store, and that write is kept";
+/// Why a change was not copied, or was copied only in part.
+#[derive(Clone, Debug)]
+pub(crate) enum Loss {
+    /// A client has written one of the change's keys on the store.
+    WrittenByClient,
+    /// The change would replace a database or library that clients have written to.
+    UndoesWrites,
+    /// The change would flush or swap a database that may hold keys from elsewhere.
+    AffectsOtherKeys,
+    /// The store rejected the command with this error reply.
+    Rejected(String),
+}
 
-const UNDOES_WRITES: &str = "it would undo writes of clients on the Redis-compatible store";
-const AFFECTS_OTHER_KEYS: &str =
-    "it could affect keys of the Redis-compatible store that are not from this source";
+impl fmt::Display for Loss {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::WrittenByClient => {
+                "a client has written it on the Redis-compatible store, and that write is kept"
+            }
+            Self::UndoesWrites => "it would undo writes of clients on the Redis-compatible store",
+            Self::AffectsOtherKeys => {
+                "it could affect keys of the Redis-compatible store that are not from this source"
+            }
+            Self::Rejected(text) => text,
+        })
+    }
+}
 
-/// Keys, each with whether it may be a stream.
+/// The state of the store just after `WATCH`.
+struct Observation {
+    states: Vec<KeyState>,
+    bookmark_text: Option<String>,
+    bookmark_revision: u64,
+}
+
+/// Maps each key to whether it may hold a stream.
 type Keys = BTreeMap<Key, bool>;
 
 /// One attempt to write changes.
 #[derive(Debug, Default)]
 struct Plan {
-    /// What is sent of each change.
+    /// For each change, the part that is sent to the store.
     sent: Vec<Option<Change>>,
-    /// Why a change is not copied, or not all of it.
-    losses: Vec<Option<String>>,
+    /// For each change, the reason why it is not fully copied, if any.
+    losses: Vec<Option<Loss>>,
 }
 
 /// Adds the commands that read the states of keys.
@@ -63,13 +92,13 @@ pub(super) fn add_state_reads(keys: &Keys, commands: &mut Vec<Args>) {
 }
 
 impl Writer<'_> {
-    /// Writes changes in one transaction, and stores the position with them. Returns for each change why it was not
-    /// copied, if so.
+    /// Writes the changes and the replication position in one transaction. Returns one entry per change, which is
+    /// `None` unless the change was lost.
     pub(crate) async fn write(
         &mut self,
         changes: &[Change],
         position: &str,
-    ) -> CommandResult<Vec<Option<String>>> {
+    ) -> CommandResult<Vec<Option<Loss>>> {
         let mut refused = self.refuse_broad_changes(changes).await?;
         let keys = self.keys_of(changes);
         let text = self.next_bookmark_text(position);
@@ -77,53 +106,61 @@ impl Writer<'_> {
         let mut conflicts = 0;
         let deadline = Target::deadline();
         let mut watched: Vec<&Key> = keys.keys().collect();
-        let (states, revision) = loop {
-            let (states, stored, revision) = self.watch(&keys, &watched).await?;
-            if stored.as_ref() == Some(&text) {
-                // Only the replies are lost.
-                break (states, revision);
-            }
-            if stored.is_some() && stored != self.bookmark_text {
-                let message = "Another import copies the same source into the Redis-compatible store. Wait for it.";
 
+        let (states, revision) = loop {
+            let Observation { states, bookmark_text, bookmark_revision } =
+                self.watch(&keys, &watched).await?;
+            if bookmark_text.as_ref() == Some(&text) {
+                // The previous attempt committed, and only its replies were lost.
+                break (states, bookmark_revision);
+            }
+            if bookmark_text.is_some() && bookmark_text != self.bookmark_text {
+                let message = "Another import is copying the same source into the Redis-compatible store. Wait for it \
+                               to finish.";
                 return Err(CommandError::new(Exit::Refused, message));
             }
+
             let lost = self.find_authors(&keys, &states).await?;
             plan = self.plan(changes, &refused, &lost);
-            let (commands, indexes) = self.transaction(&plan, &keys, (position, &text));
+            let (commands, indexes) = self.transaction(&plan, &keys, position, &text);
             match self.target.transact(commands, deadline).await? {
                 Outcome::Done(replies) => {
                     break self.read_results(replies, &indexes, &keys, &mut plan)?;
                 }
                 Outcome::Refused(errors) => {
+                    // Retry without the rejected changes. A rejected bookkeeping command ends the import.
                     for (index, reply) in errors {
-                        let Some(change) = indexes.iter().position(|it| *it == Some(index)) else {
+                        let Some(change) = indexes.iter().position(|sent| *sent == Some(index))
+                        else {
                             return Err(super::refusal(&reply));
                         };
-                        refused[change] = reply.error().map(str::to_owned);
+                        refused[change] = reply.error().map(|text| Loss::Rejected(text.to_owned()));
                     }
                 }
                 Outcome::Conflict => conflicts += 1,
                 Outcome::Unknown => {}
             }
+
             let is_watched = |(key, state): &(&Key, KeyState)| {
                 !self.ledger.is_by_client(key) && (conflicts < CONFLICTS_MAX || state.revision > 0)
             };
             watched = keys.keys().zip(states).filter(is_watched).map(|(key, _)| key).collect();
         };
+
         self.bookmark_text = Some(text);
         self.position = position.to_owned();
         self.record(&plan, keys.keys().zip(states), revision);
         self.record_libraries(changes, &mut plan.losses).await?;
-        // Only an import that can continue needs the revisions in its bookmark.
+
+        // Only a resumable import needs the revisions in its bookmark.
         if Position::parse(position).is_some() {
             self.continue_sweep(revision).await?;
         }
         Ok(plan.losses)
     }
 
-    /// For each key that differs from the source, whether a client has written or deleted it. `is_settled` says that no
-    /// change of these keys is on its way.
+    /// Returns, for each key that differs from the source, whether a client has written or deleted it. `is_settled`
+    /// means that no change to these keys is in flight.
     pub(crate) async fn written_by_clients(
         &mut self,
         keys: &[Key],
@@ -132,7 +169,7 @@ impl Writer<'_> {
         let states = self.read_states(keys).await?;
         let removals = self.read_removals().await?;
         let has_evicted = removals.evicted != self.removals.evicted;
-        // A key of which there is no record was copied all the same, if the import has left out nothing.
+        // If the import has skipped nothing, then even keys that are missing from the ledger were copied.
         let was_copied =
             is_settled && self.ledger.is_partial && self.has_no_gaps() && removals == self.removals;
         let is_by_client = |(key, state): (&Key, KeyState)| match self.ledger.author(key, state) {
@@ -150,6 +187,7 @@ impl Writer<'_> {
             && self.stale.is_empty()
     }
 
+    /// Builds the bookmark's next value. The process id and serial number make it unique to one transaction.
     fn next_bookmark_text(&mut self, position: &str) -> String {
         self.serial += 1;
         let process = std::process::id();
@@ -172,52 +210,49 @@ impl Writer<'_> {
         keys
     }
 
-    /// Refuses changes of whole databases and of functions where others have written.
+    /// Refuses flushes, swaps and `FUNCTION` commands that would destroy data that this import did not write.
     async fn refuse_broad_changes(
         &mut self,
         changes: &[Change],
-    ) -> CommandResult<Vec<Option<String>>> {
+    ) -> CommandResult<Vec<Option<Loss>>> {
         let mut refused = Vec::with_capacity(changes.len());
         for change in changes {
             let is_foreign = change.is(&["function"]) && self.meets_foreign_library(change).await?;
-            let mut reason = is_foreign.then_some(UNDOES_WRITES);
+            let mut reason = is_foreign.then_some(Loss::UndoesWrites);
             for database in change.whole_databases() {
                 if reason.is_none() && database <= BOOKMARK_DATABASE {
                     reason = self.find_reason_to_spare(database).await?;
                 }
             }
-            refused.push(reason.map(str::to_owned));
+            refused.push(reason);
         }
         Ok(refused)
     }
 
-    /// Why a database must not be emptied or swapped, if so.
-    async fn find_reason_to_spare(&mut self, database: u64) -> CommandResult<Option<&'static str>> {
+    /// Returns the reason why a database must not be flushed or swapped, or `None` if doing so is safe.
+    async fn find_reason_to_spare(&mut self, database: u64) -> CommandResult<Option<Loss>> {
         // The import of another shard can write to any database at any time.
         if self.is_one_shard {
-            return Ok(Some(AFFECTS_OTHER_KEYS));
+            return Ok(Some(Loss::AffectsOtherKeys));
         }
+
         let mut cursor = Some("0".to_owned());
         while let Some(mut keys) = self.next_page(database, &mut cursor).await? {
             keys.retain(|key| !is_bookmark(key));
             for (key, state) in keys.iter().zip(self.read_states(&keys).await?) {
                 if self.ledger.author(key, state) == Author::Client {
-                    return Ok(Some(UNDOES_WRITES));
+                    return Ok(Some(Loss::UndoesWrites));
                 }
                 if self.has_earlier_keys && !self.ledger.contains(key) {
-                    return Ok(Some(AFFECTS_OTHER_KEYS));
+                    return Ok(Some(Loss::AffectsOtherKeys));
                 }
             }
         }
         Ok(None)
     }
 
-    /// Watches some keys and the bookmark. Returns the states of all keys, and the bookmark with its revision.
-    async fn watch(
-        &mut self,
-        keys: &Keys,
-        watched: &[&Key],
-    ) -> CommandResult<(Vec<KeyState>, Option<String>, u64)> {
+    /// Watches the keys in `watched` and the bookmark, and then reads the state of all `keys` and of the bookmark.
+    async fn watch(&mut self, keys: &Keys, watched: &[&Key]) -> CommandResult<Observation> {
         let bookmark = (BOOKMARK_DATABASE, self.bookmark.clone());
         let watched = watched.iter().copied().filter(|key| !self.ledger.is_by_client(key));
         let watched: Vec<&Key> = watched.take(WATCHED_MAX).chain([&bookmark]).collect();
@@ -228,22 +263,25 @@ impl Writer<'_> {
                 ["watch".into()].into_iter().chain(keys.iter().map(|key| key.1.clone())).collect(),
             );
         }
+
         let watches = commands.len();
         add_state_reads(keys, &mut commands);
         // The bookmark is read last, so that it is at least as new as the states.
         commands.push(select(BOOKMARK_DATABASE));
         commands.extend(["get", "revision"].map(|name| vec![name.into(), bookmark.1.clone()]));
+
         let replies = self.target.call_all(&commands).await?;
         if let Some(reply) = replies[..watches].iter().find(|reply| reply.error().is_some()) {
             return Err(super::refusal(reply));
         }
         let mut replies = replies.into_iter().skip(watches);
         let states = self.parse_states(keys, &mut replies);
-        let text = replies.nth(1).map(|text| text.text()).filter(|text| !text.is_empty());
-        Ok((states, text, replies.next().map_or(0, |revision| revision.count())))
+        let bookmark_text = replies.nth(1).map(|text| text.text()).filter(|text| !text.is_empty());
+        let bookmark_revision = replies.next().map_or(0, |revision| revision.count());
+        Ok(Observation { states, bookmark_text, bookmark_revision })
     }
 
-    /// Records which keys clients have written. Returns the keys that the store may have removed by itself.
+    /// Records which keys clients have written. Returns the keys that may have expired or been evicted on the store.
     async fn find_authors<'k>(
         &mut self,
         keys: &'k Keys,
@@ -253,6 +291,8 @@ impl Writer<'_> {
         let mut removals_and_time = None;
         for (key, state) in keys.keys().zip(states) {
             let author = self.ledger.author(key, *state);
+
+            // The store's counters and clock are read only if a key has disappeared, and at most once.
             if author == Author::Remover && removals_and_time.is_none() {
                 removals_and_time = Some((self.read_removals().await?, self.read_time_ms().await?));
             }
@@ -272,15 +312,20 @@ impl Writer<'_> {
         Ok(lost)
     }
 
-    /// Decides what is sent. `lost` is sorted.
-    fn plan(&self, changes: &[Change], refused: &[Option<String>], lost: &[&Key]) -> Plan {
+    /// Decides which part of each change to send. `lost` is the sorted result of [`Self::find_authors`].
+    fn plan(&self, changes: &[Change], refused: &[Option<Loss>], lost: &[&Key]) -> Plan {
         let mut plan = Plan::default();
         for (change, refusal) in changes.iter().zip(refused) {
-            let (sent, is_loss) = match refusal {
-                Some(_) => (None, false),
-                None => change.sparing(|key| self.ledger.is_by_client(key)),
-            };
-            // What is computed from a missing value is wrong, so all keys of the change are copied again.
+            if refusal.is_some() {
+                plan.sent.push(None);
+                plan.losses.push(refusal.clone());
+            } else {
+                let remainder = change.without_client_keys(|key| self.ledger.is_by_client(key));
+                plan.sent.push(remainder.change);
+                plan.losses.push(remainder.is_loss.then_some(Loss::WrittenByClient));
+            }
+
+            // A change that reads a missing or stale value gives a wrong result, so all its keys are copied again.
             let keys = change.keys();
             let is_stale = |key: &Key| lost.binary_search(&key).is_ok() || self.stale.contains(key);
             if !change.is_deletion() && !change.is(&["restore"]) && keys.iter().any(is_stale) {
@@ -288,9 +333,6 @@ impl Writer<'_> {
                     |key: &Key| !self.stale.contains(key) && !self.ledger.is_by_client(key);
                 keys.into_iter().filter(is_new).for_each(|key| self.stale.add(key));
             }
-            plan.sent.push(sent);
-            plan.losses
-                .push(refusal.clone().or_else(|| is_loss.then(|| WRITTEN_BY_CLIENT.to_owned())));
         }
         plan
     }
@@ -300,23 +342,30 @@ impl Writer<'_> {
         &self,
         plan: &Plan,
         keys: &Keys,
-        (position, text): (&str, &str),
+        position: &str,
+        text: &str,
     ) -> (Vec<Args>, Vec<Option<usize>>) {
         let mut commands = vec![args(&["importing", &super::KEEP_SECONDS.to_string(), position])];
+
+        // `SWAPDB` could otherwise carry the bookmark into another database.
         if plan.sent.iter().flatten().any(|change| change.is(&["swapdb"])) {
             commands.extend([select(BOOKMARK_DATABASE), vec!["del".into(), self.bookmark.clone()]]);
         }
+
         let mut indexes = Vec::new();
         let mut selected = None;
         for change in &plan.sent {
-            indexes.push(change.as_ref().map(|change| {
-                if selected.replace(change.database) != Some(change.database) {
-                    commands.push(select(change.database));
-                }
-                commands.push(change.command.clone());
-                commands.len() - 1
-            }));
+            let Some(change) = change else {
+                indexes.push(None);
+                continue;
+            };
+            if selected.replace(change.database) != Some(change.database) {
+                commands.push(select(change.database));
+            }
+            indexes.push(Some(commands.len()));
+            commands.push(change.command.clone());
         }
+
         let mut bookmark = args(&["set", "", text, "ex", BOOKMARK_SECONDS]);
         bookmark[1] = self.bookmark.clone();
         commands.extend([select(BOOKMARK_DATABASE), bookmark, args(&["revision"])]);
@@ -339,11 +388,15 @@ impl Writer<'_> {
                 continue;
             };
             check_has_room(text)?;
+
+            // An error on a stale key does not matter, because the key will be copied again, unless this is that copy.
             if change.is(&["restore"]) || !change.keys().iter().any(|key| self.stale.contains(key))
             {
-                *loss = Some(text.to_owned());
+                *loss = Some(Loss::Rejected(text.to_owned()));
             }
         }
+
+        // The transaction ends with `REVISION` and the state reads.
         let mut reads = Vec::new();
         add_state_reads(keys, &mut reads);
         let mut last = replies.drain(replies.len().saturating_sub(reads.len() + 1)..);
@@ -351,7 +404,7 @@ impl Writer<'_> {
         Ok((self.parse_states(keys, &mut last), revision))
     }
 
-    /// Records in the ledger what a transaction has left.
+    /// Records the effects of a committed transaction in the ledger.
     fn record<'k>(
         &mut self,
         plan: &Plan,
@@ -371,8 +424,9 @@ impl Writer<'_> {
                 }
             }
         }
+
         for (key, state) in states {
-            // The states are later than the transaction if its replies were lost.
+            // If the replies were lost, the states were read later and may include a client's write.
             if state.revision > revision {
                 self.ledger.record_client(key);
             }
@@ -380,12 +434,14 @@ impl Writer<'_> {
             has_merged |= state.revision == revision && self.ledger.is_by_client(key);
             self.ledger.record(key, state);
         }
+
+        // If this revision added to a client's key, a resumed import must not take that key for its own.
         if has_written && !has_merged {
             self.ledger.own.add(revision);
         }
     }
 
-    /// The states of some keys, in their order.
+    /// Reads the states of keys, and returns them in the order of `keys`.
     pub(super) async fn read_states(&mut self, keys: &[Key]) -> CommandResult<Vec<KeyState>> {
         let sorted: Keys =
             keys.iter().map(|key| (key.clone(), self.ledger.is_stream(key))).collect();
@@ -397,7 +453,7 @@ impl Writer<'_> {
         Ok(keys.iter().map(|key| states[key]).collect())
     }
 
-    /// Takes the replies to the commands of [`add_state_reads`].
+    /// Parses the replies to the commands of [`add_state_reads`].
     pub(super) fn parse_states(
         &self,
         keys: &Keys,
@@ -406,11 +462,12 @@ impl Writer<'_> {
         let mut selected = None;
         let state = |((database, _), may_be_stream): (&Key, &bool)| {
             if selected.replace(*database) != Some(*database) {
+                // Skip the reply to `SELECT`.
                 replies.next();
             }
             let revision = replies.next().map_or(0, |revision| revision.count());
             let expires_ms = replies.next().map_or(0, |date| date.count());
-            let groups = may_be_stream.then(|| replies.next()).flatten();
+            let groups = if *may_be_stream { replies.next() } else { None };
             KeyState {
                 revision,
                 expires_ms,

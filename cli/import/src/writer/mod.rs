@@ -1,11 +1,11 @@
-//! [`Writer`]: all writes of an import to the store, from the first to those that clean up.
+//! [`Writer`]: performs all writes of an import to the store, including the cleanup.
 //!
 //! ```text
 //!   inspect ─▶ begin ─▶ restore, write, renew ... ─▶ end, or abort
 //!   reads only   └──── the store keeps expired keys ────┘
 //! ```
-//! The store keeps expired keys for a few seconds at a time (`IMPORTING`), so they expire again even if the import is
-//! killed. The position has to last longer, so it is the value of a key, the bookmark:
+//! `IMPORTING` suspends expiry on the store for only a few seconds at a time, so expiry resumes even if the import is
+//! killed. The replication position must last longer, so it is saved in a key, the bookmark:
 //!
 //! ```text
 //!   position | revisions in which only the import wrote | true if nothing is missing
@@ -21,7 +21,7 @@ use std::{collections::BTreeMap, time::Duration};
 use bytes::Bytes;
 use store::DATABASES;
 
-pub(crate) use self::guard::WRITTEN_BY_CLIENT;
+pub(crate) use self::guard::Loss;
 use command::exit::CommandResult;
 use resp::Reply;
 
@@ -37,11 +37,12 @@ use crate::{
     target::{Args, Target, args, refusal, select},
 };
 
-/// For how long the store keeps expired keys, and how often that is renewed.
+/// How long one `IMPORTING` command suspends expiry, and how often the command is repeated.
 const KEEP_SECONDS: u64 = 10;
 pub(crate) const RENEW_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The bookmark of an import is in the last database. Its name ends with the source, since several can run at once.
+/// Bookmarks are stored in the last database. A bookmark's name includes the source, because several imports can run at
+/// once.
 const BOOKMARK_DATABASE: u64 = DATABASES as u64 - 1;
 const BOOKMARK_PREFIX: &str = "archipel:import:";
 const BOOKMARK_SECONDS: &str = "3600";
@@ -52,27 +53,35 @@ pub(crate) struct Writer<'i> {
     report: &'i Report,
     stale: &'i StaleKeys,
     pub(crate) ledger: Ledger,
-    /// The libraries as the import has left them.
+    /// The store's libraries after the import's last write.
     pub(crate) libraries: Libraries,
     found: Found,
-    /// The option `--existing`, once the store may have been changed.
+    /// The value of `--existing`, or `None` as long as the import has not changed the store.
     begun: Option<Existing>,
     bookmark: Bytes,
     /// The value that the bookmark had after the last transaction.
     bookmark_text: Option<String>,
     position: String,
     serial: u64,
-    /// The store's counters at the beginning.
+    /// The store's expiry and eviction counters when the import began.
     removals: Removals,
     /// True if an earlier run of this import has not copied everything up to its position.
     has_inherited_gaps: bool,
     /// True while changes may refer to keys that expired here during an interruption.
     pub(crate) is_catching_up: bool,
-    /// True if the store is also for the keys of other shards.
+    /// True if other shards are imported into the same store.
     pub(crate) is_one_shard: bool,
     /// True if the store has kept keys from before the import.
     has_earlier_keys: bool,
     sweep: Option<Sweep>,
+}
+
+/// The result of [`Writer::inspect`].
+pub(crate) struct Inspection {
+    /// The number of keys in the store, not counting bookmarks.
+    pub(crate) keys: u64,
+    /// The saved position of an interrupted import.
+    pub(crate) interrupted: Option<String>,
 }
 
 /// What the store had before the import.
@@ -90,12 +99,13 @@ struct Removals {
 }
 
 /// True for the bookmark of any import.
-pub(crate) fn is_bookmark((database, name): &Key) -> bool {
+pub(crate) fn is_bookmark(key: &Key) -> bool {
+    let (database, name) = key;
     *database == BOOKMARK_DATABASE && name.starts_with(BOOKMARK_PREFIX.as_bytes())
 }
 
 impl<'i> Writer<'i> {
-    /// `source` names what is copied.
+    /// Creates a writer whose bookmark is named after `source`.
     pub(crate) fn new(
         target: Target,
         source: &str,
@@ -123,16 +133,14 @@ impl<'i> Writer<'i> {
         }
     }
 
-    /// Reads the store without changing it. Returns how many keys it has, and the position of an interrupted import.
-    /// Without `accepts_any`, that is only the one whose bookmark has the name of this source.
-    pub(crate) async fn inspect(
-        &mut self,
-        accepts_any: bool,
-    ) -> CommandResult<(u64, Option<String>)> {
+    /// Counts the store's keys and looks for an interrupted import, without changing anything. With `accepts_any`, the
+    /// store's only bookmark is used even if it is named after another source.
+    pub(crate) async fn inspect(&mut self, accepts_any: bool) -> CommandResult<Inspection> {
         let importing = self.call(args(&["importing"])).await?.items();
         let count = |database| [select(database), args(&["dbsize"])];
         let counts: Vec<Args> = (0..u64::from(DATABASES)).flat_map(count).collect();
         let keys: u64 = self.target.call_all(&counts).await?.iter().map(Reply::count).sum();
+
         let mut cursor = Some("0".to_owned());
         let mut bookmarks = Vec::new();
         while let Some(page) = self.next_page(BOOKMARK_DATABASE, &mut cursor).await? {
@@ -140,14 +148,16 @@ impl<'i> Writer<'i> {
         }
         let keys = keys.saturating_sub(bookmarks.len() as u64);
         self.found = Found { keys, libraries: self.read_libraries().await? };
-        // The source may have another address now. It decides by the position whether it is the same.
+
+        // The source's address may have changed. A different server would not accept the saved replication id.
         if accepts_any && let [only] = &bookmarks[..] {
             self.bookmark = only.clone();
         }
         let reads = [select(BOOKMARK_DATABASE), vec!["get".into(), self.bookmark.clone()]];
         let text = self.target.call_all(&reads).await?[1].text();
         self.bookmark_text = (!text.is_empty()).then_some(text);
-        let position = match (&self.bookmark_text, &importing[..]) {
+
+        let interrupted = match (&self.bookmark_text, &importing[..]) {
             (Some(text), _) => text.split('|').next().map(str::to_owned),
             // Earlier versions have no bookmark, and keep expired keys for an hour.
             (None, [seconds, position]) if accepts_any && seconds.count() > KEEP_SECONDS => {
@@ -155,10 +165,10 @@ impl<'i> Writer<'i> {
             }
             (None, _) => None,
         };
-        Ok((keys, position))
+        Ok(Inspection { keys, interrupted })
     }
 
-    /// Names the bookmark for people, if the store has it.
+    /// Describes the bookmark for an error message, if the bookmark exists.
     pub(crate) fn describe_bookmark(&self) -> Option<String> {
         let name = String::from_utf8_lossy(&self.bookmark);
         self.bookmark_text
@@ -166,7 +176,7 @@ impl<'i> Writer<'i> {
             .map(|_| format!("the key {name} in database {BOOKMARK_DATABASE}"))
     }
 
-    /// True if the store has something that a failed import could not bring back.
+    /// True if the store held keys before the import.
     const fn has_found_keys(&self) -> bool {
         self.found.keys > 0
     }
@@ -185,7 +195,7 @@ impl<'i> Writer<'i> {
         self.call(args(&["function", "flush"])).await.map(drop)
     }
 
-    /// Makes the first changes to the store, for an import from the beginning.
+    /// Prepares the store for a fresh import.
     pub(crate) async fn begin(&mut self, existing: Existing) -> CommandResult<()> {
         self.begun = Some(existing);
         self.has_earlier_keys = existing == Existing::Replace && self.has_found_keys();
@@ -196,11 +206,13 @@ impl<'i> Writer<'i> {
         Ok(())
     }
 
-    /// Sets a bookmark before the first key, so that the next import recognizes a partial copy. It does not expire,
-    /// because the keys of a snapshot do not renew it. If the store refuses it, it also refuses those, and says why.
+    /// Writes a bookmark before the first key, so that a later import can recognize a partial copy. This bookmark has
+    /// no expiry, because copying the snapshot does not renew it.
     async fn mark_unfinished(&mut self) -> CommandResult<()> {
         let set = vec!["set".into(), self.bookmark.clone(), IN_SNAPSHOT.into()];
         let replies = self.target.call_all(&[select(BOOKMARK_DATABASE), set]).await?;
+
+        // An error can be ignored here: the store will also reject the first key, and that error is reported.
         self.bookmark_text = replies[1].error().is_none().then(|| IN_SNAPSHOT.to_owned());
         Ok(())
     }
@@ -211,6 +223,7 @@ impl<'i> Writer<'i> {
         self.position = position;
         let replies = self.target.call_all(&[args(&["importing"]), self.renewal()]).await?;
         let revision = self.read_baseline().await?;
+
         let text = self.bookmark_text.clone().unwrap_or_default();
         let parts: Vec<&str> = text.split('|').collect();
         let own = parts.get(1).and_then(|own| OwnRevisions::parse(own));
@@ -227,7 +240,7 @@ impl<'i> Writer<'i> {
         Ok(replies[0] == Reply::Nothing)
     }
 
-    /// Makes the store keep expired keys, and reads what later states are compared with. Returns the store's revision.
+    /// Suspends expiry, and records the store's initial counters and libraries. Returns the store's revision.
     async fn read_baseline(&mut self) -> CommandResult<u64> {
         self.renew().await?;
         self.removals = self.read_removals().await?;
@@ -235,7 +248,7 @@ impl<'i> Writer<'i> {
         Ok(self.call(args(&["revision"])).await?.count())
     }
 
-    /// Makes the store keep expired keys for some more seconds, if the import has begun.
+    /// Extends the suspension of expiry on the store, if the import has begun.
     pub(crate) async fn renew(&mut self) -> CommandResult<()> {
         if self.begun.is_some() {
             self.call(self.renewal()).await?;
@@ -247,7 +260,7 @@ impl<'i> Writer<'i> {
         args(&["importing", &KEEP_SECONDS.to_string(), &self.position])
     }
 
-    /// Sends `RESTORE` commands of the snapshot, whatever the store has under their keys. Returns their replies.
+    /// Sends the snapshot's `RESTORE` commands, which overwrite existing keys unconditionally. Returns their replies.
     pub(crate) async fn restore(
         &mut self,
         database: u64,
@@ -262,13 +275,14 @@ impl<'i> Writer<'i> {
             all.push(change.command);
         }
         guard::add_state_reads(&keys, &mut all);
+
         let mut replies = self.target.call_all(&all).await?.into_iter().skip(2);
         let results = replies.by_ref().take(count).collect();
         let states = self.parse_states(&keys, &mut replies);
         for (key, state) in keys.keys().zip(&states) {
             self.ledger.record(key, *state);
         }
-        // Clients have not switched yet, so nothing up to here has to be spared.
+        // Clients have not switched yet, so there are no client writes to protect up to this revision.
         self.ledger.own.confirm(states.iter().map(|state| state.revision).max().unwrap_or(0));
         Ok(results)
     }
@@ -279,12 +293,14 @@ impl<'i> Writer<'i> {
         self.call(args(&["importing", "0"])).await.map(drop)
     }
 
-    /// Cleans up after a failure, and returns what it has left of the import, in sentences. `is_complete` says that all
-    /// keys were copied, so clients may have switched. `None` if it has changed nothing.
+    /// Cleans up after a failure. Returns a description of the store's state for the user, or `None` if the store was
+    /// never changed. `is_complete` means that all keys were copied, so clients may have switched.
     pub(crate) async fn abort(&mut self, is_complete: bool, can_resume: bool) -> Option<String> {
         let existing = self.begun?;
         self.target.give_up_early();
         let keys = self.found.keys;
+
+        // A partial copy is removed only if it is not mixed with keys from before the import.
         let removes_copy = !is_complete && (keys == 0 || existing == Existing::Delete);
         let cleanup = async {
             self.call(args(&["importing", "0"])).await?;
@@ -293,10 +309,11 @@ impl<'i> Writer<'i> {
             }
             if is_complete && can_resume { Ok(()) } else { self.remove_bookmark().await }
         };
+
         let left = match cleanup.await {
             Err(_) => format!(
-                "The Redis-compatible store could not be cleaned up, so it keeps the keys that were copied. They \
-                 expire again after {KEEP_SECONDS} seconds."
+                "The Redis-compatible store could not be cleaned up, so it keeps the keys that were copied. Key \
+                 expiry resumes after {KEEP_SECONDS} seconds."
             ),
             Ok(()) if is_complete && can_resume => format!(
                 "The Redis-compatible store keeps the keys that were copied, and keys expire there again. For an \
@@ -311,18 +328,19 @@ impl<'i> Writer<'i> {
                     .to_owned()
             }
         };
+
         Some(match existing {
             Existing::Delete if keys > 0 => {
                 format!("{left} The {keys} keys that it had before are deleted.")
             }
             Existing::Replace if keys > 0 => {
-                format!("{left} Its own keys of the same names are overwritten.")
+                format!("{left} Existing keys with the same names were overwritten.")
             }
             _ => left,
         })
     }
 
-    /// Deletes the keys that the import has written, and brings back the libraries that the store had.
+    /// Deletes the keys that the import has written, and restores the store's original libraries.
     async fn remove_copy(&mut self) -> CommandResult<()> {
         for database in 0..u64::from(DATABASES) {
             let mut cursor = Some("0".to_owned());
@@ -339,6 +357,8 @@ impl<'i> Writer<'i> {
                 }
             }
         }
+
+        // Leave the libraries alone if a client has changed them since the import's last write.
         if self.libraries != self.found.libraries && self.read_libraries().await? == self.libraries
         {
             let payload =
@@ -355,7 +375,7 @@ impl<'i> Writer<'i> {
         self.target.call_all(&[select(BOOKMARK_DATABASE), delete]).await.map(drop)
     }
 
-    /// The next keys of a database; `None` behind the last ones.
+    /// Scans the next page of keys in a database. Returns `None` after the last page.
     async fn next_page(
         &mut self,
         database: u64,
@@ -391,7 +411,7 @@ impl<'i> Writer<'i> {
         Ok(part(0).unwrap_or(0) * 1000 + part(1).unwrap_or(0) / 1000)
     }
 
-    /// Sends a command that the store must not refuse.
+    /// Sends a command, and treats an error reply as a failure of the import.
     async fn call(&mut self, command: Args) -> CommandResult<Reply> {
         match self.target.call(command).await? {
             reply @ Reply::Error(_) => Err(refusal(&reply)),

@@ -1,8 +1,8 @@
-//! [`Sweep`]: looks through the store for writes of clients, so that the bookmark can stay short.
+//! [`Sweep`]: scans the store for client writes, so that the bookmark can stay short.
 //!
-//! The bookmark has room for the revisions of the latest transactions only. The log entries between them may be writes
-//! of clients, also to keys that the import never meets. So older revisions are summed up as "all up to this one" only
-//! after a pass over all keys has found no such write. The pass reads one page after each transaction.
+//! The bookmark has room only for the revisions of the latest transactions. Log entries between those revisions may be
+//! client writes, even to keys that the import never touches. So older revisions are merged into a single range only
+//! after a scan of all keys has found no client write. The scan advances by one page after each transaction.
 
 use command::exit::CommandResult;
 use store::DATABASES;
@@ -13,24 +13,26 @@ use crate::ledger::{Author, Key};
 /// A pass over all keys.
 #[derive(Debug)]
 pub(super) struct Sweep {
-    /// The revision after which it began.
+    /// The store's revision when the sweep began.
     revision: u64,
     database: u64,
     cursor: Option<String>,
 }
 
 impl Writer<'_> {
-    /// Reads the next page, if a pass is due. `revision` is that of the last transaction.
+    /// Scans the next page, if a sweep is running or due. `revision` is the revision of the last transaction.
     pub(super) async fn continue_sweep(&mut self, revision: u64) -> CommandResult<()> {
         let start = |revision, database| Sweep { revision, database, cursor: Some("0".to_owned()) };
         let due = || self.ledger.own.needs_confirmation().then(|| start(revision, 0));
         let Some(mut sweep) = self.sweep.take().or_else(due) else {
             return Ok(());
         };
+
         let mut keys = self.next_page(sweep.database, &mut sweep.cursor).await?.unwrap_or_default();
         // The keys of other shards are written by their own imports.
         let is_relevant = |key: &Key| !self.is_one_shard || self.ledger.contains(key);
         keys.retain(|key| !is_bookmark(key) && is_relevant(key));
+
         let states = self.read_states(&keys).await?;
         let mut found = keys.iter().zip(states);
         if let Some((key, _)) =
