@@ -7,16 +7,16 @@ use node_tester::language::Language;
 
 use crate::{ZipWriter, files::read_definition};
 
-/// archipel for Linux on x86-64, which Gradescope's machines run.
+/// A build of archipel for x86-64 Linux, the platform of Gradescope's machines.
 #[derive(Debug)]
 pub enum LinuxPackage {
-    /// The program itself.
+    /// The executable.
     Program(Vec<u8>),
-    /// A wheel.
+    /// A Python wheel.
     Wheel {
-        /// Its file name, from which pip reads the platform.
+        /// The wheel's file name, from which pip reads the platform.
         name: String,
-        /// Its content.
+        /// The wheel's content.
         bytes: Vec<u8>,
     },
 }
@@ -33,10 +33,13 @@ pub fn gradescope_autograder(
 ) -> io::Result<Vec<u8>> {
     let mut zip = ZipWriter::default();
     let name = assignment.name();
+
+    // A teacher's own lab is bundled in the zip file. The built-in labs are part of the executable.
     let definition = read_definition(assignment, language).map_err(io::Error::other)?;
     for (path, bytes) in &definition {
         zip.add(&format!("labs/{name}/{path}"), bytes, 0o644)?;
     }
+
     let lab = if definition.is_empty() { name.to_owned() } else { format!("./labs/{name}") };
     let common = [format!("--lab={lab}"), format!("--lang={}", language.tag())];
     // The script runs in bash, whichever shell the teacher has.
@@ -46,6 +49,7 @@ pub fn gradescope_autograder(
         include_str!("../templates/run_autograder").replace("{{arguments}}", &arguments.join(" "));
     zip.add("run_autograder", script.as_bytes(), 0o755)?;
     zip.add("setup.sh", include_bytes!("../templates/setup.sh"), 0o755)?;
+
     match package {
         LinuxPackage::Program(bytes) => zip.add("bin/archipel", bytes, 0o755)?,
         LinuxPackage::Wheel { name, bytes } => zip.add(name, bytes, 0o644)?,

@@ -1,15 +1,16 @@
-//! What a student reads in Moodle's feedback column: the first failure, and the command that repeats it.
+//! Writes Moodle's feedback column, which shows a student the first failure and the command that reproduces it.
 
 use lab_check::FirstFailure;
 use node_tester::{language::Language, translate};
 
 use crate::{Row, TextRules, reports::escape_xml};
 
-/// Escaping makes a character at most six long, and a cell of Excel holds 32,767.
+/// Keeps a story within Excel's limit of 32,767 characters per cell, even if escaping makes it six times as long.
 const STORY_CHARACTERS_MAX: usize = 5000;
 const HEADING: [&str; 2] = ["First failure:", "Premier échec :"];
 
-/// Fills an empty cell. Any other may have been written or edited by the teacher, who gets the returned warning.
+/// Writes the feedback into `cell` if the cell is empty. Existing text is kept, because the teacher may have written
+/// it. Returns a warning if that text does not reflect this check.
 pub(crate) fn enter(
     row: &Row,
     name: &str,
@@ -22,8 +23,13 @@ pub(crate) fn enter(
         *cell = feedback?;
         return None;
     }
-    let is_from_earlier_check = HEADING.iter().any(|heading| cell.contains(heading));
-    feedback.map_or(is_from_earlier_check, |new| !cell.contains(&new)).then(|| {
+
+    let is_outdated = match feedback {
+        Some(new) => !cell.contains(&new),
+        // This check found no failure, but the cell may describe one from an earlier check.
+        None => HEADING.iter().any(|heading| cell.contains(heading)),
+    };
+    is_outdated.then(|| {
         translate!(
             language,
             "{name} keeps the feedback that is in the worksheet. Empty that cell to get the result of this check.",
@@ -32,7 +38,7 @@ pub(crate) fn enter(
     })
 }
 
-/// Moodle reads the cell as HTML, and a story quotes what the student's program has printed. So all of it is escaped.
+/// Formats a failure as HTML for Moodle. Everything is escaped, because the story quotes the student's output.
 fn render(failure: &FirstFailure, rules: TextRules, language: Language) -> String {
     let mut story = (rules.escape)(failure.story.trim_end());
     if let Some((end, _)) = story.char_indices().nth(STORY_CHARACTERS_MAX) {
@@ -43,7 +49,7 @@ fn render(failure: &FirstFailure, rules: TextRules, language: Language) -> Strin
     let heading = language.choose(HEADING);
     let story = escape_xml(&story);
     let repeat = language.choose([
-        "To repeat it, run this in the folder of your program:",
+        "To reproduce the failure, run this in the folder of your program:",
         "Pour le reproduire, lancez ceci dans le dossier de votre programme :",
     ]);
     format!("{heading} {rule}\n<pre>{story}</pre>\n{repeat}\n<pre>{command}</pre>")

@@ -1,4 +1,4 @@
-//! Lists and reads the files of a submission, which may be in folders, in zip files, or in zip files within those.
+//! Lists and reads the files of a submission, which may be in folders, zip files or nested zip files.
 //!
 //! An archive is never unpacked onto the disk. Its entries are read into memory one by one, within the limits below.
 
@@ -16,35 +16,35 @@ use rawzip::{CompressionMethod, ZipArchive};
 
 use crate::program::is_program_ending;
 
-/// The size of a zip file with the submissions of a class.
+/// The maximum size of a zip file with the submissions of a class.
 const EXPORT_BYTES_MAX: u64 = 1 << 30;
-/// The size of an export or of its metadata inside a zip file, unpacked.
+/// The maximum unpacked size of an export or metadata file that is nested in a zip file.
 const NESTED_BYTES_MAX: u64 = 256 << 20;
-/// The number of entries in a zip file, including those that are left out.
+/// The maximum number of entries in a zip file, including ignored entries.
 const ENTRIES_MAX: usize = 200_000;
-/// The size of all files of one submission, unpacked.
+/// The maximum unpacked size of one submission.
 const SUBMISSION_BYTES_MAX: u64 = 64 << 20;
-/// The number of files and folders of one submission.
+/// The maximum number of files and folders in one submission.
 const FILES_MAX: usize = 2000;
-/// A larger file is left out, unless it is a program or a zip file. It is most likely a report or a video.
+/// Larger files are ignored, except for programs and zip files. Such files are usually reports or videos.
 const OTHER_FILE_BYTES_MAX: u64 = 1 << 20;
-/// The number of folders and zip files above a file.
+/// The maximum nesting depth of folders and zip files.
 const DEPTH_MAX: usize = 16;
 
-/// What interpreters and package managers add. Hidden files and those of file managers and editors are left out too.
+/// Folders that interpreters and package managers generate.
 const CLUTTER: [&str; 5] = ["__pycache__", "node_modules", "site-packages", "venv", "archipel-lab"];
 
-/// The characters from 0x80 on in code page 850, in which Windows in western Europe writes the names in a zip file.
-/// Code page 437 has the same letters with few exceptions.
+/// The characters of code page 850, starting at 0x80. Windows in western Europe uses this encoding for file names in
+/// zip files. Code page 437 has nearly the same letters.
 const CODE_PAGE: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑ";
 
-/// The files of a submission by their paths, with slashes.
+/// The contents of a submission's files, by slash-separated path.
 pub(crate) type Files = BTreeMap<String, Bytes>;
 
 /// A file or a folder that has not been read yet.
 #[derive(Clone, Debug)]
 pub(crate) struct Item {
-    /// The parts of its path.
+    /// The components of the item's path.
     pub(crate) path: Vec<String>,
     pub(crate) content: Content,
 }
@@ -54,9 +54,9 @@ pub(crate) enum Content {
     File(PathBuf),
     Folder(PathBuf),
     Zipped(Zipped),
-    /// A folder of a zip file, whose files are items of their own.
+    /// A folder inside a zip file. The files in it are separate items.
     ZippedFolder,
-    /// A symbolic link that leaves the submission, or something else that is no file.
+    /// A symbolic link that is not followed, or a special file.
     Link,
 }
 
@@ -75,7 +75,7 @@ impl Item {
     }
 }
 
-/// True for the name of a file or folder that is no part of anybody's work.
+/// True for hidden files, and for files and folders that tools generate.
 #[must_use]
 pub fn is_clutter(name: &str) -> bool {
     (name.starts_with('.') && name != "..")
@@ -83,15 +83,19 @@ pub fn is_clutter(name: &str) -> bool {
         || CLUTTER.contains(&&*name.to_lowercase())
 }
 
-/// What the items of one entry contain, with paths from there; `None` unless it is a folder or a readable zip file.
+/// Lists the contents of one entry, with paths relative to that entry. Returns `None` unless the entry is a folder or a
+/// readable zip file.
 pub(crate) fn open(items: &[Item], language: Language) -> Option<Vec<Item>> {
     match items {
         [Item { content: Content::Folder(folder), .. }] => {
             list_folder(folder, &[], Some(folder)).ok()
         }
         [item @ Item { path, .. }] if path.len() == 1 => {
-            let zip = (extension(&path[0]) == "zip").then(|| Reader::read_whole(item, language))?;
-            list_zip(&zip.ok()?, &[], &path[0], language).ok()
+            if extension(&path[0]) != "zip" {
+                return None;
+            }
+            let zip = Reader::read_whole(item, language).ok()?;
+            list_zip(&zip, &[], &path[0], language).ok()
         }
         _ => {
             let inner = items.iter().filter(|item| item.path.len() > 1);
@@ -100,21 +104,24 @@ pub(crate) fn open(items: &[Item], language: Language) -> Option<Vec<Item>> {
     }
 }
 
-/// The ending of a name, in small letters.
+/// The extension of a file name, in lower case.
 pub(crate) fn extension(name: &str) -> String {
     name.rsplit_once('.').map(|(_, extension)| extension.to_lowercase()).unwrap_or_default()
 }
 
-/// The entries of a folder, below the path `above`. A link is followed only if it stays within `root`.
+/// Lists a folder, prefixing each item's path with `above`. A link is followed only if it stays within `root`.
 pub(crate) fn list_folder(
     folder: &Path,
     above: &[String],
     root: Option<&Path>,
 ) -> io::Result<Vec<Item>> {
     let item = |entry: io::Result<fs::DirEntry>| {
-        let (name, file) = entry.map(|entry| (entry.file_name(), entry.path()))?;
+        let entry = entry?;
+        let name = entry.file_name();
+        let file = entry.path();
         let target = file.canonicalize().ok();
         let content = match target.filter(|file| root.is_none_or(|root| file.starts_with(root))) {
+            // Inside a submission, links to folders are never followed, because they could form a cycle.
             Some(target) if target.is_dir() && (root.is_none() || !file.is_symlink()) => {
                 Content::Folder(target)
             }
@@ -134,8 +141,8 @@ pub(crate) fn list_export(file: &Path, language: Language) -> Result<Vec<Item>, 
         let limit = EXPORT_BYTES_MAX >> 20;
         return Err(translate!(
             language,
-            "{name} has more than {limit} MiB. Unpack it, and name the folder.",
-            "{name} dépasse {limit} Mio. Décompressez-le, et nommez le dossier."
+            "{name} is larger than {limit} MiB. Unpack it, and grade the resulting folder.",
+            "{name} dépasse {limit} Mio. Décompressez-le, puis indiquez le dossier obtenu."
         ));
     }
     let bytes = fs::read(file).map_err(|error| format!("{name}: {error}."))?;
@@ -158,6 +165,7 @@ fn list_zip(
                 "{name} contient plus de {ENTRIES_MAX} entrées."
             ));
         }
+
         let record = record.map_err(|_| damaged(name, language))?;
         let path = decode_name(record.file_path().as_bytes());
         let content = if path.ends_with(['/', '\\']) {
@@ -174,16 +182,22 @@ fn list_zip(
                 checksum: record.crc32(),
             })
         };
+
         // Older versions of PowerShell write backslashes.
         let parts = path.split(['/', '\\']).filter(|part| !["", "."].contains(part));
+
+        // Keep one component beyond the limit, so that the reader can reject the path as too deep.
         let parts = parts.take(DEPTH_MAX + 1).map(str::to_owned);
         let item = Item { path: above.iter().cloned().chain(parts).collect(), content };
-        items.extend((item.path.len() > above.len()).then_some(item));
+        if item.path.len() > above.len() {
+            items.push(item);
+        }
     }
     Ok(items)
 }
 
-/// macOS writes UTF-8 without saying so, so the archive's flag is of no use.
+/// Decodes a file name in a zip file. The archive's UTF-8 flag is ignored, because macOS writes UTF-8 without setting
+/// it.
 fn decode_name(bytes: &[u8]) -> String {
     let from_code_page = |byte: &u8| match byte.checked_sub(0x80) {
         Some(index) => CODE_PAGE.chars().nth(index.into()).unwrap_or(char::REPLACEMENT_CHARACTER),
@@ -195,12 +209,12 @@ fn decode_name(bytes: &[u8]) -> String {
 pub(crate) fn damaged(name: &str, language: Language) -> String {
     translate!(
         language,
-        "{name} is damaged or is no zip file.",
+        "{name} is damaged or is not a zip file.",
         "{name} est endommagé ou n'est pas un fichier zip."
     )
 }
 
-/// The files that define a teacher's own lab. Those of the course have none.
+/// Reads the files that define a teacher's own lab. The result is empty for a built-in lab.
 pub(crate) fn read_definition(assignment: Assignment, language: Language) -> Result<Files, String> {
     let argument = assignment.argument();
     if Assignment::all().any(|ours| ours.argument() == argument) {
@@ -225,7 +239,7 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Reads these items and all that they contain.
+    /// Reads these items recursively.
     pub(crate) fn read(items: &[Item], language: Language) -> Result<Self, String> {
         let bytes_left = SUBMISSION_BYTES_MAX;
         let files_left = FILES_MAX;
@@ -239,7 +253,9 @@ impl Reader {
     pub(crate) fn read_whole(item: &Item, language: Language) -> Result<Bytes, String> {
         let name = item.path.join("/");
         match &item.content {
-            Content::File(file) if file.metadata().is_ok_and(|it| it.len() <= EXPORT_BYTES_MAX) => {
+            Content::File(file)
+                if file.metadata().is_ok_and(|metadata| metadata.len() <= EXPORT_BYTES_MAX) =>
+            {
                 fs::read(file).map(Bytes::from).map_err(|error| format!("{name}: {error}."))
             }
             Content::Zipped(zipped) if zipped.size <= NESTED_BYTES_MAX => {
@@ -247,7 +263,7 @@ impl Reader {
             }
             _ => Err(translate!(
                 language,
-                "{name} is too large, or is no file.",
+                "{name} is too large, or is not a regular file.",
                 "{name} est trop gros, ou n'est pas un fichier."
             )),
         }
@@ -257,6 +273,7 @@ impl Reader {
         if item.path.iter().any(|part| is_clutter(part)) {
             return Ok(());
         }
+
         let name = item.path.join("/");
         self.admit(item, &name)?;
         let unreadable = |error: io::Error| format!("{name}: {error}.");
@@ -274,6 +291,7 @@ impl Reader {
                 return Ok(());
             }
         };
+
         let kind = extension(&name);
         if size > OTHER_FILE_BYTES_MAX && kind != "zip" && !is_program_ending(&kind) {
             return Ok(());
@@ -300,8 +318,8 @@ impl Reader {
         if self.files_left == 0 || item.path.len() > DEPTH_MAX {
             return Err(translate!(
                 language,
-                "It has more than {FILES_MAX} files, or more than {DEPTH_MAX} levels of folders.",
-                "Il contient plus de {FILES_MAX} fichiers, ou plus de {DEPTH_MAX} niveaux de dossiers."
+                "The submission has more than {FILES_MAX} files, or more than {DEPTH_MAX} levels of folders.",
+                "Le rendu contient plus de {FILES_MAX} fichiers, ou plus de {DEPTH_MAX} niveaux de dossiers."
             ));
         }
         self.files_left -= 1;
@@ -314,8 +332,8 @@ impl Reader {
         self.bytes_left = self.bytes_left.checked_sub(size).ok_or_else(|| {
             translate!(
                 language,
-                "With {name}, it has more than {limit} MiB.",
-                "Avec {name}, il dépasse {limit} Mio."
+                "{name} brings the submission to more than {limit} MiB.",
+                "Avec {name}, le rendu dépasse {limit} Mio."
             )
         })?;
         let mut bytes = Vec::new();
@@ -333,7 +351,7 @@ impl Reader {
 }
 
 impl Zipped {
-    /// Returns at most as many bytes as the entry says that it has.
+    /// Unpacks the entry and verifies its checksum. Inflating stops at the declared size, which defeats zip bombs.
     fn unpack(&self, name: &str, language: Language) -> Result<Bytes, String> {
         let limit = usize::try_from(self.size).unwrap_or(usize::MAX);
         let bytes = match (self.is_encrypted, self.method) {
@@ -346,8 +364,8 @@ impl Zipped {
             _ => {
                 return Err(translate!(
                     language,
-                    "{name} has a password or an unusual compression. Ask for a plain zip file.",
-                    "{name} a un mot de passe ou une compression inhabituelle. Demandez un fichier zip ordinaire."
+                    "{name} has a password or uses an unsupported compression method. Ask for a plain zip file.",
+                    "{name} est chiffré ou sa compression n'est pas prise en charge. Demandez un zip ordinaire."
                 ));
             }
         };

@@ -2,18 +2,23 @@
 
 use serde_json::{Value, json};
 
-use crate::{Row, Rubric, TextRules, reports::test_cases};
+use crate::{
+    Row, Rubric, TextRules,
+    reports::{Ending, TestCase, test_cases},
+};
 
-/// The result of one submission, out of 100 points. Its author reads all of it.
+/// Formats the result of one submission, scored out of 100. Gradescope shows all of this text to the student.
 #[must_use]
 pub fn gradescope_results(row: &Row, rubric: &Rubric, rules: TextRules) -> String {
-    let tests = test_cases(row, rubric, rules).into_iter().map(|(name, ending)| match ending {
-        None => json!({ "name": name, "status": "passed" }),
-        Some((_, message, text)) => {
-            let output = (rules.escape)(format!("{message}\n\n{text}").trim());
-            json!({ "name": name, "status": "failed", "output": output })
-        }
-    });
+    let tests =
+        test_cases(row, rubric, rules).into_iter().map(|TestCase { name, ending }| match ending {
+            None => json!({ "name": name, "status": "passed" }),
+            Some(Ending { message, text, .. }) => {
+                let output = (rules.escape)(format!("{message}\n\n{text}").trim());
+                json!({ "name": name, "status": "failed", "output": output })
+            }
+        });
+
     // Gradescope refuses results without a score.
     let placeholder = row.score.is_none().then(|| {
         rubric.language().choose([
@@ -25,6 +30,7 @@ pub fn gradescope_results(row: &Row, rubric: &Rubric, rules: TextRules) -> Strin
     });
     let remarks = row.remarks();
     let output: Vec<&str> = placeholder.into_iter().chain(remarks.as_deref()).collect();
+
     let results = json!({
         "score": row.score.unwrap_or(0),
         "output": (rules.escape)(&output.join("\n")),

@@ -24,7 +24,7 @@ enum Entry {
     Check(String, Box<CheckResult>),
 }
 
-/// What earlier runs have checked, and the file to which this run adds. The default one stores nothing.
+/// The results of earlier runs, and the file to which this run appends. The default journal stores nothing.
 #[derive(Debug, Default)]
 pub struct Journal {
     file: Option<(PathBuf, Mutex<File>)>,
@@ -41,6 +41,7 @@ impl Journal {
         let mut file = File::options().read(true).append(true).create(true).open(&path)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
+
         let mut journal = Self { file: Some((path, file.into())), ..Self::default() };
         for line in bytes.split(|byte| *byte == b'\n') {
             match serde_json::from_slice(line) {
@@ -58,13 +59,14 @@ impl Journal {
         !self.results.is_empty()
     }
 
-    /// True if it has a file, from which a later run can resume.
+    /// True if the journal is backed by a file, from which a later run can resume.
     #[must_use]
     pub const fn is_stored(&self) -> bool {
         self.file.is_some()
     }
 
-    /// The random seed of the interrupted run, or else `drawn`, so that the whole class gets the same one.
+    /// Returns the interrupted run's random seed, or else saves and returns `drawn`. The whole class is thus graded
+    /// with the same seed.
     #[must_use]
     pub fn keep_first_seed(&self, drawn: u32) -> u32 {
         self.first_seed.unwrap_or_else(|| {
@@ -85,7 +87,8 @@ impl Journal {
         self.results.get(key).cloned()
     }
 
-    /// Stores a result, unless this machine may have caused it: the teacher may stop grading to repair that.
+    /// Stores a result, unless a problem with this machine may have caused it. The teacher may fix that problem before
+    /// resuming.
     pub(crate) fn record(&self, key: String, result: &CheckResult) {
         if result.undecided.is_none() && result.environment_error.is_none() {
             self.append(&Entry::Check(key, Box::new(result.clone())));
@@ -103,7 +106,7 @@ impl Journal {
     }
 }
 
-/// The hash of all that decides the result of a check.
+/// Hashes all inputs that determine the result of a check.
 pub(crate) fn key(
     arguments: &[String],
     definition: &Files,

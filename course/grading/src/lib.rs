@@ -8,8 +8,8 @@
 //! `journal` keeps finished checks for a resumed run, `partners` adds the row of a second author, and `term` joins the
 //! rows of several labs. `gradescope` and `autograder` are for grading on other people's machines.
 //!
-//! **Invariant:** every file of the input belongs to a row or to [`Class::left_out`], and a row whose score is in
-//! doubt has none, or says why.
+//! **Invariant:** every input file belongs to a row or to [`Class::left_out`]. If a score is in doubt, the row either
+//! has no score or explains the doubt in a note.
 
 mod autograder;
 mod checker;
@@ -68,13 +68,20 @@ use crate::{
 pub struct TextRules {
     /// Escapes control characters, except line ends.
     pub escape: fn(&str) -> String,
-    /// Rewrites commands as this user has to type them.
+    /// Rewrites commands to match the way this user starts archipel.
     pub adapt: fn(&str) -> String,
-    /// Makes a text one word of a command.
+    /// Quotes a text as a single shell argument.
     pub quote: fn(&str) -> String,
 }
 
-/// Checks programs by one rubric, and gives them scores.
+/// The outcome of one attempt to grade a submission.
+enum Attempt {
+    Final(Row),
+    /// The machine, or another check running on it, may have prevented a score.
+    Disturbed(Row),
+}
+
+/// Checks and scores programs according to a rubric.
 #[derive(Debug)]
 pub struct Grader {
     scorer: Scorer,
@@ -83,19 +90,19 @@ pub struct Grader {
 }
 
 impl Grader {
-    /// The checker must follow the rubric, and play every scene.
+    /// Creates a grader. The checker's arguments must match the rubric, and must make it play every scene.
     #[must_use]
     pub fn new(rubric: Rubric, checker: Checker, rules: TextRules) -> Self {
         Self { scorer: Scorer::new(rubric), checker, rules }
     }
 
-    /// What gives points.
+    /// The rubric by which programs are scored.
     #[must_use]
     pub const fn rubric(&self) -> &Rubric {
         &self.scorer.rubric
     }
 
-    /// The row for a program that has been checked in its own folder, with every scene.
+    /// Scores a program that was already checked in its own folder. That check must have played every scene.
     #[must_use]
     pub fn score(&self, result: CheckResult, folder: &LearnerFolder) -> Row {
         let assignment = self.rubric().assignment();
@@ -105,6 +112,7 @@ impl Grader {
             .scorer
             .row(result, origin)
             .unwrap_or_else(|error| Row::unchecked(assignment, error));
+
         let main = folder.main(language).ok();
         let read = |name: &str| Some(decode(&fs::read(main.as_ref()?.with_file_name(name)).ok()?));
         if published::is_published(assignment, origin, &folder.text(), read) {
@@ -113,7 +121,7 @@ impl Grader {
         Row { program: main.map(|main| main.display().to_string()), ..row }
     }
 
-    /// Checks so many submissions at a time, and passes a row for each author to `on_row`, in order. Partners
+    /// Grades a class, running `jobs` checks in parallel. Calls `on_row` for each author, in submission order. Partners
     /// without a submission of their own come last.
     pub fn grade(
         &self,
@@ -126,20 +134,23 @@ impl Grader {
         let submissions = &class.submissions;
         let mut rows = Vec::new();
         let mut results = vec![None; submissions.len()];
-        let mut told = 0;
+        let mut reported = 0;
         let what = self.rubric().language().choose(["submissions", "rendus"]);
+
+        // Checks finish in any order, so a row is held back until all earlier rows have been reported.
         let mut record = |index: usize, row: Row| {
             results[index] = Some(row);
-            while let Some(Some(row)) = results.get(told) {
-                for mut row in submissions[told].rows(row) {
+            while let Some(Some(row)) = results.get(reported) {
+                for mut row in submissions[reported].rows(row) {
                     partners::keep_partners(&mut row, self.rubric().language());
                     on_row(&row);
                     rows.push(row);
                 }
-                told += 1;
+                reported += 1;
             }
             on_status(Status::Count(results.iter().flatten().count(), results.len(), what));
         };
+
         on_status(Status::Count(0, submissions.len(), what));
         let waiting = Mutex::new(submissions.iter().enumerate());
         let mut disturbed = Vec::new();
@@ -154,19 +165,22 @@ impl Grader {
                     }
                 });
             }
-            for (index, row) in finished {
-                match row {
-                    Err(_) if jobs > 1 => disturbed.push(index),
-                    Ok(row) | Err(row) => record(index, *row),
+            for (index, attempt) in finished {
+                match attempt {
+                    Attempt::Disturbed(_) if jobs > 1 => disturbed.push(index),
+                    Attempt::Final(row) | Attempt::Disturbed(row) => record(index, row),
                 }
             }
         });
-        // Another submission may have used up the disk or the memory, so these get the machine for themselves.
+
+        // Another submission may have used up the disk or the memory, so disturbed checks are retried one at a time.
         for index in disturbed {
-            let (Ok(row) | Err(row)) = self.check(&submissions[index], class, journal);
-            record(index, *row);
+            let (Attempt::Final(row) | Attempt::Disturbed(row)) =
+                self.check(&submissions[index], class, journal);
+            record(index, row);
         }
         on_status(Status::Idle);
+
         for row in partners::partner_rows(&mut rows, self.rubric().language()) {
             on_row(&row);
             rows.push(row);
@@ -174,19 +188,15 @@ impl Grader {
         rows
     }
 
-    /// The row is an error if the machine may be why it has no score.
-    fn check(
-        &self,
-        submission: &Submission,
-        class: &Class,
-        journal: &Journal,
-    ) -> Result<Box<Row>, Box<Row>> {
+    /// Reads, checks and scores one submission.
+    fn check(&self, submission: &Submission, class: &Class, journal: &Journal) -> Attempt {
         let assignment = self.rubric().assignment();
         let language = self.rubric().language();
         let Reader { mut files, links, .. } = match Reader::read(&submission.items, language) {
             Ok(reader) => reader,
-            Err(error) => return Ok(Row::unchecked(assignment, error).into()),
+            Err(error) => return Attempt::Final(Row::unchecked(assignment, error)),
         };
+
         let names = program::list(links.iter().map(String::as_str));
         let links = (!links.is_empty()).then(|| {
             translate!(
@@ -195,21 +205,27 @@ impl Grader {
                 "Les liens ne sont pas suivis : {names}."
             )
         });
+
         if class.mixes_assignments && program::has_only_other_labs(&files, assignment) {
             let error = language.choose([
-                "It has programs only for other labs.",
-                "Il ne contient que d'autres TP.",
+                "The submission contains programs only for other labs.",
+                "Le rendu ne contient que des programmes pour d'autres TP.",
             ]);
             let row = Row::unchecked(assignment, error.to_owned());
-            return Ok(Row { is_missing: true, score: Some(0), ..row }.into());
+            return Attempt::Final(Row { is_missing: true, score: Some(0), ..row });
         }
         let choice = match program::choose(&mut files, assignment, language) {
             Ok(choice) => choice,
             Err(error) => {
-                let error = links.iter().fold(error, |error, links| format!("{error} {links}"));
-                return Ok(Row::unchecked(assignment, error).into());
+                // An ignored link may be the reason why no program was found.
+                let error = match links {
+                    Some(links) => format!("{error} {links}"),
+                    None => error,
+                };
+                return Attempt::Final(Row::unchecked(assignment, error));
             }
         };
+
         let row = self.check_or_recall(submission, &files, &choice, journal).and_then(|result| {
             let result = self.with_file_in_command(result, &choice);
             self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
@@ -219,23 +235,30 @@ impl Grader {
             if submission.can_name_partner() {
                 row.named_authors = partners::named_authors(&files, &choice.path);
             }
-            choice.notes.iter().chain(&links).for_each(|note| row.add_note(note));
-            Box::new(row)
+            for note in choice.notes.iter().chain(&links) {
+                row.add_note(note);
+            }
+            row
         };
+        let is_undecided_project =
+            |result: &CheckResult| result.stages.is_some() && result.undecided.is_some();
+
         match row {
             // A project runs in real time, so the other checks may have slowed it down.
-            Ok(row)
-                if row.result().is_some_and(|it| it.stages.is_some() && it.undecided.is_some()) =>
-            {
-                Err(complete(row))
+            Ok(row) if row.result().is_some_and(is_undecided_project) => {
+                Attempt::Disturbed(complete(row))
             }
-            Ok(row) => Ok(complete(row)),
-            Err(NoResult::Limit(error)) => Ok(complete(Row::unchecked(assignment, error))),
-            Err(NoResult::Machine(error)) => Err(complete(Row::unchecked(assignment, error))),
+            Ok(row) => Attempt::Final(complete(row)),
+            Err(NoResult::Limit(error)) => {
+                Attempt::Final(complete(Row::unchecked(assignment, error)))
+            }
+            Err(NoResult::Machine(error)) => {
+                Attempt::Disturbed(complete(Row::unchecked(assignment, error)))
+            }
         }
     }
 
-    /// Runs the check, unless an interrupted run has finished it.
+    /// Runs the check, or reuses its result from the journal.
     fn check_or_recall(
         &self,
         submission: &Submission,
@@ -246,7 +269,7 @@ impl Grader {
         let rubric = self.rubric();
         let check = || self.checker.check(submission, files, choice, rubric);
         let Ok(definition) = files::read_definition(rubric.assignment(), rubric.language()) else {
-            // Without the lab's files, a change to the lab would go unnoticed.
+            // Skip the journal: without the lab's files in the key, it could return a result for an older lab.
             return check();
         };
         let key = journal::key(&self.checker.arguments, &definition, files, &choice.path);
@@ -256,7 +279,8 @@ impl Grader {
         }
     }
 
-    /// Without the name of the file, the command would check the `main` beside it.
+    /// Adds the program's file name to the command that reproduces a failure, if that command would otherwise check a
+    /// `main` file in the same folder.
     fn with_file_in_command(&self, mut result: CheckResult, choice: &Choice) -> CheckResult {
         if let Some(failure) = result.failure.as_mut()
             && choice.is_beside_main

@@ -4,17 +4,18 @@ use unicode_normalization::UnicodeNormalization;
 
 /// The words of a name, in lower case and without accents.
 pub(crate) fn words(name: &str) -> Vec<String> {
+    // Unicode decomposition turns accents into separate combining marks, which can then be dropped.
     let is_dropped = |character: &char| matches!(character, '\u{300}'..='\u{36f}' | '\'' | '’');
     let plain: String = name.nfkd().filter(|character| !is_dropped(character)).nfc().collect();
     let words = plain.split(|character: char| !character.is_alphanumeric());
     words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
 }
 
-/// What `Lée, Ann` and `ann-lee` have in common.
+/// Normalizes a name, so that spellings such as `Lée, Ann` and `ann-lee` compare equal.
 #[must_use]
 pub fn name_key(name: &str) -> String {
     let mut words = words(name);
-    // `group 1 2` is not `group 2 1`.
+    // Word order matters in names with digits: `group 1 2` is not `group 2 1`.
     if !name.contains(|character: char| character.is_ascii_digit()) {
         words.sort_unstable();
     }
@@ -35,7 +36,8 @@ pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
         || joined_forms(other).any(|form| form == one_key)
 }
 
-/// The rest of a file's name if it contains the lab's name, as `pay-once-ann` does.
+/// Removes the lab's name from a file name: `pay-once-ann` becomes `ann`. Returns `None` if the lab's name does not
+/// occur.
 pub(crate) fn without_lab(name: &str, lab: &str) -> Option<String> {
     let mut rest = words(name);
     let lab = words(lab);
@@ -49,7 +51,7 @@ mod tests {
     use super::is_same_name;
 
     #[test]
-    fn order_case_accents_and_punctuation_do_not_matter() {
+    fn names_match_regardless_of_order_case_accents_and_punctuation() {
         for spelling in ["ONEIL, Zoe", "zoe\u{308}_o’neil", "oneilzoe"] {
             assert!(is_same_name("Zoë O'Neil", spelling), "{spelling}");
         }

@@ -1,6 +1,7 @@
 //! Pair work: a comment such as `# Authors: Ann Lee, Bob Ray` gives the partner a row with the same score.
 //!
-//! Anybody can write any name there, so the comment never changes the score of somebody's own program.
+//! Anybody can write any name in that comment, so it never changes the score of a student who has a submission of their
+//! own.
 
 use folder::text::decode;
 use node_tester::{language::Language, translate};
@@ -14,15 +15,16 @@ use crate::{
 
 const LABELS: [&str; 7] =
     ["authors", "author s", "auteurs", "auteur s", "auteures", "autrices", "binome"];
-/// A longer line is no list of two names.
+/// Longer lines are not treated as lists of authors.
 const LINE_BYTES_MAX: usize = 400;
 
-/// The authors that a program names, or else a file `AUTHORS` beside it.
+/// The authors listed in a program's comment or, failing that, in an `AUTHORS` file beside the program.
 pub(crate) fn named_authors(files: &Files, program: &str) -> Vec<String> {
     let text = files.get(program).map(|bytes| decode(bytes)).unwrap_or_default();
     if let Some(list) = text.lines().find_map(labelled_list) {
         return split_names(list);
     }
+
     let folder = &program[..program.rfind('/').map_or(0, |slash| slash + 1)];
     let is_list = |path: &str| {
         let name = path.strip_prefix(folder).unwrap_or(path).to_lowercase();
@@ -35,9 +37,11 @@ pub(crate) fn named_authors(files: &Files, program: &str) -> Vec<String> {
     split_names(&lines.join(";"))
 }
 
+/// Returns the text after the colon, if the line begins with a label such as `# Authors:`.
 fn labelled_list(line: &str) -> Option<&str> {
     let (label, list) = line.trim_start().split_once(':')?;
-    // Code may have a field called `authors`. A line in a docstring has no comment sign, but a capital letter.
+    // Require a comment marker, so that a field called `authors` does not match. A line in a docstring has no marker,
+    // so a capitalized label is accepted too.
     let is_comment =
         ["#", "//", "/*", "*", "\"\"\"", "A", "B"].iter().any(|start| label.starts_with(start));
     let is_label = is_comment && LABELS.contains(&words(label).join(" ").as_str());
@@ -51,13 +55,14 @@ fn split_names(list: &str) -> Vec<String> {
     let separators = [comma, "&", "/", " and ", " et ", " - "];
     let list = separators.iter().fold(list, |list, separator| list.replace(separator, ";"));
     let names = list.split(';').map(|entry| {
+        // Drop an email address or student number after the name.
         let name = entry.split(['<', '(']).next().unwrap_or_default();
         name.trim_matches([' ', '*', '"', '.', '-', ',']).to_owned()
     });
     names.filter(|name| !words(name).is_empty()).collect()
 }
 
-/// True if `name` may be the submitter's, whose folder may have only a first name.
+/// True if `name` may refer to the submitter. Partial matches count, because a folder may bear only a first name.
 fn is_submitter(name: &str, row: &Row) -> bool {
     let named = words(name);
     let own = words(&row.person_name());
@@ -66,15 +71,16 @@ fn is_submitter(name: &str, row: &Row) -> bool {
         || own.iter().all(|word| named.contains(word))
 }
 
-/// Keeps only the names that should get this row's score, and notes a list that cannot be used.
+/// Reduces the named authors to the partners who share this row's score. Adds a note if the list is not a valid pair.
 pub(crate) fn keep_partners(row: &mut Row, language: Language) {
     let named = std::mem::take(&mut row.named_authors);
     let mut others = named.clone();
     others.retain(|name| !is_submitter(name, row));
     if others.is_empty() && named.len() == 2 && row.layout == Some(Layout::Plain) {
-        // The folder is named after both, as in `ann-lee-bob-ray`.
+        // The folder is named after both partners, as in `ann-lee-bob-ray`.
         others = named.iter().filter(|name| words(name).len() > 1).cloned().collect();
     }
+
     // A platform has the real name of the submitter, whereas a folder may be called `group-3`.
     let partners_max = if row.layout == Some(Layout::Plain) { 2 } else { 1 };
     if named.len() == 2 && others.len() <= partners_max {
@@ -83,13 +89,14 @@ pub(crate) fn keep_partners(row: &mut Row, language: Language) {
         let names = named.join(", ");
         row.add_note(&translate!(
             language,
-            "It names {names} as authors. A score is shared only if it names the submitter and one partner.",
-            "Il cite {names} comme auteurs. Une note n'est partagée que s'il cite son déposant et un binôme."
+            "The program names {names} as authors. A score is shared only between the submitter and one partner.",
+            "Le programme cite {names} comme auteurs. La note n'est partagée qu'entre le déposant et son binôme."
         ));
     }
 }
 
-/// The rows of the partners who have handed in nothing. The others get a note if their score differs.
+/// Creates rows for partners who submitted nothing themselves. A partner with a submission of their own keeps that
+/// score, and gets a note if the two scores differ.
 pub(crate) fn partner_rows(rows: &mut [Row], language: Language) -> Vec<Row> {
     let mut added = Vec::new();
     let shared: Vec<Row> =
@@ -134,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_comment_or_a_file_names_the_authors() {
+    fn authors_are_read_from_a_comment_or_an_authors_file() {
         for line in [
             "# Authors: Ann Lee, Bob Ray",
             "\u{feff}// auteurs\u{a0}: Ann Lee et Bob Ray.\r\n",
@@ -147,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn code_names_no_authors() {
+    fn a_variable_called_authors_is_not_read_as_a_list_of_authors() {
         for line in
             ["authors: dict[str, int] = {}", "  authors: first, second", "\"authors\": a, b"]
         {

@@ -1,4 +1,4 @@
-//! Reads who has handed in a file from the exports of learning platforms.
+//! Identifies the author of each file in the export of a learning platform.
 //!
 //! ```text
 //!   Moodle        Ann Lee_4711_assignsubmission_file/main.py    Ann Lee_4711_assignsubmission_file_main.py
@@ -15,15 +15,15 @@ use crate::{
 };
 
 pub(crate) const GRADESCOPE_METADATA: &str = "submission_metadata.yml";
-/// The name of everybody in a Canvas export for anonymous grading.
+/// The name that Canvas gives every student when grading is anonymous.
 const ANONYMOUS: &str = "anon";
 
-/// What a platform has put into the name of a file or a folder.
+/// The information that a platform encodes in the name of a file or folder.
 #[derive(Clone, Debug)]
 pub(crate) struct Upload {
     pub(crate) author: Author,
     pub(crate) is_late: bool,
-    /// The name that its author gave it. That is empty for a folder.
+    /// The original file name, which is empty for a folder.
     pub(crate) name: String,
 }
 
@@ -41,15 +41,18 @@ pub(crate) fn from_moodle(label: &str) -> Option<Upload> {
     Some(Upload { author, is_late: false, name })
 }
 
-/// The name is without the number that Canvas adds if the file was handed in before.
+/// Parses a file name from Canvas, and removes the suffix such as `-1` that Canvas adds to a resubmitted file.
 fn from_canvas(label: &str) -> Option<Upload> {
     let parts: Vec<&str> = label.split('_').collect();
+
+    // Names may contain underscores, so find the student's id: it precedes a file id, `text.html` or `link.html`.
     let has_id = |at: &usize| {
         let is_file = is_number(parts[at + 1]) && parts.len() > at + 2;
         (is_number(parts[*at]) || parts[at - 1] == ANONYMOUS)
             && (is_file || matches!(parts[at + 1..], ["text.html" | "link.html"]))
     };
     let at = (1..parts.len() - 1).find(has_id)?;
+
     let person: Vec<&str> = parts[..at].iter().copied().filter(|part| *part != "LATE").collect();
     let name = parts[(at + 2).min(parts.len() - 1)..].join("_");
     let unnumbered = name.rsplit_once('.').and_then(|(stem, ending)| {
@@ -60,11 +63,11 @@ fn from_canvas(label: &str) -> Option<Upload> {
     Some(Upload { author, is_late: person.len() < at, name: unnumbered.unwrap_or(name) })
 }
 
-/// True if most of these names have the form of Canvas, for several people with an id each.
+/// True if most names follow Canvas' pattern, and they belong to several people with distinct ids.
 pub(crate) fn is_canvas_export(labels: &[&str]) -> bool {
     let authors: Vec<Author> =
-        labels.iter().filter_map(|it| Some(from_canvas(it)?.author)).collect();
-    let people: BTreeSet<_> = authors.iter().map(|it| (&it.id, &it.name)).collect();
+        labels.iter().filter_map(|label| Some(from_canvas(label)?.author)).collect();
+    let people: BTreeSet<_> = authors.iter().map(|author| (&author.id, &author.name)).collect();
     let ids: BTreeSet<_> = people.iter().map(|(id, _)| id).collect();
     let has_several_names =
         people.iter().any(|(_, name)| **name != authors[0].name || *name == ANONYMOUS);
@@ -74,8 +77,8 @@ pub(crate) fn is_canvas_export(labels: &[&str]) -> bool {
         && has_several_names
 }
 
-/// Those of these names that Canvas has given. People also choose names of that form, as in `lab_2_10001_ann.py`. So
-/// unless the export `is_certain`, a name must have one id, and its files must be the parts of one program.
+/// Parses the file names that Canvas has generated. Students also choose such names, as in `lab_2_10001_ann.py`. So
+/// unless `is_certain` is set, a student's files count only if they share one id and form one program.
 pub(crate) fn canvas_uploads<'a>(
     labels: &[&'a str],
     is_certain: bool,
@@ -84,23 +87,28 @@ pub(crate) fn canvas_uploads<'a>(
         labels.iter().filter_map(|label| Some((*label, from_canvas(label)?))).collect();
     let accept = |(label, upload): &(&'a str, Upload)| {
         let Author { name, id, .. } = &upload.author;
-        let namesakes = || all.iter().map(|(_, it)| it).filter(|it| it.author.name == *name);
-        let files = || namesakes().filter(|it| it.author.id == *id).map(|it| it.name.as_str());
+        let namesakes =
+            || all.iter().map(|(_, other)| other).filter(|other| other.author.name == *name);
+        let files =
+            || namesakes().filter(|other| other.author.id == *id).map(|other| other.name.as_str());
         let is_program =
             |name: &&str| extension(name) == "zip" || is_program_ending(&extension(name));
         let is_one_program = files().filter(is_program).count() < 2
-            || files().filter(|it| is_main_name(it)).count() == 1;
-        let has_one_id = name == ANONYMOUS || namesakes().all(|it| it.author.id == *id);
-        // Two files with one name would replace each other.
-        let is_unique = files().filter(|it| *it == upload.name).count() == 1;
+            || files().filter(|file| is_main_name(file)).count() == 1;
+        let has_one_id = name == ANONYMOUS || namesakes().all(|other| other.author.id == *id);
+        if !(is_certain || has_one_id && is_one_program) {
+            return None;
+        }
+
+        // Two files with the same original name would overwrite each other, so they keep their Canvas names.
+        let is_unique = files().filter(|file| *file == upload.name).count() == 1;
         let name = if is_unique { &upload.name } else { *label }.to_owned();
-        (is_certain || (has_one_id && is_one_program))
-            .then(|| (*label, Upload { name, ..upload.clone() }))
+        Some((*label, Upload { name, ..upload.clone() }))
     };
     all.iter().filter_map(accept).collect()
 }
 
-/// The authors of each submission in Gradescope's metadata. Only this part of YAML is read:
+/// Reads the authors of each submission from Gradescope's metadata. Only this subset of YAML is parsed:
 ///
 /// ```text
 /// submission_90210:
@@ -123,46 +131,53 @@ pub(crate) fn gradescope_authors(metadata: &str) -> BTreeMap<String, Vec<Author>
         let field = field.split_once(": ").or_else(|| Some((field.strip_suffix(':')?, "")));
         let field =
             field.map(|(key, value)| (key.trim_matches([':', '"', '\'', ' ']), value.trim()));
+
         match (field, submissions.last_mut()) {
             _ if text.is_empty() || text.starts_with('#') => {}
+            // An unindented key starts a submission.
             (Some((key, _)), _) if indent == 0 => {
                 submissions.push((key.to_owned(), Vec::new()));
                 field_indent = None;
                 is_in_submitters = false;
             }
+
+            // Only the submission's own `submitters` field counts. Its history contains former submitters.
             (Some((key, _)), _)
                 if *field_indent.get_or_insert(indent) == indent && item.is_none() =>
             {
                 is_in_submitters = key == "submitters";
             }
             (_, Some((_, submitters))) if is_in_submitters => {
-                submitters.extend(item.map(|_| Vec::new()));
+                if item.is_some() {
+                    submitters.push(Vec::new());
+                }
                 match (field, submitters.last_mut()) {
                     (Some((key, value)), Some(fields)) => fields.push((key, value.to_owned())),
                     // A long value continues in the next line.
-                    (None, Some(fields)) => fields
-                        .iter_mut()
-                        .rev()
-                        .take(1)
-                        .for_each(|(_, value)| value.extend([" ", text])),
+                    (None, Some(fields)) => {
+                        if let Some((_, value)) = fields.last_mut() {
+                            value.extend([" ", text]);
+                        }
+                    }
                     (_, None) => {}
                 }
             }
             _ => {}
         }
     }
+
     let author = |fields: Fields<'_>| {
         let value =
             |name| fields.iter().find(|(key, _)| *key == name).map(|(_, value)| unquote(value));
         let [name, id, email] =
-            ["name", "sid", "email"].map(|name| value(name).filter(|it| !it.is_empty()));
+            ["name", "sid", "email"].map(|name| value(name).filter(|text| !text.is_empty()));
         Some(Author { name: name.or_else(|| email.clone()).or_else(|| id.clone())?, id, email })
     };
     let authors = |submitters: Vec<_>| submitters.into_iter().filter_map(author).collect();
     submissions.into_iter().map(|(label, submitters)| (label, authors(submitters))).collect()
 }
 
-/// The text of a scalar of YAML.
+/// Decodes a YAML scalar, which may be plain, single-quoted or double-quoted.
 fn unquote(value: &str) -> String {
     let value = value.trim();
     let inside = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
@@ -172,13 +187,18 @@ fn unquote(value: &str) -> String {
     let Some(quoted) = inside('"') else {
         return if matches!(value, "~" | "null") { "" } else { value }.to_owned();
     };
+
     let mut text = String::new();
     let mut characters = quoted.chars();
     while let Some(character) = characters.next() {
         let escaped = if character == '\\' { characters.next() } else { None };
-        let digits =
-            [('x', 2), ('u', 4), ('U', 8)].into_iter().find(|(it, _)| Some(*it) == escaped);
-        let code = digits.map(|(_, count)| characters.by_ref().take(count).collect::<String>());
+        let hex_digits = match escaped {
+            Some('x') => Some(2),
+            Some('u') => Some(4),
+            Some('U') => Some(8),
+            _ => None,
+        };
+        let code = hex_digits.map(|count| characters.by_ref().take(count).collect::<String>());
         let coded = code.and_then(|code| char::from_u32(u32::from_str_radix(&code, 16).ok()?));
         text.push(coded.or(escaped).unwrap_or(character));
     }
@@ -190,7 +210,7 @@ mod tests {
     use super::gradescope_authors;
 
     #[test]
-    fn gradescope_names_the_authors_of_the_last_submission_only() {
+    fn gradescope_authors_are_read_from_the_latest_submission_only() {
         let metadata = r#"---
 submission_1:
   :submitters:
@@ -210,7 +230,9 @@ submission_2:
   :submitters: []
 "#;
         let authors = gradescope_authors(metadata);
-        let found = authors["submission_1"].iter().map(|it| (it.name.as_str(), it.id.as_deref()));
+        let found = authors["submission_1"]
+            .iter()
+            .map(|author| (author.name.as_str(), author.id.as_deref()));
         assert_eq!(
             found.collect::<Vec<_>>(),
             [("O'Neil: Ann", Some("007")), ("Zoé \"Z\" Aït", None)]

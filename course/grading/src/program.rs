@@ -1,7 +1,7 @@
 //! Chooses the program among the files of a submission, and arranges them so that it can run.
 //!
-//! The rule: the student's one changed program for this lab is graded, and if there are several, none is. All other
-//! programs are named in a note, each with its [`Reason`].
+//! If the student has changed exactly one program for this lab, that program is graded. If there are several, the
+//! teacher must choose. A note lists the programs that were passed over, each with its [`Reason`].
 
 use std::collections::BTreeSet;
 
@@ -20,33 +20,33 @@ use crate::{
     score::Origin,
 };
 
-/// The number of other files than programs that a message names.
+/// The maximum number of file names that [`list`] shows.
 const NAMES_MAX: usize = 6;
 
 /// The program of a submission.
 #[derive(Debug)]
 pub(crate) struct Choice {
-    /// Its path in the submission.
+    /// The program's path in the submission.
     pub(crate) original: String,
-    /// Its path after [`choose`] has arranged the files.
+    /// The program's path after [`choose`] has arranged the files.
     pub(crate) path: String,
     pub(crate) origin: Origin,
-    /// True if its folder has another file that is called `main`.
+    /// True if another file in the program's folder is called `main`.
     pub(crate) is_beside_main: bool,
-    /// Sentences about the choice.
+    /// Notes that explain the choice to the teacher.
     pub(crate) notes: Vec<String>,
 }
 
-/// Why a program is not the student's work for this lab. If each has a reason, an earlier one is preferred.
+/// Why a program is passed over. If every program has such a reason, the one with the earliest variant is graded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
-    /// It has the code of our solution, and is not where the student's own program belongs.
+    /// The program equals our solution, and is not where the student's own program is expected.
     Solution,
     Starter,
     OtherLab,
-    /// It is the same as another program, or is compiled from one.
+    /// The program duplicates another program, or was compiled from one.
     Copy,
-    /// A changed `main` is in its folder or above it.
+    /// A changed `main` file is in the same folder or a parent folder.
     BesideMain,
 }
 
@@ -62,10 +62,25 @@ impl Reason {
     }
 }
 
-/// A file in one of the languages, or a module of WebAssembly.
+/// A source file that could be the program to grade.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    source: &'a Source<'a>,
+    /// Why the file is passed over, or `None` if it looks like the student's work.
+    reason: Option<Reason>,
+}
+
+impl Candidate<'_> {
+    /// True if the file may be the student's own work for this lab.
+    const fn is_changed(&self) -> bool {
+        matches!(self.reason, None | Some(Reason::Solution))
+    }
+}
+
+/// A source file in a supported language, or a WebAssembly module.
 struct Source<'a> {
     path: &'a str,
-    /// With a slash at the end, unless it is empty.
+    /// The parent folder with a trailing slash, or an empty string at the top level.
     folder: &'a str,
     stem: &'a str,
     ending: String,
@@ -76,11 +91,12 @@ struct Source<'a> {
 impl<'a> Source<'a> {
     fn new(path: &'a str, bytes: &[u8]) -> Option<Self> {
         let (folder, name) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
-        // Notepad and some browsers add this ending.
+        // Notepad and some browsers append `.txt` to the file name.
         let name = name.strip_suffix(".txt").unwrap_or(name);
         let stem = name.rsplit_once('.')?.0;
         let ending = extension(name);
-        let toolchain = Toolchain::all().find(|it| it.main_extensions.contains(&ending.as_str()));
+        let toolchain =
+            Toolchain::all().find(|toolchain| toolchain.main_extensions.contains(&ending.as_str()));
         let is_source = is_program_ending(&ending) && !name.ends_with(".d.ts");
         is_source.then(|| Self { path, folder, stem, ending, text: decode(bytes), toolchain })
     }
@@ -95,18 +111,20 @@ impl<'a> Source<'a> {
 
     fn is_library(&self) -> bool {
         self.stem.starts_with("node")
-            && ["class Disk", "type Disk struct"].iter().any(|it| self.text.contains(it))
+            && ["class Disk", "type Disk struct"].iter().any(|marker| self.text.contains(marker))
     }
 
     fn uses_library(&self) -> bool {
         self.toolchain.is_some_and(|toolchain| toolchain.imports_library(&self.text))
     }
 
-    /// True if it runs a node or a project's server, or may be meant to.
+    /// True if the file looks like the entry point of a node or of a project's server.
     fn is_program(&self, assignment: Assignment, is_imported: bool) -> bool {
         if self.is_go() {
             return go::is_program(&self.text);
         }
+
+        // A project's server reads its port from the environment.
         if matches!(assignment, Assignment::Project(_))
             && !is_imported
             && self.text.contains("PORT")
@@ -114,41 +132,48 @@ impl<'a> Source<'a> {
             return true;
         }
         let has = |calls: &[&str]| calls.iter().any(|call| self.text.contains(call));
-        self.is_main()
-            || (self.uses_library() && has(&[".run()"]))
-            || (!is_imported
-                && (self.uses_library()
-                    || self.toolchain.is_none()
-                    || has(&[".run()", "stdin", "input()"])))
+        if self.is_main() || self.uses_library() && has(&[".run()"]) {
+            return true;
+        }
+
+        // Weaker evidence counts only if no other file imports this file as a module.
+        !is_imported
+            && (self.uses_library()
+                || self.toolchain.is_none()
+                || has(&[".run()", "stdin", "input()"]))
     }
 
     fn origin(&self, assignment: Assignment) -> Origin {
         Origin::of(assignment, self.toolchain.map(|toolchain| toolchain.language), &self.text)
     }
 
-    /// True if the `lab.toml` beside it names another lab, or without one its path does.
+    /// True if the file belongs to another lab, judging by the `lab.toml` beside it or, failing that, by its path.
     fn is_for_another_lab(&self, assignment: Assignment, files: &Files) -> bool {
-        let named =
-            files.get(&format!("{}{LAB_FILE}", self.folder)).and_then(|it| parse_lab_file(it));
+        let named = files
+            .get(&format!("{}{LAB_FILE}", self.folder))
+            .and_then(|bytes| parse_lab_file(bytes));
         let is_named = |assignment: Assignment| {
-            self.folder.split('/').chain([self.stem]).any(|it| is_folder_of(assignment, it))
+            self.folder.split('/').chain([self.stem]).any(|part| is_folder_of(assignment, part))
         };
-        named.map_or_else(
-            || !is_named(assignment) && Assignment::all().any(is_named),
-            |name| !assignment.is_named_by(&name),
-        )
+        match named {
+            Some(name) => !assignment.is_named_by(&name),
+            None => !is_named(assignment) && Assignment::all().any(is_named),
+        }
     }
 
-    /// True for a `main` at the top or in the lab's folder, or a download of one such as `main (1).py`.
+    /// True for a `main` file at the top level or in the lab's folder. Renamed downloads such as `main (1).py` count
+    /// too.
     fn is_in_place(&self, assignment: Assignment) -> bool {
         let folder = self.folder.rsplit('/').nth(1);
         self.stem.to_lowercase().starts_with("main")
             && folder.is_none_or(|name| is_folder_of(assignment, name) || extension(name) == "zip")
     }
 
-    /// True if it is compiled from another file, or is WebAssembly beside one.
+    /// True if this file looks like compiler output for `other`, such as JavaScript or WebAssembly.
     fn is_compiled_from(&self, other: &Self) -> bool {
-        let Some(endings) = other.toolchain.map(|it| it.main_extensions) else { return false };
+        let Some(endings) = other.toolchain.map(|toolchain| toolchain.main_extensions) else {
+            return false;
+        };
         let is_output = endings[0] == other.ending && endings[1..].contains(&self.ending.as_str());
         (self.stem == other.stem || other.is_go())
             && (is_output || (self.toolchain.is_none() && self.folder == other.folder))
@@ -167,7 +192,7 @@ pub(crate) fn is_main_name(name: &str) -> bool {
     name.to_lowercase().strip_prefix("main.").is_some_and(is_program_ending)
 }
 
-/// The files that the starter of a project has beside `main`.
+/// The files of a project's starter other than `main`.
 fn given_files(assignment: Assignment, code_language: CodeLanguage) -> Vec<(String, String)> {
     match assignment {
         Assignment::Lab(_) => Vec::new(),
@@ -177,10 +202,11 @@ fn given_files(assignment: Assignment, code_language: CodeLanguage) -> Vec<(Stri
     }
 }
 
-/// The `lab.toml` whose command starts the student's server. It comes before the programs in its folder.
+/// Chooses a `lab.toml` whose command starts the student's server, if there is one. It takes precedence over the
+/// programs in its folder.
 fn choose_command(
     files: &Files,
-    judged: &[(&Source<'_>, Option<Reason>)],
+    judged: &[Candidate<'_>],
     assignment: Assignment,
     language: Language,
 ) -> Option<Result<Choice, String>> {
@@ -193,9 +219,12 @@ fn choose_command(
     let mut paths: Vec<&str> =
         files.iter().filter(starts_server).map(|(path, _)| path.as_str()).collect();
     let folder = paths.first()?.strip_suffix(LAB_FILE)?;
-    let rivals =
-        judged.iter().filter(|(it, reason)| reason.is_none() && !it.folder.starts_with(folder));
-    paths.extend(rivals.map(|(it, _)| it.path));
+
+    // A changed program outside that folder makes the choice ambiguous.
+    let rivals = judged
+        .iter()
+        .filter(|other| other.reason.is_none() && !other.source.folder.starts_with(folder));
+    paths.extend(rivals.map(|rival| rival.source.path));
     let [path] = paths[..] else { return Some(Err(explain(&paths.join(", "), files, language))) };
     let original = path.to_owned();
     let path = path.to_owned();
@@ -203,88 +232,144 @@ fn choose_command(
     Some(Ok(Choice { original, path, origin, is_beside_main: false, notes: Vec::new() }))
 }
 
-/// The programs among the sources, the most likely first, and why each is not the one to grade.
+/// Finds the programs among the sources, most likely first, and decides which of them to pass over.
 fn judge<'a>(
     sources: &'a [Source<'a>],
     files: &Files,
     assignment: Assignment,
-) -> Vec<(&'a Source<'a>, Option<Reason>)> {
-    let given = CodeLanguage::ALL.map(|it| given_files(assignment, it)).concat();
-    let is_given =
-        |it: &Source<'_>| given.iter().any(|(name, _)| it.path[it.folder.len()..] == **name);
-    let own = || sources.iter().filter(|it| !it.is_library() && !is_given(it));
-    let imports =
-        own().flat_map(|it| imported_words(&it.text).into_iter().filter(|word| *word != it.stem));
-    let imports: BTreeSet<&str> = imports.collect();
-    let mut programs: Vec<_> =
-        own().filter(|it| it.is_program(assignment, imports.contains(it.stem))).collect();
+) -> Vec<Candidate<'a>> {
+    // The library and the starter's helper files are not the student's work.
+    let given = CodeLanguage::ALL.map(|language| given_files(assignment, language)).concat();
+    let is_given = |source: &Source<'_>| {
+        given.iter().any(|(name, _)| source.path[source.folder.len()..] == **name)
+    };
+    let own: Vec<_> =
+        sources.iter().filter(|source| !source.is_library() && !is_given(source)).collect();
+
+    let mut imports = BTreeSet::new();
+    for source in &own {
+        imports
+            .extend(imported_words(&source.text).into_iter().filter(|word| *word != source.stem));
+    }
+    let mut modules = own.clone();
+    modules.retain(|source| {
+        if source.is_go() { !go::is_program(&source.text) } else { imports.contains(source.stem) }
+    });
+
+    let mut programs = own.clone();
+    programs.retain(|source| source.is_program(assignment, imports.contains(source.stem)));
     if programs.is_empty() {
-        programs.extend(own());
+        programs = own;
     }
-    programs.sort_by_key(|it| (!it.is_main(), it.path.len()));
-    let starters: Vec<_> =
-        programs.iter().filter(|it| it.origin(assignment).is_unchanged).collect();
-    let reason = |it: &Source<'_>| {
-        let replaces_starter =
-            it.stem.starts_with("main") && starters.iter().any(|other| other.folder == it.folder);
-        let is_ours = it
-            .toolchain
-            .is_some_and(|own| assignment.has_code_of(&it.text, own.language, Version::Solution));
-        [
-            (it.is_for_another_lab(assignment, files), Reason::OtherLab),
-            (starters.iter().any(|starter| starter.path == it.path), Reason::Starter),
-            (is_ours && !it.is_in_place(assignment) && !replaces_starter, Reason::Solution),
-        ]
-        .into_iter()
-        .find_map(|(applies, reason)| applies.then_some(reason))
-    };
-    let mut judged: Vec<_> = programs.iter().map(|it| (*it, reason(it))).collect();
-    // Two programs with one text still differ if their modules do.
-    let with_modules = |it: &'a Source<'a>| {
-        let is_module = |other: &&Source<'_>| match other.is_go() {
-            true => !go::is_program(&other.text),
-            false => imports.contains(other.stem),
-        };
-        let modules = own().filter(|other| other.folder.starts_with(it.folder)).filter(is_module);
-        [it].into_iter().chain(modules).map(|it| &it.text)
-    };
-    let before = judged.clone();
-    let is_changed = |reason| matches!(reason, None | Some(Reason::Solution));
-    for (index, (it, reason)) in judged.iter_mut().enumerate() {
-        let rivals =
-            || before.iter().enumerate().filter(|(at, (_, other))| *at != index && other == reason);
-        let is_copy = rivals().any(|(at, (other, _))| {
-            it.is_compiled_from(other) || (at < index && with_modules(it).eq(with_modules(other)))
-        });
-        let mut mains =
-            before.iter().filter(|(other, reason)| other.is_main() && is_changed(*reason));
-        let is_beside_main =
-            !it.is_main() && mains.any(|(main, _)| it.folder.starts_with(main.folder));
-        if is_changed(*reason) && (is_copy || is_beside_main) {
-            *reason = Some(if is_copy { Reason::Copy } else { Reason::BesideMain });
-        }
+    programs.sort_by_key(|source| (!source.is_main(), source.path.len()));
+
+    let mut starters = programs.clone();
+    starters.retain(|source| source.origin(assignment).is_unchanged);
+    let mut candidates = Vec::new();
+    for source in programs {
+        let reason = reason_to_pass_over(source, &starters, files, assignment);
+        candidates.push(Candidate { source, reason });
     }
-    judged
+    mark_redundant(&mut candidates, &modules);
+    candidates
 }
 
-/// The program to grade, unless a person has to choose.
-fn decide<'a>(
-    judged: &[(&'a Source<'a>, Option<Reason>)],
+/// Recognizes a program that is for another lab, is an unchanged starter, or is a stray copy of our solution.
+fn reason_to_pass_over(
+    source: &Source<'_>,
+    starters: &[&Source<'_>],
+    files: &Files,
     assignment: Assignment,
-) -> Option<(&'a Source<'a>, Option<Reason>)> {
-    let least = judged.iter().map(|(_, reason)| *reason).min()?;
-    let mut best = judged.iter().filter(|(_, reason)| *reason == least);
+) -> Option<Reason> {
+    if source.is_for_another_lab(assignment, files) {
+        return Some(Reason::OtherLab);
+    }
+    if starters.iter().any(|starter| starter.path == source.path) {
+        return Some(Reason::Starter);
+    }
+
+    let is_ours = source.toolchain.is_some_and(|toolchain| {
+        assignment.has_code_of(&source.text, toolchain.language, Version::Solution)
+    });
+    let replaces_starter = source.stem.starts_with("main")
+        && starters.iter().any(|starter| starter.folder == source.folder);
+    if is_ours && !source.is_in_place(assignment) && !replaces_starter {
+        return Some(Reason::Solution);
+    }
+    None
+}
+
+/// Passes over changed programs that duplicate another candidate, or that lie beside a changed `main` file.
+fn mark_redundant<'a>(candidates: &mut [Candidate<'a>], modules: &[&'a Source<'a>]) {
+    // Two programs with the same text still differ if their modules do.
+    let texts = |program: &'a Source<'a>| {
+        let nearby =
+            modules.iter().copied().filter(|module| module.folder.starts_with(program.folder));
+        [program].into_iter().chain(nearby).map(|source| &source.text)
+    };
+
+    // Compare with the original reasons, so that marking one candidate does not affect the next.
+    let before = candidates.to_vec();
+    for (index, candidate) in candidates.iter_mut().enumerate() {
+        if !candidate.is_changed() {
+            continue;
+        }
+
+        let source = candidate.source;
+        let mut rivals = before
+            .iter()
+            .enumerate()
+            .filter(|(at, other)| *at != index && other.reason == candidate.reason);
+        // Of several identical programs, the first counts as the original.
+        let is_copy = rivals.any(|(at, other)| {
+            source.is_compiled_from(other.source)
+                || (at < index && texts(source).eq(texts(other.source)))
+        });
+        let mut mains = before.iter().filter(|other| other.source.is_main() && other.is_changed());
+        let is_beside_main =
+            !source.is_main() && mains.any(|main| source.folder.starts_with(main.source.folder));
+        if is_copy {
+            candidate.reason = Some(Reason::Copy);
+        } else if is_beside_main {
+            candidate.reason = Some(Reason::BesideMain);
+        }
+    }
+}
+
+/// Picks the program to grade. Returns `None` if there is no candidate, or if the teacher has to choose.
+fn decide<'a>(judged: &[Candidate<'a>], assignment: Assignment) -> Option<Candidate<'a>> {
+    let least = judged.iter().map(|candidate| candidate.reason).min()?;
+    let mut best = judged.iter().filter(|candidate| candidate.reason == least);
     let first = *best.next()?;
     let is_alone = best.next().is_none();
-    let has = |reason| judged.iter().any(|(_, other)| *other == Some(reason));
-    // A short solution may be the student's own although it has our code.
+    let has = |reason| judged.iter().any(|other| other.reason == Some(reason));
+
+    // A short program that equals our solution may still be the student's own work.
     let is_certain = match least {
-        None => is_alone && (first.0.is_in_place(assignment) || !has(Reason::Solution)),
+        None => is_alone && (first.source.is_in_place(assignment) || !has(Reason::Solution)),
         Some(Reason::Solution) => is_alone && !has(Reason::Starter),
         Some(Reason::Starter) => true,
         Some(_) => is_alone,
     };
     is_certain.then_some(first)
+}
+
+/// Lists the candidates other than the path `except`. Reasons are shown only if they differ between candidates.
+fn describe_candidates(judged: &[Candidate<'_>], except: &str, language: Language) -> String {
+    let have_one_reason = judged.iter().all(|candidate| candidate.reason == judged[0].reason);
+    let mut names = Vec::new();
+    for Candidate { source, reason } in judged {
+        if source.path == except {
+            continue;
+        }
+        names.push(match reason {
+            Some(reason) if !have_one_reason => {
+                format!("{} ({})", source.path, language.choose(reason.text()))
+            }
+            _ => source.path.to_owned(),
+        });
+    }
+    names.join(", ")
 }
 
 /// True if there are programs, and all of them are for other labs.
@@ -293,7 +378,7 @@ pub(crate) fn has_only_other_labs(files: &Files, assignment: Assignment) -> bool
         files.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
     let judged = judge(&sources, files, assignment);
     !judged.is_empty()
-        && judged.iter().all(|(_, reason)| *reason == Some(Reason::OtherLab))
+        && judged.iter().all(|candidate| candidate.reason == Some(Reason::OtherLab))
         && choose_command(files, &judged, assignment, Language::English).is_none()
 }
 
@@ -306,33 +391,26 @@ pub(crate) fn choose(
     let all = files.clone();
     let mut sources: Vec<Source<'_>> =
         all.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
-    // Without Go, the module that the student has compiled can still be graded.
-    if sources.iter().any(|it| it.toolchain.is_none()) && go::compiler().is_none() {
-        sources.retain(|it| !it.is_go());
+    // If Go is not installed, the WebAssembly module that the student compiled can still be graded.
+    if sources.iter().any(|source| source.toolchain.is_none()) && go::compiler().is_none() {
+        sources.retain(|source| !source.is_go());
     }
+
     let judged = judge(&sources, &all, assignment);
     if let Some(choice) = choose_command(&all, &judged, assignment, language) {
         return choice;
     }
-    let have_one_reason = judged.iter().all(|(_, reason)| *reason == judged[0].1);
-    let names = |except: &str| {
-        let name = |(source, reason): &(&Source<'_>, Option<Reason>)| match reason
-            .filter(|_| !have_one_reason)
-        {
-            Some(reason) => format!("{} ({})", source.path, language.choose(reason.text())),
-            None => source.path.to_owned(),
-        };
-        judged.iter().filter(|(it, _)| it.path != except).map(name).collect::<Vec<_>>().join(", ")
+    let Some(Candidate { source: chosen, reason }) = decide(&judged, assignment) else {
+        return Err(explain(&describe_candidates(&judged, "", language), &all, language));
     };
-    let (chosen, reason) =
-        decide(&judged, assignment).ok_or_else(|| explain(&names(""), &all, language))?;
+
     let original = chosen.path;
-    let others = names(chosen.path);
+    let others = describe_candidates(&judged, chosen.path, language);
     let mut notes = Vec::new();
     if reason == Some(Reason::OtherLab) {
         notes.push(translate!(
             language,
-            "By its lab.toml or its path, {original} is for another lab.",
+            "According to its lab.toml or its path, {original} is for another lab.",
             "D'après son lab.toml ou son chemin, {original} est pour un autre TP."
         ));
     }
@@ -343,8 +421,10 @@ pub(crate) fn choose(
             "{original} a été vérifié. Écartés : {others}."
         ));
     }
-    let is_beside_main =
-        sources.iter().any(|it| it.is_main() && it.folder == chosen.folder && it.path != original);
+
+    let is_beside_main = sources.iter().any(|source| {
+        source.is_main() && source.folder == chosen.folder && source.path != original
+    });
     let path = arrange(files, &sources, chosen, assignment);
     let origin = chosen.origin(assignment);
     let read = |name: &str| Some(decode(all.get(&format!("{}{name}", chosen.folder))?));
@@ -354,28 +434,33 @@ pub(crate) fn choose(
     Ok(Choice { original: original.to_owned(), path, origin, is_beside_main, notes })
 }
 
-/// Returns the new path of the program.
+/// Renames the chosen program to `main`, and adds missing support files. Returns the program's new path.
 fn arrange(
     files: &mut Files,
     sources: &[Source<'_>],
     chosen: &Source<'_>,
     assignment: Assignment,
 ) -> String {
-    for source in sources.iter().filter(|it| it.toolchain.is_some()) {
+    // Some Windows tools save files as UTF-16, which the interpreters cannot read.
+    for source in sources.iter().filter(|source| source.toolchain.is_some()) {
         if decode_utf16(&files[source.path]).is_some() {
             files.insert(source.path.to_owned(), source.text.clone().into());
         }
     }
-    // Under its own name, a `queue.py` would hide the module of that name, and a `node.py` the library.
+
+    // Without renaming, a `queue.py` would shadow Python's `queue` module, and a `node.py` would shadow our library.
     let path = format!("{}main.{}", chosen.folder, chosen.ending);
-    // A `main.go` without the function `main` is a part of the program.
-    let is_taken =
-        sources.iter().any(|it| it.path == path && it.is_go() && !go::is_program(&it.text));
+    // A `main.go` that lacks the function `main` is another part of the same package, and must not be overwritten.
+    let is_taken = sources
+        .iter()
+        .any(|source| source.path == path && source.is_go() && !go::is_program(&source.text));
     let path = if is_taken { chosen.path.to_owned() } else { path };
-    let in_reach = sources.iter().filter(|it| !it.is_go() || it.folder == chosen.folder);
+    let in_reach =
+        sources.iter().filter(|source| !source.is_go() || source.folder == chosen.folder);
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);
     let program = files.remove(chosen.path).unwrap_or_default();
     files.insert(path.clone(), program);
+
     if let (Assignment::Project(_), Some(toolchain)) = (assignment, chosen.toolchain) {
         // In a project, a library is the student's work, so ours must not take its place.
         let library = toolchain.language.companions()[0].0;
@@ -383,8 +468,9 @@ fn arrange(
         for (name, text) in given.filter(|(name, _)| name != library) {
             files.entry(format!("{}{name}", chosen.folder)).or_insert_with(|| text.into());
         }
-    } else if let Some(toolchain) =
-        chosen.toolchain.filter(|it| it.needs_library(in_reach.map(|source| &source.text)))
+    } else if let Some(toolchain) = chosen
+        .toolchain
+        .filter(|toolchain| toolchain.needs_library(in_reach.map(|source| &source.text)))
     {
         for (name, text) in toolchain.language.companions() {
             let companion = files.entry(format!("{}{name}", chosen.folder));
@@ -394,15 +480,16 @@ fn arrange(
     path
 }
 
-/// Why there is not exactly one program, if these are the candidates.
+/// Explains why no program was chosen. `names` lists the candidates, and is empty if there are none.
 fn explain(names: &str, files: &Files, language: Language) -> String {
     if !names.is_empty() {
         return translate!(
             language,
-            "Several files could be the program: {names}. Grade the right one by its path.",
-            "Plusieurs fichiers pourraient être le programme : {names}. Corrigez le bon par son chemin."
+            "Several files could be the program: {names}. Grade the right file separately by giving its path.",
+            "Plusieurs fichiers pourraient être le programme : {names}. Indiquez le chemin du fichier à corriger."
         );
     }
+
     let is_archive =
         |name: &&String| ["7z", "rar", "gz", "tgz", "tar"].contains(&&*extension(name));
     let names = list(files.keys().map(String::as_str));
@@ -414,21 +501,23 @@ fn explain(names: &str, files: &Files, language: Language) -> String {
         ),
         None if files.is_empty() => translate!(
             language,
-            "It has no main.py, main.ts or other program.",
-            "Il ne contient ni main.py, ni main.ts, ni un autre programme."
+            "The submission has no main.py, main.ts or other program.",
+            "Le rendu ne contient ni main.py, ni main.ts, ni un autre programme."
         ),
         None => translate!(
             language,
-            "It has no main.py, main.ts or other program, only {names}.",
-            "Il ne contient ni main.py, ni main.ts, ni un autre programme, seulement {names}."
+            "The submission has no main.py, main.ts or other program, only {names}.",
+            "Le rendu ne contient ni main.py, ni main.ts, ni un autre programme, seulement {names}."
         ),
     }
 }
 
-/// The first names, with commas.
+/// Joins names with commas, and shortens a long list with an ellipsis.
 pub(crate) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
     let mut shown: Vec<&str> = names.by_ref().take(NAMES_MAX).collect();
-    shown.extend(names.next().map(|_| "…"));
+    if names.next().is_some() {
+        shown.push("…");
+    }
     shown.join(", ")
 }
 
@@ -446,14 +535,15 @@ mod tests {
         lab.program(code_language, version, Language::French).unwrap().replace('\n', "\r\n")
     }
 
-    /// The chosen file with its notes, or the error; and all files afterwards.
+    /// Runs [`choose`]. Returns a description of the choice or the error, and the names of the arranged files.
     fn outcome(files: &[(&str, &str)]) -> (String, String) {
         let file = |(name, text): &(&str, &str)| ((*name).to_owned(), (*text).to_owned().into());
         let mut files: Files = files.iter().map(file).collect();
         let choice =
             choose(&mut files, Assignment::Lab(Lab::named("pay-once").unwrap()), Language::English);
-        let text =
-            choice.map(|it| if it.notes.is_empty() { it.original } else { it.notes.join(" ") });
+        let text = choice.map(|choice| {
+            if choice.notes.is_empty() { choice.original } else { choice.notes.join(" ") }
+        });
         (text.unwrap_or_else(|error| error), Vec::from_iter(files.into_keys()).join(" "))
     }
 
@@ -462,7 +552,7 @@ mod tests {
     }
 
     #[test]
-    fn the_program_is_found_under_any_name_and_gets_the_library() {
+    fn a_program_with_any_name_is_renamed_to_main_and_gets_the_library() {
         let module = ("a/store.py", "from node import Node");
         let program = format!("import store\n{PROGRAM}");
         for (files, name, arranged) in [
@@ -484,9 +574,10 @@ mod tests {
     }
 
     #[test]
-    fn the_one_changed_program_is_graded_and_the_others_are_named() {
+    fn the_only_changed_program_is_graded_and_the_others_are_listed_in_a_note() {
         let starter = ours(CodeLanguage::Python, Version::Starter);
-        let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| ours(it, Version::Solution));
+        let [python, typescript] =
+            CodeLanguage::IN_BOOK.map(|language| ours(language, Version::Solution));
         let own = |path| (path, PROGRAM);
         for (graded, other, reason) in [
             (
@@ -524,9 +615,9 @@ mod tests {
     }
 
     #[test]
-    fn a_person_chooses_among_several_programs() {
-        let [starter, solution] =
-            [Version::Starter, Version::Solution].map(|it| ours(CodeLanguage::Python, it));
+    fn several_plausible_programs_leave_the_choice_to_the_teacher() {
+        let [starter, solution] = [Version::Starter, Version::Solution]
+            .map(|version| ours(CodeLanguage::Python, version));
         let with_store = format!("import store\n{PROGRAM}");
         for files in [
             &[("a.py", PROGRAM), ("b.py", OTHER)][..],
@@ -544,14 +635,15 @@ mod tests {
         ] {
             let error = chosen(files);
             assert!(
-                error.starts_with("Several") && files[..2].iter().all(|it| error.contains(it.0)),
+                error.starts_with("Several")
+                    && files[..2].iter().all(|file| error.contains(file.0)),
                 "{error}"
             );
         }
     }
 
     #[test]
-    fn a_submission_without_a_program_is_explained() {
+    fn a_submission_without_a_program_gets_an_error_that_lists_its_files() {
         assert!(chosen(&[("report.pdf", "")]).ends_with("only report.pdf."));
         assert!(chosen(&[("lab.tar.gz", "")]).contains("Unpack lab.tar.gz"));
     }

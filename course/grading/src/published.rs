@@ -6,15 +6,16 @@ use node_tester::language::Language;
 
 use crate::score::Origin;
 
-/// Students who fill shorter gaps, of about eight lines together, may well write the same code as we did.
+/// If a starter's gaps need fewer tokens than this, about eight lines, students may write our solution independently.
 const GAP_TOKENS_MIN: usize = 100;
 
 pub(crate) const NOTE: [&str; 2] = [
-    "It equals our published solution, apart from comments and spacing.",
-    "Il est identique à notre solution publiée, aux commentaires et aux espaces près.",
+    "The program equals our published solution, apart from comments and spacing.",
+    "Le programme est identique à notre solution publiée, aux commentaires et aux espaces près.",
 ];
 
-/// True if that is worth the [`NOTE`]. `read` returns a file from the folder of `program`.
+/// True if the program equals our solution and is long enough for that to be notable. `read` returns a file from the
+/// program's folder.
 pub(crate) fn is_published(
     assignment: Assignment,
     origin: Origin,
@@ -29,7 +30,7 @@ pub(crate) fn is_published(
             } else {
                 Version::Starter
             };
-            // Both starters may have one solution. Then the gaps of the student's own starter count.
+            // Both starters may share a solution, so try the student's own starter first.
             let gaps = |starter| gap_tokens_if_equal(lab, code_language, starter, program);
             return gaps(origin.version)
                 .or_else(|| gaps(other))
@@ -37,16 +38,19 @@ pub(crate) fn is_published(
         }
         Assignment::Project(project) => project,
     };
+
+    // In some projects the student writes a library, which is compared instead of the main program.
     let name = project.own_file(code_language);
     let library = project.library_of.is_some().then(|| read(&name).unwrap_or_default());
     let own = tokenize(library.as_deref().unwrap_or(program), code_language);
-    let mut files =
-        Language::ALL.into_iter().flat_map(|it| project.solution_files(code_language, it));
+    let mut files = Language::ALL
+        .into_iter()
+        .flat_map(|language| project.solution_files(code_language, language));
     project.has_solution(code_language)
         && files.any(|(file, ours)| file == name && tokenize(&ours, code_language) == own)
 }
 
-/// The size of a starter's gaps, if the program is our solution of it.
+/// If the program equals our solution for this starter, returns the number of tokens that fill the starter's gaps.
 fn gap_tokens_if_equal(
     lab: &Lab,
     code_language: CodeLanguage,
@@ -65,22 +69,23 @@ fn gap_tokens_if_equal(
     (tokens(&whole) == tokens(program)).then(|| tokens(&gaps).len())
 }
 
-/// The words, strings and signs of a program, without comments and docstrings. In Python, where indentation has a
-/// meaning, each comes with the depth of its block.
+/// Splits a program into tokens, dropping comments and docstrings. Each token is paired with its indentation level,
+/// which is 0 in languages other than Python.
 fn tokenize(program: &str, code_language: CodeLanguage) -> Vec<(usize, &str)> {
     let is_python = code_language == CodeLanguage::Python;
     let mut rest = program.trim_start_matches('\u{feff}');
     let mut tokens = Vec::new();
     let mut blocks = Vec::new();
-    // `indent` is counted until a statement begins.
+    // The indentation of the current line so far, or `None` once a statement has begun.
     let mut indent = Some(0);
     let mut open_brackets = 0_usize;
     let mut previous = "";
+
     while !rest.is_empty() {
         let (token, after) = rest.split_at(token_length(rest, code_language));
         let is_docstring = is_python
             && indent.is_some()
-            && ["\"\"\"", "'''"].iter().any(|it| token.starts_with(it));
+            && ["\"\"\"", "'''"].iter().any(|quote| token.starts_with(quote));
         let is_comment = token.starts_with(code_language.comment()) || token.starts_with("/*");
         if token == "\n" && open_brackets == 0 && previous != "\\" {
             indent = Some(0);
@@ -90,6 +95,7 @@ fn tokenize(program: &str, code_language: CodeLanguage) -> Vec<(usize, &str)> {
             if let Some(width) = indent.take()
                 && is_python
             {
+                // Close the blocks that are indented at least as deeply, so that only the level matters, not the width.
                 blocks.truncate(blocks.partition_point(|outer| *outer < width));
                 blocks.push(width);
             }
@@ -106,7 +112,7 @@ fn tokenize(program: &str, code_language: CodeLanguage) -> Vec<(usize, &str)> {
     tokens
 }
 
-/// The length of the comment, string, word or other character with which a text begins.
+/// The length of the first token in `text`: a comment, a string, a word or a single character.
 fn token_length(text: &str, code_language: CodeLanguage) -> usize {
     if text.starts_with(code_language.comment()) {
         return text.find('\n').unwrap_or(text.len());
@@ -114,11 +120,15 @@ fn token_length(text: &str, code_language: CodeLanguage) -> usize {
     if let Some(comment) = text.strip_prefix("/*") {
         return comment.find("*/").map_or(text.len(), |end| end + "/**/".len());
     }
-    let Some(quote) = ["\"\"\"", "'''", "\"", "'", "`"].into_iter().find(|it| text.starts_with(it))
+    let Some(quote) =
+        ["\"\"\"", "'''", "\"", "'", "`"].into_iter().find(|quote| text.starts_with(quote))
     else {
-        let word = text.find(|it: char| !it.is_alphanumeric() && it != '_').unwrap_or(text.len());
+        let word = text
+            .find(|character: char| !character.is_alphanumeric() && character != '_')
+            .unwrap_or(text.len());
         return word.max(text.chars().next().map_or(0, char::len_utf8));
     };
+
     let mut characters = text.char_indices().skip(quote.len());
     while let Some((at, character)) = characters.next() {
         match character {
@@ -170,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn our_solution_is_noted_unless_its_gaps_are_short() {
+    fn a_copy_of_our_solution_is_flagged_unless_the_gaps_are_short() {
         for (name, version, expected) in [
             ("raft-log", Version::Solution, true),
             ("raft-log", Version::Starter, false),
@@ -203,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn the_solution_of_each_project_is_noted_and_its_starter_is_not() {
+    fn every_project_solution_is_flagged_but_no_project_starter_is() {
         for assignment in Assignment::all() {
             let Assignment::Project(project) = assignment else { continue };
             for code in CodeLanguage::IN_BOOK {

@@ -5,7 +5,7 @@ use projects::{Project, StageVerdict};
 
 use crate::{Row, Rubric, TextRules, csv, row::Outcome};
 
-/// The title of a column of the gradebook, and its cell in a row.
+/// A column of the gradebook: its title, and the function that computes its cell from a row.
 type Column = (&'static str, fn(&Row) -> Option<Cell>);
 
 const COLUMNS: [Column; 13] = [
@@ -28,9 +28,9 @@ const COLUMNS: [Column; 13] = [
     ("program", |row| text(row.program.as_ref()?)),
     ("story", |row| text(&row.failure()?.story)),
 ];
-/// A cell of Excel holds 32,767 characters.
+/// Longer cells are truncated, to stay well within Excel's limit of 32,767 characters.
 const CELL_CHARACTERS_MAX: usize = 8000;
-/// How the names of months begin, in English and in French.
+/// Prefixes of English and French month names, which a spreadsheet may read as dates.
 const MONTHS: [&str; 17] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec", "fév",
     "avr", "mai", "jui", "déc",
@@ -53,8 +53,8 @@ fn flag(is_set: bool) -> Option<Cell> {
     Some(Cell::Plain(if is_set { "yes" } else { "no" }.to_owned()))
 }
 
-/// The rows as CSV. Excel needs the byte order mark to recognize UTF-8, and expects semicolons where a comma is the
-/// decimal sign.
+/// Formats the rows as CSV. Excel needs the byte order mark to recognize UTF-8, and expects semicolons in locales that
+/// use a decimal comma.
 #[must_use]
 pub fn gradebook(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
     let counted = if matches!(rubric, Rubric::Project(..)) { "stages" } else { "scenes" };
@@ -66,9 +66,8 @@ pub fn gradebook(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
             None => String::new(),
         })
     };
-    let lines = [COLUMNS.map(|(title, _)| title.replace("scenes", counted))]
-        .into_iter()
-        .chain(rows.iter().map(cells));
+    let header = COLUMNS.map(|(title, _)| title.replace("scenes", counted));
+    let lines = [header].into_iter().chain(rows.iter().map(cells));
     lines.fold("\u{feff}".to_owned(), |text, line| text + &line.join(separator) + "\r\n")
 }
 
@@ -90,34 +89,59 @@ pub(crate) fn text_cell(text: &str) -> String {
     csv::quote(&format!("{mark}{text}"))
 }
 
-/// How a test case has ended: the name of its element, its message and its text. `None` if it has passed.
-type Ending<'a> = Option<(&'static str, &'a str, String)>;
+/// A test case in a JUnit or Gradescope report.
+pub(crate) struct TestCase<'a> {
+    pub(crate) name: &'static str,
+    /// `None` if the test case has passed.
+    pub(crate) ending: Option<Ending<'a>>,
+}
 
-/// A test case for each written scene, and one for all that follows them.
-pub(crate) fn test_cases<'a>(
-    row: &'a Row,
-    rubric: &Rubric,
-    rules: TextRules,
-) -> Vec<(&'static str, Ending<'a>)> {
+/// How a test case ended, if it did not pass.
+#[derive(Clone)]
+pub(crate) struct Ending<'a> {
+    /// The name of the JUnit element.
+    element: &'static str,
+    pub(crate) message: &'a str,
+    pub(crate) text: String,
+}
+
+impl<'a> Ending<'a> {
+    const fn failure(message: &'a str, text: String) -> Self {
+        Self { element: "failure", message, text }
+    }
+
+    const fn error(message: &'a str) -> Self {
+        Self { element: "error", message, text: String::new() }
+    }
+
+    const fn skipped(message: &'a str) -> Self {
+        Self { element: "skipped", message, text: String::new() }
+    }
+}
+
+/// Builds a test case for each scripted scene, and one more for all the random tests together.
+pub(crate) fn test_cases<'a>(row: &'a Row, rubric: &Rubric, rules: TextRules) -> Vec<TestCase<'a>> {
     let result = match &row.outcome {
         Outcome::Checked(result) => result,
         Outcome::Unchecked { error, .. } => {
-            return vec![("submission", Some(("error", error, String::new())))];
+            return vec![TestCase { name: "submission", ending: Some(Ending::error(error)) }];
         }
     };
-    let first =
-        row.failure().map(|it| ("failure", &*it.rule, format!("{}\n\n{}", it.story, it.command)));
+    let first = row.failure().map(|failure| {
+        Ending::failure(&failure.rule, format!("{}\n\n{}", failure.story, failure.command))
+    });
     let plan = match rubric {
         Rubric::Lab(plan) => plan,
         Rubric::Project(project, _) => return stage_cases(project, result, rules),
     };
-    let skipped = Some(("skipped", "an earlier scene has failed", String::new()));
+
+    // The result lists the failed scenes, but only counts the passed scenes. Any scenes beyond that count were skipped.
+    let skipped = Some(Ending::skipped("an earlier scene has failed"));
     let mut passed = result.scenes.passed;
     let failed = &result.scenes.failed;
-    let scene = |name: &'static str| match failed.iter().position(|failed| failed == name) {
+    let mut ending_of = |name: &'static str| match failed.iter().position(|failed| failed == name) {
         Some(0) => first.clone(),
-        Some(_) => Some((
-            "failure",
+        Some(_) => Some(Ending::failure(
             "failed",
             (rules.adapt)(&format!("archipel lab check --scene {name}")),
         )),
@@ -128,14 +152,15 @@ pub(crate) fn test_cases<'a>(
         }
     };
     let names = plan.scenes.iter().filter(|scene| !scene.is_generated()).map(|scene| scene.name);
-    let mut cases: Vec<_> = names.clone().zip(names.map(scene)).collect();
+    let mut cases: Vec<_> = names.map(|name| TestCase { name, ending: ending_of(name) }).collect();
+
     let rest = match result.undecided.as_deref() {
         _ if result.passed => None,
-        Some(reason) => Some(("error", reason, String::new())),
-        None if cases.iter().any(|(_, ending)| ending.is_some()) => skipped,
+        Some(reason) => Some(Ending::error(reason)),
+        None if cases.iter().any(|case| case.ending.is_some()) => skipped,
         None => first,
     };
-    cases.push(("random tests", rest));
+    cases.push(TestCase { name: "random tests", ending: rest });
     cases
 }
 
@@ -144,10 +169,10 @@ fn stage_cases<'a>(
     project: &'static Project,
     result: &'a CheckResult,
     rules: TextRules,
-) -> Vec<(&'static str, Ending<'a>)> {
+) -> Vec<TestCase<'a>> {
     let ending = |name: &'static str| {
-        let Some(played) = result.stage_results.iter().find(|it| it.stage == name) else {
-            return Some(("skipped", "it was not checked", String::new()));
+        let Some(played) = result.stage_results.iter().find(|played| played.stage == name) else {
+            return Some(Ending::skipped("this stage was not checked"));
         };
         let first = result.failure.as_ref().filter(|first| first.rule == name);
         let command = first.map_or_else(
@@ -157,35 +182,41 @@ fn stage_cases<'a>(
         match played.verdict {
             StageVerdict::Passed => None,
             StageVerdict::Failed => {
-                Some(("failure", name, format!("{}\n\n{command}", played.story)))
+                Some(Ending::failure(name, format!("{}\n\n{command}", played.story)))
             }
-            StageVerdict::Undecided => Some(("error", played.summary.as_str(), String::new())),
+            StageVerdict::Undecided => Some(Ending::error(&played.summary)),
         }
     };
-    project.required_stages().iter().map(|it| (it.name.as_str(), ending(&it.name))).collect()
+    project
+        .required_stages()
+        .iter()
+        .map(|stage| TestCase { name: &stage.name, ending: ending(&stage.name) })
+        .collect()
 }
 
-/// The rows as a JUnit report, with a suite for each.
+/// Formats the rows as a JUnit report, with one test suite per row.
 #[must_use]
 pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
     let title = rubric.assignment().name();
     let escape_xml = |text: &str| escape_xml(&(rules.escape)(text));
     let mut lines = vec![r#"<?xml version="1.0" encoding="UTF-8"?>"#.to_owned()];
     lines.push(format!(r#"<testsuites name="{}">"#, escape_xml(title)));
+
     for row in rows {
         let name = if row.author.name.is_empty() { title } else { &row.author.name };
         let id = row.author.id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
         let suite = escape_xml(&format!("{name}{id}"));
         let cases = test_cases(row, rubric, rules);
-        let endings = || cases.iter().filter_map(|(_, ending)| ending.as_ref());
+        let endings = || cases.iter().filter_map(|case| case.ending.as_ref());
         let [failures, errors, skipped] = ["failure", "error", "skipped"]
-            .map(|kind| endings().filter(|(element, ..)| *element == kind).count());
+            .map(|kind| endings().filter(|ending| ending.element == kind).count());
         lines.push(format!(
             r#"  <testsuite name="{suite}" tests="{}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#,
             cases.len()
         ));
-        for (case, ending) in &cases {
-            let ending = ending.as_ref().map(|(element, message, text)| {
+
+        for TestCase { name: case, ending } in &cases {
+            let ending = ending.as_ref().map(|Ending { element, message, text }| {
                 let message = escape_xml(message);
                 let text = escape_xml(text);
                 format!(r#"<{element} message="{message}">{text}</{element}>"#)
@@ -200,7 +231,7 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
     lines.join("\n") + "\n</testsuites>\n"
 }
 
-/// XML has no way to write U+FFFE or U+FFFF.
+/// Escapes text for XML. U+FFFE and U+FFFF are replaced, because XML cannot represent them.
 pub(crate) fn escape_xml(text: &str) -> String {
     notation::html::escape(&text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
@@ -219,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_after_the_written_scenes_is_a_failed_test_case() {
+    fn a_failure_in_the_random_tests_is_reported_as_a_failed_test_case() {
         let plan = Plan::whole(labs::Lab::named("pay-once").unwrap(), Language::English);
         let row = Row::checked(failed(plan.scenes.len() - 1, plan.scenes.len()));
         let cases = test_cases(
@@ -227,12 +258,13 @@ mod tests {
             &plan.into(),
             TextRules { escape: str::to_owned, adapt: str::to_owned, quote: str::to_owned },
         );
-        let ended = cases.iter().filter_map(|(name, ending)| Some((*name, ending.as_ref()?.0)));
+        let ended =
+            cases.iter().filter_map(|case| Some((case.name, case.ending.as_ref()?.element)));
         assert_eq!(ended.collect::<Vec<_>>(), [("random tests", "failure")]);
     }
 
     #[test]
-    fn a_name_stays_text() {
+    fn names_that_look_like_formulas_numbers_or_dates_are_escaped() {
         for name in
             ["=1+1", "+33", "-x", "@ann", "007", "1e5", "3/4", "jan-5", "Dec1", "TRUE", " =1"]
         {

@@ -6,11 +6,11 @@ use serde::Serialize;
 
 use crate::{Layout, names::without_lab};
 
-/// Somebody who has handed in a submission, or should have.
+/// A student who has submitted work, or is expected to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Author {
     pub(crate) name: String,
-    /// Their number on the platform.
+    /// The student's id on the learning platform.
     pub(crate) id: Option<String>,
     #[serde(skip)]
     pub(crate) email: Option<String>,
@@ -25,23 +25,23 @@ impl Author {
 /// The result for one submission.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
-    /// What its check has found.
+    /// The result of the check, or the reason why there was no check.
     #[serde(flatten)]
     pub(crate) outcome: Outcome,
     /// The file that was checked.
     pub(crate) program: Option<String>,
-    /// What a teacher should know about the choice of that file and about the score.
+    /// Notes for the teacher about the choice of the program and about the score.
     pub(crate) note: Option<String>,
-    /// Its file or folder.
+    /// The name of the submission's file or folder.
     pub(crate) submission: String,
-    /// It is `None`, like `late`, for a program that was checked by itself and for a student without a submission.
+    /// `None` for a program that was checked by itself, and for a student without a submission. So is `late`.
     pub(crate) layout: Option<Layout>,
     #[serde(flatten)]
     pub(crate) author: Author,
     pub(crate) late: Option<bool>,
     /// From 0 to 100; `None` if a person must look at the submission.
     pub score: Option<usize>,
-    /// The authors that its program names.
+    /// The authors that are listed in the program.
     #[serde(skip)]
     pub(crate) named_authors: Vec<String>,
     /// True if the student has handed in programs, but only for other assignments.
@@ -88,25 +88,26 @@ impl Row {
     }
 
     pub(crate) fn add_note(&mut self, sentence: &str) {
-        self.note = Some(
-            self.note.take().map_or_else(|| sentence.to_owned(), |note| note + " " + sentence),
-        );
+        match &mut self.note {
+            Some(note) => note.extend([" ", sentence]),
+            None => self.note = Some(sentence.to_owned()),
+        }
     }
 
-    /// The name of its author.
+    /// The author's name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.author.name
     }
 
-    /// The same without the lab's name, which a file or a repository may have: `pay-once-ann`.
+    /// The author's name without the lab's name, which file and repository names such as `pay-once-ann` often include.
     pub(crate) fn person_name(&self) -> String {
         let lab = match &self.outcome {
             Outcome::Checked(result) => &result.lab,
             Outcome::Unchecked { lab, .. } => lab,
         };
         match without_lab(self.name(), lab) {
-            // `Echo Li` is a person's name.
+            // A name with a space or a platform id is a real name, such as `Echo Li`, and is left unchanged.
             Some(rest)
                 if !rest.is_empty() && self.author.id.is_none() && !self.name().contains(' ') =>
             {
@@ -116,7 +117,7 @@ impl Row {
         }
     }
 
-    /// The result of its check, if it has one.
+    /// The result of the check, if the submission was checked.
     #[must_use]
     pub fn result(&self) -> Option<&CheckResult> {
         match &self.outcome {
@@ -129,13 +130,13 @@ impl Row {
         self.result()?.failure.as_ref()
     }
 
-    /// True if its whole check has passed.
+    /// True if the submission passed the whole check.
     #[must_use]
     pub fn has_passed(&self) -> bool {
         self.result().is_some_and(|result| result.passed)
     }
 
-    /// What a teacher should read: why there is no score, and what was doubtful.
+    /// The remarks for the teacher: the reason for a missing score, followed by the notes.
     #[must_use]
     pub fn remarks(&self) -> Option<String> {
         let first = match &self.outcome {

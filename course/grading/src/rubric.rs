@@ -5,7 +5,7 @@ use labs::Plan;
 use node_tester::language::Language;
 use projects::Project;
 
-/// What gives points.
+/// The tests for which points are awarded.
 #[derive(Clone, Debug)]
 pub enum Rubric {
     /// These scenes and seeds of a lab.

@@ -1,4 +1,4 @@
-//! [`Scorer`]: gives points for what a program does beyond the starter from which it has begun.
+//! [`Scorer`]: awards points for the tests that a program passes and its starter code does not.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -9,13 +9,13 @@ use node_tester::{language::Language, scenes::Scene, translate};
 
 use crate::{Row, Rubric};
 
-/// The points for the scenes, with all generated ones as one. The rest of 100 is given if the whole check passes.
+/// The points for the scenes, where all generated scenes count as one. Passing the whole check earns the full 100.
 const SCENE_POINTS: usize = 70;
 
-/// The starter from which a program has begun.
+/// The starter code on which a program is based.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// It is `None` for a compiled program.
+    /// The programming language, or `None` for a compiled program.
     pub(crate) code_language: Option<CodeLanguage>,
     pub(crate) version: Version,
     pub(crate) is_unchanged: bool,
@@ -27,9 +27,12 @@ impl Origin {
         code_language: Option<CodeLanguage>,
         program: &str,
     ) -> Self {
-        let is =
-            |version| code_language.is_some_and(|it| assignment.has_code_of(program, it, version));
-        let unchanged = [Version::Starter, Version::ShortStarter].into_iter().find(|it| is(*it));
+        let has_code_of = |version| {
+            code_language.is_some_and(|language| assignment.has_code_of(program, language, version))
+        };
+        let unchanged = [Version::Starter, Version::ShortStarter]
+            .into_iter()
+            .find(|version| has_code_of(*version));
         let version = unchanged.unwrap_or_else(|| match assignment {
             Assignment::Lab(lab) => lab.starter_of(program),
             Assignment::Project(_) => Version::Starter,
@@ -38,7 +41,7 @@ impl Origin {
     }
 }
 
-/// A rubric, and the scenes of it that each starter passes. A starter is checked when it is first needed.
+/// Scores results by a rubric. Each starter is checked once, on demand, and the scenes that it passes are cached.
 #[derive(Debug)]
 pub(crate) struct Scorer {
     pub(crate) rubric: Rubric,
@@ -50,36 +53,44 @@ impl Scorer {
         Self { rubric, starters: Mutex::default() }
     }
 
-    /// The row of a program that has played every scene. The error says why its starter cannot be checked.
+    /// Scores a program that has played every scene. Fails if the program's starter cannot be checked.
     pub(crate) fn row(&self, result: CheckResult, origin: Origin) -> Result<Row, String> {
         let language = self.rubric.language();
         let note = |texts| Some(language.choose(texts).to_owned());
         let (score, note) = if origin.is_unchanged {
-            (Some(0), note(["It is the unchanged starter.", "C'est le code de départ, inchangé."]))
+            (
+                Some(0),
+                note([
+                    "The program is the unchanged starter.",
+                    "C'est le code de départ, inchangé.",
+                ]),
+            )
         } else if result.passed {
             (Some(100), None)
         } else if result.failure.is_none() || result.environment_error.is_some() {
+            // The check reached no verdict on the program itself, so the teacher has to decide.
             (None, result.environment_error.clone())
         } else if let Some(points) = self.points(&result, origin)? {
             (Some(points), None)
         } else {
             let only_whole = [
-                "The starter fails no scene, so only the whole check gives points.",
-                "Le code de départ réussit chaque scène : seule toute la vérification rapporte des points.",
+                "The starter already passes every scene, so only passing the whole check earns points.",
+                "Le code de départ réussit déjà chaque scène : seule une réussite complète rapporte des points.",
             ];
             (Some(0), note(only_whole))
         };
+
         let mut row = Row { score, note, ..Row::checked(result) };
         if origin.version == Version::ShortStarter {
             row.add_note(language.choose([
-                "It has begun with the short starter, in which most code is ready-made.",
-                "Il part du code de départ court, dont presque tout le code est fourni.",
+                "The program is based on the short starter, which provides most of the code.",
+                "Le programme part du code de départ court, où presque tout est fourni.",
             ]));
         }
         Ok(row)
     }
 
-    /// The points of a program that has failed. Each stage of a project is worth the same.
+    /// The partial credit for a program that failed the check. All stages of a project are worth the same.
     fn points(&self, result: &CheckResult, origin: Origin) -> Result<Option<usize>, String> {
         Ok(match &self.rubric {
             Rubric::Lab(plan) => points(result, plan, &self.passed_by_starter(plan, origin)?),
@@ -94,12 +105,13 @@ impl Scorer {
         if let Some((_, passed)) = starters.iter().find(|(known, _)| *known == origin) {
             return Ok(passed.clone());
         }
+
         let language = plan.language;
         let passed = check_starter(plan, origin, language).map_err(|reason| {
             translate!(
                 language,
-                "A score needs the result of the starter, which cannot be checked. {reason}",
-                "Une note exige le résultat du code de départ, qui ne peut pas être vérifié. {reason}"
+                "No score can be computed, because the starter cannot be checked for comparison. {reason}",
+                "Impossible de calculer la note : le code de départ ne peut pas être vérifié. {reason}"
             )
         })?;
         starters.push((origin, passed.clone()));
@@ -107,7 +119,7 @@ impl Scorer {
     }
 }
 
-/// The scenes that a starter passes. If there is none in the program's language that runs, another one is taken.
+/// Checks a starter, and returns the scenes that it passes.
 fn check_starter(
     plan: &Plan,
     origin: Origin,
@@ -121,26 +133,34 @@ fn check_starter(
         let starter = Sources::of_lab(plan.lab, code_language, origin.version, language)?;
         Check::of_sources(plan.clone(), &starter)
     };
+
+    // Prefer the starter in the student's language, and fall back to any starter that runs on this machine.
     let mut code_languages: Vec<CodeLanguage> = plan.lab.starter_languages().collect();
-    code_languages.sort_by_key(|it| Some(*it) != origin.code_language);
+    code_languages.sort_by_key(|code| Some(*code) != origin.code_language);
     let others = code_languages.split_off(1);
     let check = prepare(code_languages[0])
-        .or_else(|error| others.into_iter().find_map(|it| prepare(it).ok()).ok_or(error))?;
+        .or_else(|error| others.into_iter().find_map(|other| prepare(other).ok()).ok_or(error))?;
+
     let grade = check.run(&|_| {}, |_| {})?;
     let passed = grade.scenes.iter().filter(|(_, outcome)| outcome.stop.is_none());
     Ok(passed.map(|(scene, _)| scene.name).collect())
 }
 
-/// The points for those scenes that the starter fails; `None` if there are none.
+/// The points earned in the scenes that the starter fails, or `None` if the starter passes every scene.
 fn points(result: &CheckResult, plan: &Plan, passed_by_starter: &[&str]) -> Option<usize> {
     let scenes = &result.scenes;
     // A check in real time leaves the generated scenes out.
     let is_planned = |scene: &Scene| !scene.is_generated() || scenes.total == plan.scenes.len();
-    let counted =
-        plan.scenes.iter().filter(|it| is_planned(it) && !passed_by_starter.contains(&it.name));
-    let has_passed = |scene: &&&Scene| match scene.is_generated() {
-        true => scenes.passed == scenes.total,
-        false => scenes.failed.iter().all(|name| name != scene.name),
+    let counted = plan
+        .scenes
+        .iter()
+        .filter(|scene| is_planned(scene) && !passed_by_starter.contains(&scene.name));
+    let has_passed = |scene: &&&Scene| {
+        if scene.is_generated() {
+            scenes.passed == scenes.total
+        } else {
+            scenes.failed.iter().all(|name| name != scene.name)
+        }
     };
     (SCENE_POINTS * counted.clone().filter(has_passed).count()).checked_div(counted.count())
 }
@@ -178,13 +198,13 @@ mod tests {
     }
 
     #[test]
-    fn every_unchanged_starter_gets_nothing_and_a_note() {
+    fn every_unchanged_starter_scores_zero_and_gets_a_note() {
         for lab in labs::labs() {
             let versions = [Version::Starter]
                 .into_iter()
                 .chain(lab.has_short_starter().then_some(Version::ShortStarter));
             for (version, code_language) in
-                versions.flat_map(|it| CodeLanguage::IN_BOOK.map(|code| (it, code)))
+                versions.flat_map(|version| CodeLanguage::IN_BOOK.map(|code| (version, code)))
             {
                 let starter = lab.program(code_language, version, Language::French).unwrap();
                 let signed = format!("{} Ann Lee\n\n{starter}", code_language.comment());
@@ -202,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_verdict_on_the_program_there_is_no_score() {
+    fn an_undecided_check_or_an_environment_error_gives_no_score() {
         let origin = Origin { code_language: None, version: Version::Starter, is_unchanged: false };
         let undecided =
             CheckResult { undecided: Some("Too long.".into()), ..CheckResult::default() };

@@ -1,7 +1,8 @@
 //! [`Term`]: joins the rows of several labs and projects into one row for each student.
 //!
-//! Canvas and Gradescope identify a student in all assignments. Moodle numbers the participants of each assignment
-//! anew, and folders have no numbers, so there the name decides. Namesakes are never joined by a guess.
+//! Canvas and Gradescope give a student the same id in all assignments. Moodle renumbers the participants of each
+//! assignment, and plain folders have no ids, so those rows are matched by name. If two students share a name, only an
+//! id can match their rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,11 +17,11 @@ use crate::{
 /// The results of one lab or project.
 #[derive(Debug)]
 pub struct GradedAssignment {
-    /// Its name.
+    /// The name of the lab or project.
     pub name: &'static str,
-    /// Its share of the total, relative to the other weights.
+    /// The assignment's share of the total, relative to the other weights.
     pub weight: f64,
-    /// Its rows.
+    /// One row for each author.
     pub rows: Vec<Row>,
 }
 
@@ -36,23 +37,27 @@ pub struct Term<'a> {
 struct Student<'a> {
     /// All rows that name this student.
     mentions: Vec<&'a Row>,
-    /// For each assignment, the rows of their submissions.
+    /// The student's rows, indexed by assignment.
     rows: Vec<Vec<&'a Row>>,
     /// True if some rows with this name could belong to either of two people.
     is_ambiguous: bool,
 }
 
-/// What a row is filed under.
+/// How a row is assigned to a student among the rows with the same name.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Identity {
     Name,
     LastingId(String),
-    /// The row with this position stays alone.
+    /// The row at this position cannot be matched, so it counts as a separate student.
     Unknown(usize),
 }
 
 /// A row, and the index of its assignment.
-type PlacedRow<'a> = (usize, &'a Row);
+#[derive(Clone, Copy)]
+struct PlacedRow<'a> {
+    assignment: usize,
+    row: &'a Row,
+}
 
 impl<'a> Term<'a> {
     /// Finds out which rows belong to the same student.
@@ -63,9 +68,10 @@ impl<'a> Term<'a> {
             let has_namesakes =
                 rows.iter().any(|one| rows.iter().any(|other| are_different_people(*one, *other)));
             let is_ambiguous =
-                has_namesakes && rows.iter().any(|(_, row)| lasting_id(row).is_none());
+                has_namesakes && rows.iter().any(|placed| lasting_id(placed.row).is_none());
+
             let mut people = BTreeMap::new();
-            for (position, (assignment, row)) in rows.into_iter().enumerate() {
+            for (position, PlacedRow { assignment, row }) in rows.into_iter().enumerate() {
                 let identity = if has_namesakes {
                     lasting_id(row).map_or(Identity::Unknown(position), Identity::LastingId)
                 } else {
@@ -84,6 +90,7 @@ impl<'a> Term<'a> {
             }
             students.extend(people.into_values());
         }
+
         students.sort_by_cached_key(|student| words(&student.name()));
         Self { assignments, students, language }
     }
@@ -93,7 +100,7 @@ impl<'a> Term<'a> {
         self.students.iter().map(|student| (student.name(), self.total(student)))
     }
 
-    /// The weighted mean out of 100, unless the teacher has to decide something first.
+    /// The weighted mean out of 100, or `None` if the student's identity or a score needs the teacher's review.
     fn total(&self, student: &Student<'_>) -> Option<String> {
         if student.is_ambiguous {
             return None;
@@ -108,17 +115,19 @@ impl<'a> Term<'a> {
         Some(format!("{:.2}", points / weights).replace('.', self.language.choose([".", ","])))
     }
 
-    /// The gradebook as CSV, with the same encoding and separator as that of one lab.
+    /// Formats the term's gradebook as CSV, with the same encoding and separator as a single lab's gradebook.
     #[must_use]
     pub fn gradebook(&self, rules: TextRules) -> String {
         let text = |text: &str| {
             if text.is_empty() { String::new() } else { text_cell(&(rules.escape)(text)) }
         };
+
         let names = || self.assignments.iter().map(|assignment| assignment.name);
         let mut header = vec!["name".to_owned(), "id".to_owned()];
         header.extend(names().map(text));
         header.extend(["total", "note"].map(str::to_owned));
         header.extend(names().map(|name| text(&format!("{name} details"))));
+
         let mut lines = vec![header];
         for student in &self.students {
             let id = student.id().unwrap_or_default();
@@ -132,6 +141,7 @@ impl<'a> Term<'a> {
             cells.extend(student.rows.iter().map(|rows| text(&details(rows, self.language))));
             lines.push(cells);
         }
+
         let separator = self.language.choose([",", ";"]);
         lines.iter().fold("\u{feff}".to_owned(), |text, line| text + &line.join(separator) + "\r\n")
     }
@@ -146,6 +156,7 @@ impl<'a> Term<'a> {
                 "Plusieurs personnes portent ce nom. Regroupez leurs lignes vous-même."
             );
         }
+
         let list = |is_listed: fn(&[&Row]) -> bool| {
             let listed =
                 self.assignments.iter().zip(&student.rows).filter(|(_, rows)| is_listed(rows));
@@ -165,7 +176,7 @@ impl<'a> Term<'a> {
 }
 
 impl Student<'_> {
-    /// Prefers the spelling of a platform that has full names.
+    /// The student's name, preferably as spelled by a platform that exports full names.
     fn name(&self) -> String {
         let rank = |row: &&&Row| (row.layout == Some(Layout::Canvas), row.author.id.is_none());
         self.mentions.iter().min_by_key(rank).map(|row| row.person_name()).unwrap_or_default()
@@ -186,20 +197,20 @@ fn lasting_id(row: &Row) -> Option<String> {
     }
 }
 
-fn are_different_people(
-    (assignment, one): PlacedRow<'_>,
-    (other_assignment, other): PlacedRow<'_>,
-) -> bool {
-    let ids = match lasting_id(one).zip(lasting_id(other)) {
-        None if assignment == other_assignment => {
-            one.author.id.clone().zip(other.author.id.clone())
+/// True if the ids of two rows prove that they belong to different students.
+fn are_different_people(one: PlacedRow<'_>, other: PlacedRow<'_>) -> bool {
+    let ids = match lasting_id(one.row).zip(lasting_id(other.row)) {
+        // Moodle's ids are comparable only within one assignment.
+        None if one.assignment == other.assignment => {
+            one.row.author.id.clone().zip(other.row.author.id.clone())
         }
         ids => ids,
     };
-    one.layout == other.layout && ids.is_some_and(|(one, other)| one != other)
+    one.row.layout == other.row.layout && ids.is_some_and(|(one, other)| one != other)
 }
 
 fn group_by_name(assignments: &[GradedAssignment]) -> BTreeMap<String, Vec<PlacedRow<'_>>> {
+    // Map each one-word spelling, such as Canvas' `leeann`, to the full names that it could stand for.
     let mut full_names: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for name in assignments.iter().flat_map(|assignment| &assignment.rows).map(Row::person_name) {
         let key = name_key(&name);
@@ -207,6 +218,7 @@ fn group_by_name(assignments: &[GradedAssignment]) -> BTreeMap<String, Vec<Place
             full_names.entry(form).or_default().insert(key.clone());
         }
     }
+
     let mut key_of_id = BTreeMap::new();
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (index, assignment) in assignments.iter().enumerate() {
@@ -221,13 +233,13 @@ fn group_by_name(assignments: &[GradedAssignment]) -> BTreeMap<String, Vec<Place
             if let Some(id) = lasting_id(row) {
                 key = key_of_id.entry(id).or_insert(key).clone();
             }
-            groups.entry(key).or_default().push((index, row));
+            groups.entry(key).or_default().push(PlacedRow { assignment: index, row });
         }
     }
     groups
 }
 
-/// Nothing handed in scores 0. Several submissions with different scores have none.
+/// A student's score for one assignment: 0 without a submission, and `None` if several submissions disagree.
 fn score(rows: &[&Row]) -> Option<usize> {
     let Some(first) = rows.first() else { return Some(0) };
     if rows.iter().all(|row| row.score == first.score) { first.score } else { None }
@@ -277,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_student_has_one_row_across_platforms_and_a_missing_score_leaves_no_total() {
+    fn rows_are_merged_across_platforms_and_a_missing_score_prevents_a_total() {
         let assignments = [
             graded(
                 Layout::Moodle,
@@ -296,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn namesakes_are_joined_only_by_an_id_that_lasts() {
+    fn students_with_the_same_name_are_matched_only_by_a_stable_id() {
         let rows = [("Ann", Some("1"), Some(100)), ("Ann", Some("2"), Some(20))];
         let twice = |layout| totals(&[graded(layout, 1.0, &rows), graded(layout, 1.0, &rows)]);
         assert_eq!(twice(Layout::Canvas), ["Ann 100.00", "Ann 20.00"]);

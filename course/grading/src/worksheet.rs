@@ -1,10 +1,12 @@
-//! [`Worksheet`]: the list of a class that Moodle or Canvas exports, and imports again with grades in it.
+//! [`Worksheet`]: the class roster that a teacher exports from Moodle or Canvas, and imports again with the grades
+//! filled in.
 //!
 //! ```text
 //!   Moodle   Identifier,Full name,…,Grade,Maximum Grade,…     Participant 4711,Ann Lee,…,,20.00,…
 //!   Canvas   Student,ID,SIS User ID,…,Pay once (77),…         Points Possible,,,…,20.00,…      "Lee, Ann",4711,…
 //! ```
-//! Both find the header in the first line, and a student by the number that is also in the name of the submission.
+//! Both platforms expect the header on the first line, and identify a student by the id that also appears in the
+//! submission's file name.
 
 use folder::{Assignment, text::decode};
 use node_tester::{language::Language, translate};
@@ -17,7 +19,7 @@ use crate::{
     row::Author,
 };
 
-/// The words for a column of Moodle, in English and in French.
+/// The titles of Moodle's columns, in English and in French.
 const IDENTIFIER: [&str; 2] = ["identifier", "identifiant"];
 const FULL_NAME: [&str; 2] = ["full name", "nom complet"];
 const GRADE: [&str; 2] = ["grade", "note"];
@@ -31,7 +33,7 @@ const IDENTITY_WORDS: [&str; 7] =
 #[derive(Debug)]
 pub struct Worksheet {
     platform: Layout,
-    /// The header comes first. All have its length.
+    /// All records, starting with the header. Every record has as many cells as the header.
     records: Vec<Record>,
     grade_column: usize,
     students: Vec<Student>,
@@ -40,31 +42,39 @@ pub struct Worksheet {
 
 #[derive(Debug)]
 struct Student {
+    /// The index of the student's record.
     record: usize,
-    /// With the platform's own number.
+    /// The student's name and platform id.
     author: Author,
-    /// The [`key`] of the name, the address and the other numbers.
+    /// The student's name, email address and other ids, normalized by [`key`].
     aliases: Vec<String>,
-    /// The highest grade in hundredths, and its decimal sign.
-    maximum: (usize, char),
+    /// The highest possible grade.
+    maximum: Points,
+}
+
+/// A grade as it is written in the worksheet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Points {
+    hundredths: usize,
+    decimal_sign: char,
 }
 
 /// A worksheet with grades.
 #[derive(Debug)]
 pub struct Filled {
-    /// Its CSV, in UTF-8 with commas.
+    /// The worksheet as comma-separated UTF-8.
     pub text: String,
     /// A row for each student without a submission.
     pub absent: Vec<Row>,
-    /// A sentence for each score or feedback that was not entered, and each grade that was replaced.
+    /// A warning for each score or feedback that was not entered, and for each grade that was replaced.
     pub warnings: Vec<String>,
 }
 
 impl Worksheet {
-    /// Reads the file. The grades go into the `column` with this title, or else into the one that is for the lab.
+    /// Parses a worksheet. Grades go into the column titled `column`, or by default into the assignment's column.
     ///
     /// # Errors
-    /// What is wrong with the file, as sentences that do not name it.
+    /// If the file is not a usable worksheet. The message does not include the file's name.
     pub fn read(
         bytes: &[u8],
         column: Option<&str>,
@@ -72,12 +82,14 @@ impl Worksheet {
         language: Language,
     ) -> Result<Self, String> {
         let (platform, mut records) = find_table(bytes, language)?;
+
+        // Spreadsheets add or drop empty cells at the end of a line, so all records are resized to fit the header.
         let width = records[0]
-            .1
+            .cells
             .iter()
             .rposition(|title| !title.trim().is_empty())
             .map_or(0, |last| last + 1);
-        for (line, cells) in &mut records {
+        for Record { line, cells } in &mut records {
             if cells.iter().skip(width).any(|cell| !cell.trim().is_empty()) {
                 return Err(translate!(
                     language,
@@ -87,6 +99,7 @@ impl Worksheet {
             }
             cells.resize(width, String::new());
         }
+
         let mut worksheet =
             Self { platform, records, grade_column: 0, students: Vec::new(), language };
         worksheet.grade_column = worksheet.choose_column(column, assignment.name())?;
@@ -97,26 +110,31 @@ impl Worksheet {
     /// The title of the column for the grades.
     #[must_use]
     pub fn column(&self) -> &str {
-        self.records[0].1[self.grade_column].trim()
+        self.titles()[self.grade_column].trim()
+    }
+
+    fn titles(&self) -> &[String] {
+        &self.records[0].cells
     }
 
     fn find_column(&self, names: &[&str]) -> Option<usize> {
-        self.records[0].1.iter().position(|title| names.contains(&&*words(title)))
+        self.titles().iter().position(|title| names.contains(&&*words(title)))
     }
 
     fn choose_column(&self, wanted: Option<&str>, graded: &str) -> Result<usize, String> {
-        let titles = || self.records[0].1.iter().map(|title| title.trim()).enumerate();
+        let titles = || self.titles().iter().map(|title| title.trim()).enumerate();
         let assignments =
             || titles().filter_map(|(index, title)| Some((index, words(assignment(title)?))));
         let found: Vec<usize> = match (wanted.map(words), self.platform) {
             (Some(wanted), _) => {
                 let is_wanted = |title: &str| {
                     words(title) == wanted
-                        || assignment(title).is_some_and(|it| words(it) == wanted)
+                        || assignment(title).is_some_and(|name| words(name) == wanted)
                 };
                 titles().filter(|(_, title)| is_wanted(title)).map(|(index, _)| index).collect()
             }
             (None, Layout::Canvas) => {
+                // The surrounding spaces make the name match whole words only.
                 let name = format!(" {} ", words(graded));
                 let is_alone = assignments().count() == 1;
                 let named = assignments()
@@ -128,13 +146,14 @@ impl Worksheet {
         if let [only] = found[..] {
             return Ok(only);
         }
+
         let is_offered = |title: &&str| assignments().count() == 0 || assignment(title).is_some();
         let titles: Vec<&str> = titles().map(|(_, title)| title).filter(is_offered).collect();
         let titles = titles.join("`, `");
         Err(translate!(
             self.language,
-            "Name the column for the grades with --column. There are `{titles}`.",
-            "Nommez la colonne des notes avec --column. Il y a `{titles}`."
+            "Choose the column for the grades with --column. The available columns are `{titles}`.",
+            "Choisissez la colonne des notes avec --column. Colonnes disponibles : `{titles}`."
         ))
     }
 
@@ -144,9 +163,11 @@ impl Worksheet {
         let id_column =
             self.find_column(if is_canvas { &["id"] } else { &IDENTIFIER }).unwrap_or(0);
         let name_columns = self.name_columns();
+
+        // Canvas lists the maximum grades in a row of their own.
         let is_points =
-            |(_, cells): &&Record| cells.iter().any(|cell| words(cell) == "points possible");
-        let points = self.records.iter().find(is_points).filter(|_| is_canvas);
+            |record: &&Record| record.cells.iter().any(|cell| words(cell) == "points possible");
+        let points = if is_canvas { self.records.iter().find(is_points) } else { None };
         if is_canvas && points.is_none() {
             return Err(translate!(
                 language,
@@ -154,33 +175,27 @@ impl Worksheet {
                 "La ligne `Points Possible` manque. Exportez de nouveau le fichier."
             ));
         }
-        // In every language, Moodle has the maximum after the grade.
+
+        // In every language, Moodle puts the maximum grade right after the grade.
         let maximum_column = self.find_column(&MAXIMUM).unwrap_or(self.grade_column + 1);
         let mut students = Vec::new();
-        for (record, (line, cells)) in self.records.iter().enumerate().skip(1) {
+        for (record, Record { line, cells }) in self.records.iter().enumerate().skip(1) {
             let Some(id) = number_in(&cells[id_column]) else { continue };
             let (line, maximum) = match points {
-                Some((line, points)) => (line, points[self.grade_column].trim()),
+                Some(points) => (&points.line, points.cells[self.grade_column].trim()),
                 None => (line, cells.get(maximum_column).map_or("", |cell| cell.trim())),
             };
-            let maximum = hundredths(maximum).filter(|(it, _)| *it > 0).ok_or_else(|| {
+            let maximum = parse_points(maximum).filter(|points| points.hundredths > 0).ok_or_else(|| {
                 translate!(
                     language,
                     "In line {line}, the highest grade is `{maximum}`. It must be a number of points, such as 20.00.",
                     "À la ligne {line}, la note maximale est `{maximum}`. Il faut un nombre de points, comme 20,00."
                 )
             })?;
+
             let name =
                 name_columns.iter().map(|at| cells[*at].trim()).collect::<Vec<_>>().join(", ");
-            let identifies = |(at, title): &(usize, &String)| {
-                *at != id_column
-                    && words(title).split(' ').any(|word| IDENTITY_WORDS.contains(&word))
-            };
-            let others =
-                self.records[0].1.iter().enumerate().filter(identifies).map(|(at, _)| &*cells[at]);
-            let aliases =
-                others.flat_map(|it| [it, it.split('@').next().unwrap_or(it)]).chain([&*name]);
-            let aliases = aliases.map(key).filter(|alias| !alias.is_empty()).collect();
+            let aliases = self.aliases(&name, cells, id_column);
             students.push(Student {
                 record,
                 author: Author::new(&name, Some(id)),
@@ -191,47 +206,73 @@ impl Worksheet {
         Ok(students)
     }
 
-    /// With anonymous grading, Moodle has none.
+    /// The normalized names and ids by which a submission from another platform may refer to a student.
+    fn aliases(&self, name: &str, cells: &[String], id_column: usize) -> Vec<String> {
+        let mut aliases = Vec::new();
+        for (column, title) in self.titles().iter().enumerate() {
+            let is_identity = words(title).split(' ').any(|word| IDENTITY_WORDS.contains(&word));
+            if column != id_column && is_identity {
+                let cell = cells[column].as_str();
+                // A folder is often named after the local part of an email address.
+                let local_part = cell.split('@').next().unwrap_or(cell);
+                aliases.extend([key(cell), key(local_part)]);
+            }
+        }
+        aliases.push(key(name));
+        aliases.retain(|alias| !alias.is_empty());
+        aliases
+    }
+
+    /// The columns that hold a student's name. Moodle omits them when grading is anonymous.
     fn name_columns(&self) -> Vec<usize> {
         let names: [&[&str]; 4] = [&FULL_NAME, &["student"], &["lastname"], &["firstname"]];
         names.into_iter().filter_map(|names| self.find_column(names)).collect()
     }
 
-    /// The index of a student. The platform's own export has their number, and others an address or a name.
+    /// Finds the index of the student who is this author. Submissions from the worksheet's platform are matched by id,
+    /// and other submissions by email address, student number or name.
     fn find(&self, author: &Author, layout: Option<Layout>) -> Option<usize> {
-        let only = |is_meant: &dyn Fn(&Student) -> bool| {
-            let mut found = self.students.iter().enumerate().filter(|(_, it)| is_meant(it));
-            found.next().filter(|_| found.next().is_none()).map(|(index, _)| index)
-        };
         if layout == Some(self.platform) && author.id.is_some() {
-            return only(&|student| student.author.id == author.id);
+            return self.find_only(|student| student.author.id == author.id);
         }
-        let id = author.id.as_ref().filter(|_| layout == Some(Layout::Gradescope));
-        let mut keys =
-            [author.email.as_ref(), id, Some(&author.name)].into_iter().flatten().map(|it| key(it));
-        keys.find_map(|key| only(&|student| student.aliases.contains(&key))).or_else(|| {
-            only(&|student| {
-                !student.author.name.is_empty() && is_same_name(&student.author.name, &author.name)
-            })
+
+        // Only Gradescope's ids are student numbers. The other platforms' ids are internal.
+        let id = if layout == Some(Layout::Gradescope) { author.id.as_ref() } else { None };
+        for alias in [author.email.as_ref(), id, Some(&author.name)].into_iter().flatten() {
+            let alias = key(alias);
+            if let Some(index) = self.find_only(|student| student.aliases.contains(&alias)) {
+                return Some(index);
+            }
+        }
+        self.find_only(|student| {
+            !student.author.name.is_empty() && is_same_name(&student.author.name, &author.name)
         })
     }
 
-    /// Checks that the worksheet is for this class, before that is graded.
+    /// The index of the matching student, if exactly one student matches.
+    fn find_only(&self, is_match: impl Fn(&Student) -> bool) -> Option<usize> {
+        let index = self.students.iter().position(&is_match)?;
+        if self.students[index + 1..].iter().any(is_match) {
+            return None;
+        }
+        Some(index)
+    }
+
+    /// Checks that the worksheet belongs to this class, so that a wrong file is noticed before grading starts.
     ///
     /// # Errors
-    /// If it has none of the authors.
+    /// If no author of a submission appears in the worksheet.
     pub fn check_class(&self, class: &Class) -> Result<(), String> {
-        let mut authors = class
-            .submissions
-            .iter()
-            .flat_map(|it| it.authors.iter().map(|author| (author, it.layout)));
+        let mut authors = class.submissions.iter().flat_map(|submission| {
+            submission.authors.iter().map(|author| (author, submission.layout))
+        });
         if authors.any(|(author, layout)| self.find(author, Some(layout)).is_some()) {
             return Ok(());
         }
         Err(translate!(
             self.language,
-            "None of its students has a submission. Download the worksheet of this assignment.",
-            "Aucun de ses étudiants n'a de rendu. Téléchargez la feuille de ce devoir."
+            "No student in this worksheet has a submission. Download the worksheet for this assignment.",
+            "Aucun étudiant de cette feuille n'a de rendu. Téléchargez la feuille de ce devoir."
         ))
     }
 
@@ -249,10 +290,11 @@ impl Worksheet {
             let submission = &row.submission;
             warnings.push(translate!(
                 language,
-                "The worksheet has no row, or several, for {name} ({submission}). Enter that grade yourself.",
-                "La feuille n'a aucune ligne, ou en a plusieurs, pour {name} ({submission}). Saisissez cette note."
+                "The worksheet has no unique row for {name} ({submission}). Enter that grade yourself.",
+                "{name} ({submission}) manque dans la feuille ou y figure plusieurs fois. Saisissez cette note."
             ));
         }
+
         let feedback_column = self
             .find_column(&FEEDBACK)
             .filter(|at| self.platform == Layout::Moodle && *at != self.grade_column);
@@ -267,9 +309,9 @@ impl Worksheet {
                     ..Row::unchecked(assignment, error.to_owned())
                 });
             } else {
-                let cells = &mut records[student.record].1;
+                let cells = &mut records[student.record].cells;
                 let are_equal = scores.iter().all(|score| *score == scores[0]);
-                let score = scores[0].filter(|_| are_equal);
+                let score = if are_equal { scores[0] } else { None };
                 warnings.extend(student.enter(score, &mut cells[self.grade_column], language));
                 if let Some(at) = feedback_column
                     && are_equal
@@ -284,21 +326,27 @@ impl Worksheet {
                 }
             }
         }
-        // A name must not become a formula. The platforms do not import it.
-        let name_columns = self.name_columns();
-        for (record, column) in
-            self.students.iter().flat_map(|it| name_columns.iter().map(|at| (it.record, *at)))
-        {
-            let name = &mut records[record].1[column];
-            if name.trim_start().starts_with(['=', '+', '-', '@']) {
-                name.insert(0, '\'');
-            }
-        }
-        // Moodle's own file has a byte order mark, and Canvas takes one for a part of the first title.
+
+        self.escape_names(&mut records);
+
+        // Moodle's own file has a byte order mark, but Canvas would read the mark as part of the first title.
         let mark = if self.platform == Layout::Moodle { "\u{feff}" } else { "" };
         let text =
-            records.iter().fold(mark.to_owned(), |text, (_, cells)| text + &csv::line(cells));
+            records.iter().fold(mark.to_owned(), |text, record| text + &csv::line(&record.cells));
         Filled { text, absent, warnings }
+    }
+
+    /// Keeps spreadsheets from running a name as a formula. The platforms ignore names when they import grades.
+    fn escape_names(&self, records: &mut [Record]) {
+        let name_columns = self.name_columns();
+        for student in &self.students {
+            for column in &name_columns {
+                let name = &mut records[student.record].cells[*column];
+                if name.trim_start().starts_with(['=', '+', '-', '@']) {
+                    name.insert(0, '\'');
+                }
+            }
+        }
     }
 }
 
@@ -308,22 +356,25 @@ impl Student {
         format!("{name} ({})", id.as_deref().unwrap_or_default()).trim_start().to_owned()
     }
 
-    /// Writes the grade for a score into its cell. Returns what the teacher must know.
+    /// Scales a score and writes it into the grade cell. Returns a warning if the teacher should review the cell.
     fn enter(&self, score: Option<usize>, cell: &mut String, language: Language) -> Option<String> {
         let name = self.label();
         let old = cell.trim().to_owned();
-        let (maximum, sign) = self.maximum;
+        let Points { hundredths: maximum, decimal_sign: sign } = self.maximum;
         let Some(score) = score else {
             return Some(translate!(
                 language,
-                "{name} has no score, or several that differ. Enter that grade yourself.",
+                "{name} has no score, or several different scores. Enter that grade yourself.",
                 "{name} n'a pas de note, ou en a plusieurs qui diffèrent. Saisissez cette note."
             ));
         };
+
         let grade = (score * maximum + 50) / 100;
         let new = format!("{}{sign}{:02}", grade / 100, grade % 100);
-        let old_grade = hundredths(&old).map(|(grade, _)| grade);
+        let old_grade = parse_points(&old).map(|points| points.hundredths);
         let is_empty = matches!(&*old, "" | "-");
+
+        // A grade that is not a number, such as `EX` for an excused student, was the teacher's decision.
         if !is_empty && old_grade.is_none() {
             return Some(translate!(
                 language,
@@ -342,7 +393,8 @@ impl Student {
     }
 }
 
-/// The platform and the records from the header on, with whichever separator gives a header.
+/// Tries each common separator until a platform's header is found. Returns the platform, and the records from the
+/// header on.
 fn find_table(bytes: &[u8], language: Language) -> Result<(Layout, Vec<Record>), String> {
     let text = decode(bytes);
     let mut open_quote = None;
@@ -350,18 +402,22 @@ fn find_table(bytes: &[u8], language: Language) -> Result<(Layout, Vec<Record>),
         let parsed = csv::parse(&text, separator)
             .inspect_err(|line| open_quote = open_quote.or(Some(*line)));
         let mut records = parsed.unwrap_or_default();
-        let platform = |at: usize| Some((at, platform_of(&records[at].1, records.get(at + 1))?));
+        let platform =
+            |at: usize| Some((at, platform_of(&records[at].cells, records.get(at + 1))?));
         if let Some((at, platform)) = (0..records.len()).find_map(platform) {
             return Ok((platform, records.split_off(at)));
         }
     }
-    Err(match open_quote.filter(|_| !bytes.starts_with(b"PK")) {
-        Some(line) => translate!(
+
+    // An .xlsx or .ods file is a zip file, in which an unclosed quote means nothing.
+    let is_zip = bytes.starts_with(b"PK");
+    Err(match open_quote {
+        Some(line) if !is_zip => translate!(
             language,
             "A quote in line {line} is not closed. Download the file again.",
             "Un guillemet de la ligne {line} n'est pas fermé. Téléchargez de nouveau le fichier."
         ),
-        None => translate!(
+        _ => translate!(
             language,
             "This is neither Moodle's grading worksheet, which has the column `Identifier`, nor an export of Canvas' \
              gradebook, which has `Student` and `ID`. It must be CSV.",
@@ -371,7 +427,8 @@ fn find_table(bytes: &[u8], language: Language) -> Result<(Layout, Vec<Record>),
     })
 }
 
-/// The platform, if these cells are its header. In other languages, Moodle is recognized by the next record.
+/// Detects the platform whose header these cells are. A Moodle header in an unknown language is recognized by the
+/// participant in the next record.
 fn platform_of(cells: &[String], next: Option<&Record>) -> Option<Layout> {
     let has = |names: &[&str]| cells.iter().any(|cell| names.contains(&&*words(cell)));
     let is_participant =
@@ -382,29 +439,30 @@ fn platform_of(cells: &[String], next: Option<&Record>) -> Option<Layout> {
     } else {
         let is_translated = is_full
             && !is_participant(&cells[0])
-            && next.is_some_and(|(_, next)| is_participant(&next[0]));
+            && next.is_some_and(|next| is_participant(&next.cells[0]));
         (cells.len() > 1 && has(&IDENTIFIER) || is_translated).then_some(Layout::Moodle)
     }
 }
 
-/// The words of a text in small letters, with single spaces.
+/// The words of a text in lower case, separated by single spaces.
 fn words(text: &str) -> String {
     let text = text.to_lowercase();
-    let words = text.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
+    let words =
+        text.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// What `Lee, Ann` and `ann-lee` have in common.
+/// Normalizes a name or id, so that spellings such as `Lee, Ann` and `ann-lee` compare equal.
 fn key(text: &str) -> String {
     let text = words(text);
     let mut words: Vec<&str> = text.split(' ').collect();
-    if !text.contains(|it: char| it.is_ascii_digit()) {
+    if !text.contains(|character: char| character.is_ascii_digit()) {
         words.sort_unstable();
     }
     words.join(" ")
 }
 
-/// The name of an assignment of Canvas, whose column also has its number: `Pay once (77)`.
+/// Extracts the assignment's name from a Canvas column title such as `Pay once (77)`.
 fn assignment(title: &str) -> Option<&str> {
     let (name, id) = title.strip_suffix(')')?.rsplit_once('(')?;
     id.parse::<u64>().is_ok().then_some(name)
@@ -412,28 +470,36 @@ fn assignment(title: &str) -> Option<&str> {
 
 /// The number in `Participant 4711`, `4711` or `4711.0`.
 fn number_in(cell: &str) -> Option<&str> {
-    let number =
-        cell.trim().trim_start_matches(|it: char| !it.is_ascii_digit()).trim_end_matches(".0");
+    let number = cell
+        .trim()
+        .trim_start_matches(|character: char| !character.is_ascii_digit())
+        .trim_end_matches(".0");
     number.parse::<u64>().is_ok().then_some(number)
 }
 
-/// A number in hundredths, and its decimal sign. `1,000` could be one or a thousand, and is neither.
-fn hundredths(text: &str) -> Option<(usize, char)> {
-    let text: String = text.chars().filter(|it| !it.is_whitespace()).collect();
-    let sign = text.chars().rfind(|it| matches!(it, '.' | ',')).unwrap_or('.');
+/// Parses a number with a decimal point or comma. `1,000` is rejected, because it could mean one or a thousand.
+fn parse_points(text: &str) -> Option<Points> {
+    let text: String = text.chars().filter(|character| !character.is_whitespace()).collect();
+    let sign = text.chars().rfind(|character| matches!(character, '.' | ',')).unwrap_or('.');
     let (whole, fraction) = text.rsplit_once(sign).unwrap_or((&text, ""));
     let whole: u32 = whole.replace(if sign == '.' { ',' } else { '.' }, "").parse().ok()?;
     let is_fraction = fraction.len() != 3 && fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let fraction: usize =
-        format!("{fraction:0<2}").get(..2)?.parse().ok().filter(|_| is_fraction)?;
-    Some(((whole as usize).checked_mul(100)?.checked_add(fraction)?, sign))
+    if !is_fraction {
+        return None;
+    }
+
+    let fraction: usize = format!("{fraction:0<2}").get(..2)?.parse().ok()?;
+    let hundredths = (whole as usize).checked_mul(100)?.checked_add(fraction)?;
+    Some(Points { hundredths, decimal_sign: sign })
 }
 
 #[cfg(test)]
 mod tests {
     use lab_check::{CheckResult, FirstFailure};
 
-    use super::{Assignment, Author, Filled, Language, Layout, Row, TextRules, Worksheet, csv};
+    use super::{
+        Assignment, Author, Filled, Language, Layout, Points, Row, TextRules, Worksheet, csv,
+    };
 
     const RULES: TextRules =
         TextRules { escape: str::to_owned, adapt: str::to_owned, quote: str::to_owned };
@@ -466,14 +532,14 @@ mod tests {
     }
 
     #[test]
-    fn moodle_gets_its_own_file_back_however_a_spreadsheet_has_saved_it() {
+    fn a_moodle_worksheet_is_restored_to_its_format_after_a_spreadsheet_resaved_it() {
         let semicolons = MOODLE.replace(',', ";").replace("Lee; ", "Lee, ");
         let tabs = format!("\u{feff}Grades\n\n{}\t\t\n", semicolons[3..].replace(';', "\t"));
         for bytes in [
             MOODLE.as_bytes().to_vec(),
             format!("sep=;\r{}", semicolons[3..].replace("\r\n", ";\r"))
                 .chars()
-                .map(|it| it as u8)
+                .map(|character| character as u8)
                 .collect(),
             tabs.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         ] {
@@ -487,7 +553,7 @@ mod tests {
     }
 
     #[test]
-    fn feedback_is_escaped_and_bounded_and_replaces_nothing() {
+    fn feedback_is_escaped_and_truncated_and_never_overwrites_existing_text() {
         let lab = Assignment::Lab(labs::Lab::named("pay-once").unwrap());
         let story = format!("<img>{}", "\"".repeat(50_000));
         let command = "archipel lab check".to_owned();
@@ -500,7 +566,7 @@ mod tests {
             let sheet = format!("{header}\nParticipant7,Ann,,20,{}", csv::quote(old));
             let filled = read(sheet.as_bytes(), None).unwrap().fill(&[row], lab, RULES);
             (
-                csv::parse(&filled.text.replace('\r', ""), ',').unwrap()[1].1[4].clone(),
+                csv::parse(&filled.text.replace('\r', ""), ',').unwrap()[1].cells[4].clone(),
                 filled.warnings.len(),
             )
         };
@@ -519,17 +585,20 @@ mod tests {
     }
 
     #[test]
-    fn moodle_may_speak_another_language() {
+    fn moodle_worksheets_in_other_languages_are_recognized() {
         let french = "Identifiant,Nom complet,Statut,Note,Note maximale\nParticipant7,Ann Lee,Remis,,\"20,00\"";
         let filled = fill(french.as_bytes(), &[(Layout::Plain, "lee-ann", None, Some(70))]);
         assert!(filled.text.ends_with("Remis,\"14,00\",\"20,00\"\r\n"), "{}", filled.text);
         let german = b"ID,Name,Status,Bewertung,Bestwertung\nTeilnehmer/in7,Ann Lee,Abgegeben,,10";
         assert!(read(german, None).unwrap_err().contains("--column"));
-        assert_eq!(read(german, Some("bewertung")).unwrap().students[0].maximum, (1000, '.'));
+        assert_eq!(
+            read(german, Some("bewertung")).unwrap().students[0].maximum,
+            Points { hundredths: 1000, decimal_sign: '.' }
+        );
     }
 
     #[test]
-    fn canvas_gets_the_labs_column_and_no_grade_changes_without_a_warning() {
+    fn canvas_grades_go_into_the_lab_column_and_replacing_a_grade_gives_a_warning() {
         let rows = [
             (Layout::Canvas, "leeann", Some("7"), Some(100)),
             (Layout::Gradescope, "Robert Roe", Some("s2"), Some(0)),
@@ -543,7 +612,8 @@ mod tests {
         assert_eq!(text, expected);
         let parts = ["for Dan", "keeps the grade `EX`", "2.80 in place of 2.00"];
         assert!(
-            warnings.len() == 3 && warnings.iter().zip(parts).all(|(it, part)| it.contains(part)),
+            warnings.len() == 3
+                && warnings.iter().zip(parts).all(|(warning, part)| warning.contains(part)),
             "{warnings:?}"
         );
         for scores in [[Some(100), Some(0)], [None, None]] {
@@ -556,7 +626,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_cannot_be_filled_in_is_refused_with_the_cause() {
+    fn an_unusable_worksheet_is_rejected_with_the_reason() {
         for (text, cause) in [
             (CANVAS.replace("Pay once", "Payments"), "`Quiz (76)`, `Lab 2: Payments (77)`"),
             (CANVAS.replace("Points Possible", ""), "`Points Possible` is missing"),

@@ -7,7 +7,7 @@ use std::{
 
 use rawzip::{CompressionMethod, DataDescriptorOutput, ZipArchiveWriter, time::UtcDateTime};
 
-/// The fastest level: an autograder contains all of archipel.
+/// The fastest compression level, because an autograder contains the large archipel executable.
 const COMPRESSION_LEVEL: u8 = 1;
 
 /// A zip file that is being written.
@@ -38,10 +38,10 @@ impl ZipWriter {
         entry.finish(descriptor).map(drop).map_err(io::Error::other)
     }
 
-    /// Returns the whole file.
+    /// Finishes the archive and returns its bytes.
     ///
     /// # Errors
-    /// If it exceeds a limit of the format.
+    /// If the archive exceeds a limit of the zip format.
     pub fn finish(self) -> io::Result<Vec<u8>> {
         self.0.finish().map_err(io::Error::other)
     }

@@ -13,14 +13,14 @@ use node_tester::{language::Language, translate};
 use super::{Class, Entries, Layout, group, has_main, is_export, only_entry, possible_submissions};
 use crate::{files, names::without_lab, program::is_program_ending, row::Author};
 
-/// The file that marks the hand-ins of `archipel class`.
+/// The index file that identifies a folder of submissions collected by `archipel class`.
 pub const HAND_INS_INDEX: &str = "hand-ins.json";
 
 impl Class {
     /// Reads the submissions for each of these assignments, in the same order.
     ///
     /// # Errors
-    /// If the path cannot be read, or has nothing for one of them.
+    /// If the path cannot be read, or contains no submission for one of the assignments.
     pub fn read_each(
         path: &Path,
         assignments: &[Assignment],
@@ -34,13 +34,16 @@ impl Class {
             && chosen != Some(Layout::Single)
             || is_term && is_by_assignment(&entries, assignments);
         if !is_by_assignment {
+            // The files are organized by student, so every assignment is graded from the same submissions.
             let class = Self { mixes_assignments: is_term, ..Self::read(path, chosen, language)? };
             return Ok(vec![class; assignments.len()]);
         }
+
         if entries.contains_key(HAND_INS_INDEX) {
             // Otherwise a learner could hand in files that look like an export, with other people's names.
             empty.chosen = Some(Layout::Plain);
         }
+
         let mut classes = vec![empty; assignments.len()];
         let candidates = possible_submissions(&entries);
         for (label, items) in entries.iter().filter(|(label, _)| *label != HAND_INS_INDEX) {
@@ -52,6 +55,7 @@ impl Class {
                 _ => classes[0].left_out.push(label.clone()),
             }
         }
+
         for (class, assignment) in classes.iter().zip(assignments) {
             if class.submissions.is_empty() {
                 let shown = path.display();
@@ -68,7 +72,7 @@ impl Class {
         Ok(classes)
     }
 
-    /// What a folder or zip file contains. If it cannot be read, [`Class::read`] will say why.
+    /// Lists the top level of a folder or zip file. Errors are ignored here, because [`Class::read`] reports them.
     fn top_entries(&self, path: &Path) -> Entries {
         if path.is_dir() {
             return group(files::list_folder(path, &[], None).unwrap_or_default());
@@ -103,12 +107,14 @@ impl Class {
     }
 }
 
-/// One student whose folder happens to have a lab's name does not change how the class is read.
+/// True if the top-level entries are named after assignments rather than students.
 fn is_by_assignment(entries: &Entries, assignments: &[Assignment]) -> bool {
     let labels = possible_submissions(entries);
     let named: Vec<&str> =
         labels.iter().filter_map(|label| assignment_in(label, assignments)).collect();
     let has_all = assignments.iter().all(|assignment| named.contains(&assignment.name()));
+
+    // One student's folder may happen to bear a lab's name, so all assignments or a quarter of the entries must match.
     !is_export(entries) && !named.is_empty() && (has_all || 4 * named.len() >= labels.len())
 }
 

@@ -19,15 +19,15 @@ use crate::{
     row::Author,
 };
 
-/// Endings of a teacher's own files, such as earlier results. Any other file beside the submissions is one too.
+/// The extensions of a teacher's own files, such as earlier results. These files are not treated as submissions.
 const TEACHERS_FILES: [&str; 11] =
     ["csv", "json", "log", "md", "ods", "sh", "toml", "xlsx", "xml", "yaml", "yml"];
 /// Names of a teacher's notes. Any other document, such as `ann.txt`, may be what a student has handed in.
 const NOTES: [&str; 6] = ["feedback", "grades", "note", "notes", "readme", "todo"];
-/// The most folders and zip files that are opened on the way to an export.
+/// The maximum number of nested folders and zip files that are opened in search of a platform's export.
 const WRAPPERS_MAX: usize = 4;
 
-/// How the names of files say who has handed them in.
+/// The naming scheme that maps files to the students who submitted them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Layout {
@@ -44,7 +44,7 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// All of them, with their names on the command line.
+    /// All layouts, with their names on the command line.
     pub const ALL: [(Self, &str); 5] = [
         (Self::Moodle, "moodle"),
         (Self::Canvas, "canvas"),
@@ -57,17 +57,17 @@ impl Layout {
 /// What one person or group has handed in.
 #[derive(Clone, Debug)]
 pub(crate) struct Submission {
-    /// The name of its file or folder; of the first one, if it has several.
+    /// The name of the submission's first file or folder.
     label: String,
     pub(crate) layout: Layout,
     pub(crate) authors: Vec<Author>,
     is_late: bool,
-    /// Its files, with the names that their author gave them.
+    /// The submitted files, under the names that their author gave them.
     pub(crate) items: Vec<Item>,
 }
 
 impl Submission {
-    /// A copy of its row for each author.
+    /// Makes a copy of `row` for each author of the submission.
     pub(crate) fn rows(&self, row: &Row) -> Vec<Row> {
         let layout = Some(self.layout);
         let late = Some(self.is_late);
@@ -81,12 +81,13 @@ impl Submission {
         self.authors.iter().map(copy).collect()
     }
 
-    /// False if the platform has named a group, or there is no class in which to find a partner.
+    /// True if the program may name a partner. It may not if the platform already lists a group, or if the submission
+    /// is graded by itself.
     pub(crate) fn can_name_partner(&self) -> bool {
         self.authors.len() == 1 && self.layout != Layout::Single
     }
 
-    /// Its folder, if it is one on the disk.
+    /// The submission's path, if it is a folder on disk.
     pub(crate) fn folder(&self) -> Option<&Path> {
         match &self.items[..] {
             [Item { path, content: Content::Folder(folder) }] if path.is_empty() => Some(folder),
@@ -95,20 +96,20 @@ impl Submission {
     }
 }
 
-/// What a teacher's folder or zip file holds.
+/// The submissions found in a teacher's folder or zip file.
 #[derive(Clone, Debug)]
 pub struct Class {
     pub(crate) submissions: Vec<Submission>,
     /// The files and folders that belong to no submission.
     pub left_out: Vec<String>,
-    /// True if a submission has a student's work for all assignments, and so perhaps none for this one.
+    /// True if each submission holds a student's work for the whole term, and so may lack this assignment.
     pub(crate) mixes_assignments: bool,
-    /// The layout that the teacher has named.
+    /// The layout that the teacher has chosen with `--layout`.
     chosen: Option<Layout>,
     language: Language,
 }
 
-/// The files and folders at the top of some items, each with all items that it contains.
+/// Items grouped by the first component of their paths.
 type Entries = BTreeMap<String, Vec<Item>>;
 
 impl Class {
@@ -122,15 +123,17 @@ impl Class {
         }
     }
 
-    /// Finds the submissions in a folder, a zip file or a program. The layout is recognized unless it is `chosen`.
+    /// Finds the submissions in a folder, a zip file or a single source file. The layout is detected unless `chosen` is
+    /// set.
     ///
     /// # Errors
-    /// If it cannot be read, or has no submission.
+    /// If the path cannot be read, or contains no submission.
     pub fn read(path: &Path, chosen: Option<Layout>, language: Language) -> Result<Self, String> {
         let shown = path.display();
         let unreadable = |error| format!("{shown}: {error}.");
         let whole = path.canonicalize().map_err(unreadable)?;
         let label = whole.file_name().unwrap_or_default().to_string_lossy().into_owned();
+
         let mut class = Self::empty(chosen, language);
         if path.is_dir() {
             let entries = group(files::list_folder(path, &[], None).map_err(unreadable)?);
@@ -141,21 +144,16 @@ impl Class {
                 class.divide(entries, "")?;
             }
         } else if is_program_ending(&extension(&label)) {
-            let folder = LearnerFolder::at(path);
-            let mut names = folder.imported_files();
-            names.retain(|name| !is_main_name(name));
-            names.insert(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
-            let item = |name: String| Item {
-                path: name.split('/').map(str::to_owned).collect(),
-                content: Content::File(folder.file(name)),
-            };
-            let items = names.into_iter().map(item).collect();
-            class.add(Layout::Single, &label, vec![Author::new(stem(&label), None)], items);
+            class.add_source_file(path, &label);
         } else {
             class.divide_archive(files::list_export(path, language)?, &label)?;
         }
+
         if class.submissions.is_empty() {
-            let name = Layout::ALL.iter().find(|(it, _)| Some(*it) == chosen).map(|(_, name)| name);
+            let name = Layout::ALL
+                .iter()
+                .find(|(layout, _)| Some(*layout) == chosen)
+                .map(|(_, name)| name);
             return Err(match name {
                 Some(name) => translate!(
                     language,
@@ -173,10 +171,28 @@ impl Class {
         Ok(class)
     }
 
-    /// The name of each layout that it has, with the number of its submissions.
+    /// Adds a source file and the modules that it imports as one submission.
+    fn add_source_file(&mut self, path: &Path, label: &str) {
+        let folder = LearnerFolder::at(path);
+        let mut names = folder.imported_files();
+        // Another `main` file would be graded instead of the requested file.
+        names.retain(|name| !is_main_name(name));
+        names.insert(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+
+        let item = |name: String| Item {
+            path: name.split('/').map(str::to_owned).collect(),
+            content: Content::File(folder.file(name)),
+        };
+        let items = names.into_iter().map(item).collect();
+        self.add(Layout::Single, label, vec![Author::new(stem(label), None)], items);
+    }
+
+    /// The names of the layouts that were found, each with its number of submissions.
     #[must_use]
     pub fn layouts(&self) -> Vec<(&'static str, usize)> {
-        let count = |layout| self.submissions.iter().filter(|it| it.layout == layout).count();
+        let count = |layout| {
+            self.submissions.iter().filter(|submission| submission.layout == layout).count()
+        };
         let counts = Layout::ALL.into_iter().map(|(layout, name)| (name, count(layout)));
         counts.filter(|(_, count)| *count > 0).collect()
     }
@@ -195,11 +211,12 @@ impl Class {
         });
     }
 
-    /// True for a learner's own folder. A `main` may also lie beside the submissions of a class.
+    /// True if the entries are one learner's folder rather than a whole class.
     fn is_single(&self, entries: &Entries) -> bool {
         if let Some(chosen) = self.chosen {
             return chosen == Layout::Single;
         }
+
         let inside = entries.iter().filter(|(name, _)| !is_clutter(name));
         let mut submissions = inside.filter_map(|(_, items)| self.open(items)).filter(has_main);
         let is_own = match (
@@ -208,43 +225,50 @@ impl Class {
         ) {
             (true, true) => true,
             (false, false) => false,
+            // A stray `main` or `lab.toml` may lie beside a class, which has at least two submissions.
             _ => submissions.nth(1).is_none(),
         };
         is_own && !is_export(entries)
     }
 
-    /// True if the files are the parts of one program in Go, whatever they are called.
+    /// True if the source files form a single Go program, whatever their names.
     fn is_go_package(&self, entries: &Entries) -> bool {
         let is_source =
             |name: &str| is_program_ending(&extension(name)) && extension(name) != "wasm";
         let sources = entries.iter().filter(|(name, _)| is_source(name) && !is_clutter(name));
         let has_main = |(_, items): &(&String, &Vec<Item>)| {
             Reader::read_whole(&items[0], self.language)
-                .is_ok_and(|it| go::is_program(&decode(&it)))
+                .is_ok_and(|bytes| go::is_program(&decode(&bytes)))
         };
-        (sources.clone().count() > 1 || entries.contains_key(go::MODULE_FILES[0]))
-            && sources
-                .clone()
-                .all(|(name, _)| extension(name) == go::TOOLCHAIN.language.extension())
-            && sources.filter(has_main).count() == 1
+        let is_package = sources.clone().count() > 1 || entries.contains_key(go::MODULE_FILES[0]);
+        let are_all_go =
+            sources.clone().all(|(name, _)| extension(name) == go::TOOLCHAIN.language.extension());
+        is_package && are_all_go && sources.filter(has_main).count() == 1
     }
 
-    /// A zip file may have the submissions in one folder, or be a single submission.
+    /// Adds the contents of a zip file, which holds either a whole class or a single submission.
     fn divide_archive(&mut self, items: Vec<Item>, label: &str) -> Result<(), String> {
         let mut entries = group(items);
         let mut clutter = Vec::new();
         let mut above = String::new();
+
+        // Descend through folders that only wrap the real contents.
         while let Some(name) =
             only_entry(&entries).filter(|name| !is_export(&entries) && name != "..")
             && entries[&name].iter().all(|item| item.path.len() > 1 || item.is_folder())
             && let Some(inner) = self.open(&entries[&name])
         {
-            clutter
-                .extend(entries.keys().filter(|it| **it != name).map(|it| format!("{above}{it}")));
+            clutter.extend(
+                entries
+                    .keys()
+                    .filter(|other| **other != name)
+                    .map(|other| format!("{above}{other}")),
+            );
             entries = inner;
             above = format!("{above}{name}/");
         }
         self.left_out.extend(clutter);
+
         if self.is_single(&entries) || (self.chosen.is_none() && has_only_lab_folders(&entries)) {
             let items = entries.into_values().flatten().collect();
             self.add(Layout::Single, label, vec![Author::new(stem(label), None)], items);
@@ -253,27 +277,35 @@ impl Class {
         self.divide(entries, "")
     }
 
-    /// Adds the submissions among these entries, whose path is `above`.
+    /// Adds the submissions among these entries. `above` is the path of their parent folder.
     fn divide(&mut self, entries: Entries, above: &str) -> Result<(), String> {
         let first = self.submissions.len();
         let mut canvas = self.read_canvas(&entries);
         let mut gradescope = self.read_gradescope(&entries)?;
         for (label, mut items) in entries {
             let shown = format!("{above}{label}");
-            let is_folder = items.iter().any(|it| it.path.len() > 1 || it.is_folder());
-            let upload = platforms::from_moodle(&label)
-                .filter(|_| !label.starts_with("._"))
-                .map(|it| (Layout::Moodle, it));
-            let upload = upload.or_else(|| Some((Layout::Canvas, canvas.remove(&label)?)));
+            let is_folder = items.iter().any(|item| item.path.len() > 1 || item.is_folder());
+            // macOS adds a metadata file `._NAME` for each file, and its name matches Moodle's pattern too.
+            let moodle =
+                if label.starts_with("._") { None } else { platforms::from_moodle(&label) };
+            let upload = match moodle {
+                Some(upload) => Some((Layout::Moodle, upload)),
+                None => canvas.remove(&label).map(|upload| (Layout::Canvas, upload)),
+            };
             if let Some((layout, upload)) = upload.filter(|(layout, _)| self.allows(*layout)) {
                 self.add_upload(first, layout, &shown, upload, items);
                 continue;
             }
+
             let is_other = is_clutter(&label) || (!is_folder && is_teachers_file(&label));
-            let export = (above.is_empty() && !is_other).then(|| self.export_in(&items)).flatten();
-            items
-                .iter_mut()
-                .for_each(|item| drop(item.path.drain(..usize::from(is_folder && label != ".."))));
+            let export = if above.is_empty() && !is_other { self.export_in(&items) } else { None };
+            // Make the paths relative to the submission. A `..` stays, so that the reader rejects it.
+            if is_folder && label != ".." {
+                for item in &mut items {
+                    item.path.remove(0);
+                }
+            }
+
             let named = || vec![Author::new(if is_folder { &label } else { stem(&label) }, None)];
             match (gradescope.remove(&label), export) {
                 (Some(authors), _) => {
@@ -287,13 +319,16 @@ impl Class {
                 (None, None) => self.add(Layout::Plain, &shown, named(), items),
             }
         }
+
+        // Students whom the metadata lists get a row even if their files are missing.
         for (label, authors) in gradescope {
             self.add(Layout::Gradescope, &format!("{above}{label}"), authors, Vec::new());
         }
         Ok(())
     }
 
-    /// Adds files to the submission of their author, among those from the index `first` on.
+    /// Adds files to their author's submission, creating it if needed. Only submissions from index `first` on are
+    /// considered, because earlier submissions come from another export.
     fn add_upload(
         &mut self,
         first: usize,
@@ -303,13 +338,16 @@ impl Class {
         mut items: Vec<Item>,
     ) {
         let Upload { author, is_late, name } = upload;
+
+        // Replace the platform's file name by the name that the student chose.
         for item in &mut items {
             item.path.splice(..1, Some(name.clone()).filter(|name| !name.is_empty()));
         }
+
         let authors = vec![author];
         let known = self.submissions[first..]
             .iter()
-            .position(|it| it.layout == layout && it.authors == authors);
+            .position(|submission| submission.layout == layout && submission.authors == authors);
         let index = known.map_or(self.submissions.len(), |known| first + known);
         if known.is_none() {
             self.add(layout, label, authors, Vec::new());
@@ -318,26 +356,31 @@ impl Class {
         self.submissions[index].items.extend(items);
     }
 
-    /// The entries that Canvas has named. A table or a note counts only beside other files of its author.
+    /// Finds the entries that follow Canvas' naming scheme. In case of doubt, a spreadsheet or note counts only if its
+    /// author has also submitted other files.
     fn read_canvas(&self, entries: &Entries) -> BTreeMap<String, Upload> {
         let is_certain = self.chosen == Some(Layout::Canvas)
             || platforms::is_canvas_export(&possible_submissions(entries));
         let labels: Vec<&str> =
-            entries.keys().map(String::as_str).filter(|it| !is_clutter(it)).collect();
+            entries.keys().map(String::as_str).filter(|label| !is_clutter(label)).collect();
         let uploads = platforms::canvas_uploads(&labels, is_certain);
         let has_more = |author: &Author| {
-            uploads.iter().any(|(label, it)| it.author == *author && !is_teachers_file(label))
+            uploads
+                .iter()
+                .any(|(label, upload)| upload.author == *author && !is_teachers_file(label))
         };
         let accepted = uploads.iter().filter(|(_, upload)| is_certain || has_more(&upload.author));
         accepted.map(|(label, upload)| ((*label).to_owned(), upload.clone())).collect()
     }
 
     fn read_gradescope(&self, entries: &Entries) -> Result<BTreeMap<String, Vec<Author>>, String> {
-        let Some(items) =
-            entries.get(GRADESCOPE_METADATA).filter(|_| self.allows(Layout::Gradescope))
-        else {
+        if !self.allows(Layout::Gradescope) {
+            return Ok(BTreeMap::new());
+        }
+        let Some(items) = entries.get(GRADESCOPE_METADATA) else {
             return Ok(BTreeMap::new());
         };
+
         let metadata = decode(&Reader::read_whole(&items[0], self.language)?);
         let mut authors = platforms::gradescope_authors(&metadata);
         if authors.values().all(Vec::is_empty) {
@@ -353,7 +396,7 @@ impl Class {
         Ok(authors)
     }
 
-    /// The export of a platform that a folder or a zip file consists of, and its path.
+    /// If a folder or zip file only wraps a platform's export, returns the export's path and entries.
     fn export_in(&self, items: &[Item]) -> Option<(String, Entries)> {
         let mut path = format!("{}/", items.first()?.path[0]);
         let mut entries = self.open(items)?;
@@ -371,7 +414,7 @@ impl Class {
         None
     }
 
-    /// What an entry contains, if it is a folder or a zip file that can be read.
+    /// Lists the contents of an entry, if it is a folder or a readable zip file.
     fn open(&self, items: &[Item]) -> Option<Entries> {
         files::open(items, self.language).map(group)
     }
@@ -385,17 +428,21 @@ fn group(items: Vec<Item>) -> Entries {
     entries
 }
 
-/// The name of the one entry that is no clutter.
+/// The name of the only entry, ignoring clutter. Returns `None` if there is not exactly one.
 fn only_entry(entries: &Entries) -> Option<String> {
     let mut names = entries.keys().filter(|name| !is_clutter(name));
-    names.next().filter(|_| names.next().is_none()).cloned()
+    let first = names.next()?;
+    if names.next().is_some() {
+        return None;
+    }
+    Some(first.clone())
 }
 
 fn possible_submissions(entries: &Entries) -> Vec<&str> {
     entries
         .keys()
         .map(String::as_str)
-        .filter(|it| !is_clutter(it) && !is_teachers_file(it))
+        .filter(|name| !is_clutter(name) && !is_teachers_file(name))
         .collect()
 }
 
@@ -421,7 +468,7 @@ fn stem(name: &str) -> &str {
 }
 
 fn is_teachers_file(name: &str) -> bool {
-    let is_library = CodeLanguage::ALL.iter().any(|it| it.companions()[0].0 == name);
+    let is_library = CodeLanguage::ALL.iter().any(|language| language.companions()[0].0 == name);
     TEACHERS_FILES.contains(&extension(name).as_str())
         || is_library
         || go::MODULE_FILES.contains(&name)
@@ -434,7 +481,7 @@ fn is_teachers_file(name: &str) -> bool {
 mod tests {
     use super::{Class, Content, Item, Language, Layout};
 
-    /// The rows for a zip file with these paths, and what is left out.
+    /// Divides a zip file with these paths, and describes each submission and each ignored file in one line.
     fn rows_as(chosen: Option<Layout>, paths: &[&str]) -> Vec<String> {
         let item = |path: &&str| Item {
             path: path.split('/').map(str::to_owned).collect(),
@@ -487,7 +534,7 @@ mod tests {
     }
 
     #[test]
-    fn a_zip_file_is_a_class_or_one_submission() {
+    fn a_zip_file_holds_either_a_class_or_a_single_submission() {
         assert_eq!(
             rows(&["class/ann/main.py", "class/bob.py"]),
             ["ann -: main.py", "bob -: bob.py"]
@@ -502,7 +549,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_only_look_like_those_of_canvas_are_not_joined() {
+    fn files_whose_names_only_resemble_canvas_names_stay_separate_submissions() {
         for names in [
             ["lab_2_10001_aster.py", "lab_2_10002_birch.py"],
             ["lab_2_10001_main.py", "lab_2_10002_main.py"],
@@ -523,7 +570,7 @@ mod tests {
     }
 
     #[test]
-    fn every_file_is_in_a_row_or_is_named() {
+    fn every_file_belongs_to_a_submission_or_is_listed_as_left_out() {
         let paths =
             ["__MACOSX/._a", "a/.hidden/main.py", "a/ann/.main.py", "a/readmeyer.py", "a/README"];
         let expected = [
