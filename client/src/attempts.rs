@@ -196,7 +196,7 @@ impl<'a> Attempts<'a> {
 
     /// The next node that has no running attempt.
     fn next_node(&self) -> Option<usize> {
-        if !self.is_idempotent() && self.may_take_effect() {
+        if !self.may_start || !self.is_idempotent() && self.may_take_effect() {
             return None;
         }
         let nodes = self.cluster.addresses().len();
@@ -205,7 +205,7 @@ impl<'a> Attempts<'a> {
             _ => self.latest_node + 1,
         };
         let is_free = |node: &usize| self.running.iter().all(|attempt| attempt.node != *node);
-        (first..first + nodes).map(|node| node % nodes).find(is_free).filter(|_| self.may_start)
+        (first..first + nodes).map(|node| node % nodes).find(is_free)
     }
 
     fn start(&mut self, node: usize) {
@@ -292,8 +292,8 @@ impl<'a> Attempts<'a> {
         let has_lost_write = !self.request.is_read() && self.has_lost_copy.load(Ordering::Relaxed);
         if self.may_have_happened || has_lost_write {
             return Error::Unknown(format!(
-                "The outcome is unknown: the request may have taken effect, or may still do so. Read to find out. \
-                 {reason}"
+                "The outcome is unknown: the request may have taken effect, or may still do so. Read the data to \
+                 find out. {reason}"
             ));
         }
         let seconds = self.cluster.timeout().as_secs_f64();

@@ -437,11 +437,14 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_read_or_an_idempotent_request_is_sent_again_when_an_idle_connection_fails() {
-        let write = lose_response(async |it, to| it.send_to(to, &ADDITION, HOUR).await).await;
+        let write =
+            lose_response(async |cluster, to| cluster.send_to(to, &ADDITION, HOUR).await).await;
         assert!(matches!(write, Err(SendError::Lost(_))), "{write:?}");
-        lose_response(async |it, to| it.send_to(to, &READ, HOUR).await).await.unwrap();
+        lose_response(async |cluster, to| cluster.send_to(to, &READ, HOUR).await).await.unwrap();
         let token = Request::post("/tokens", "");
-        lose_response(async |it, to| it.send_idempotent_to(to, &token, HOUR).await).await.unwrap();
+        lose_response(async |cluster, to| cluster.send_idempotent_to(to, &token, HOUR).await)
+            .await
+            .unwrap();
     }
 
     /// The runtime does not run between the two requests, so it has not noticed that the connection is closed.

@@ -61,7 +61,7 @@ impl ConnectOptions {
     /// [`Error::Invalid`] if the name contains a colon.
     pub fn with_login(self, user: &str, password: &str) -> Result<Self, Error> {
         if user.contains(':') {
-            return Err(Error::Invalid("The name of a user cannot contain a colon.".to_owned()));
+            return Err(Error::Invalid("A user name cannot contain a colon.".to_owned()));
         }
         let basic = BASE64_STANDARD.encode(format!("{user}:{password}"));
         let header = format!("authorization: Basic {basic}\r\n");

@@ -27,7 +27,11 @@ pub enum Error {
 
 /// The error code of [`Error::KeyReused`].
 const KEY_REUSED: &str = "serial_used";
-/// The last sentence of an error begins with this if no node could be reached.
+/// Marks the message of an [`Error::Unavailable`] for which no node could be reached.
+///
+/// The message is the only compatible place for this fact. An extra field would break callers' patterns, and a new
+/// variant would bypass their retries on `Unavailable`. Only [`Error::unreachable`] writes the marker, and only
+/// [`Error::is_unreachable`] reads it, so rewording it here is safe.
 const UNREACHABLE: &str = " Is the cluster running";
 
 impl Error {

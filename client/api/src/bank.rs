@@ -4,9 +4,9 @@ use crate::{Integer, node::Consistency};
 
 /// The highest amount.
 pub const CENTS_MAX: u64 = 1 << 53;
-/// The longest number of a payment.
+/// The maximum length of a payment number.
 pub const IDEMPOTENCY_KEY_BYTES_MAX: usize = 64;
-/// The most items on a page.
+/// The maximum number of items on a page.
 pub const PAGE_MAX: u64 = 1000;
 
 requests! {
@@ -39,7 +39,7 @@ requests! {
     struct PaymentsQuery {
         /// The last number of the previous page.
         after?: String,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_MAX>,
         consistency?: Consistency,
     }
@@ -48,7 +48,7 @@ requests! {
     struct CardsQuery {
         /// The last card of the previous page.
         after?: String,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_MAX>,
         consistency?: Consistency,
     }
@@ -80,7 +80,7 @@ components! {
         card: String,
         #[schemars(range(max = CENTS_MAX))]
         amount: u64,
-        /// It never changes again.
+        /// The result is final and never changes.
         #[schemars(extend("enum" = ["paid", "declined", "cancelled"]))]
         state: String,
     }
@@ -101,7 +101,7 @@ responses! {
     struct PaymentState {
         #[schemars(length(min = 1, max = IDEMPOTENCY_KEY_BYTES_MAX))]
         number: String,
-        /// It never changes again.
+        /// The result is final and never changes.
         #[schemars(extend("enum" = ["paid", "declined", "cancelled"]))]
         state: String,
     }

@@ -9,7 +9,7 @@ use crate::{Integer, node::Consistency};
 requests! {
     /// The query of `GET /rooms`.
     struct RoomsQuery {
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, 1000>,
         /// The last room of the previous page.
         after?: String,
@@ -18,18 +18,18 @@ requests! {
 
     /// The query of `GET /rooms/{room}/messages`.
     struct MessagesQuery {
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, 1000>,
         /// Only messages after this number, the oldest first.
         after?: u64,
-        /// Instead of `after`: only messages before this number, the newest ones.
+        /// Instead of `after`: return the newest messages before this number.
         before?: u64,
         consistency?: Consistency,
     }
 
     /// The query of `GET /rooms/{room}/members`.
     struct RoomMembersQuery {
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, 1000>,
         consistency?: Consistency,
     }
@@ -71,7 +71,7 @@ responses! {
     /// The response to `GET /rooms`.
     struct Rooms {
         rooms: Vec<RoomSummary>,
-        /// Whether there are more.
+        /// Whether more rooms follow this page.
         more: bool,
     }
 
@@ -99,7 +99,7 @@ responses! {
     struct RoomMembers {
         room: String,
         members: Vec<RoomMember>,
-        /// How many there are.
+        /// The number of users in the room.
         total: u64,
     }
 
@@ -108,7 +108,7 @@ responses! {
         user: String,
         #[schemars(extend("enum" = ["online", "away", "offline"]))]
         status: String,
-        /// Since when, in milliseconds since 1970.
+        /// When the user was last seen, in milliseconds since 1970.
         last_seen: u64,
     }
 }
@@ -116,7 +116,7 @@ responses! {
 /// A frame that a client sends over a WebSocket, with its fields beside its type.
 #[derive(Debug, serde::Serialize)]
 pub struct FlatFrame<'a, Data> {
-    /// What the data is.
+    /// The type of the frame.
     pub r#type: &'a str,
     /// A request.
     #[serde(flatten)]
@@ -126,9 +126,9 @@ pub struct FlatFrame<'a, Data> {
 /// A frame that a node sends over a WebSocket.
 #[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct Frame<Data> {
-    /// What the data is.
+    /// The type of the frame.
     pub r#type: String,
-    /// A heartbeat has none.
+    /// The frame's data. Absent in a heartbeat.
     #[serde(default)]
     pub data: Data,
 }

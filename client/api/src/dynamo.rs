@@ -8,9 +8,9 @@ use crate::{Integer, scalar::DIGITS};
 
 /// The highest N.
 pub const REPLICAS_MAX: u64 = 7;
-/// The most keys in a page.
+/// The maximum number of keys in a page.
 pub const LIMIT_MAX: u64 = 10_000;
-/// The most new nodes in a plan.
+/// The maximum number of new nodes in a plan.
 pub const PLANNED_NODES_MAX: u64 = 16;
 
 requests! {
@@ -22,7 +22,8 @@ requests! {
         r?: Integer<1, REPLICAS_MAX>,
         /// W, the number of nodes that must have a change on their disks. The default is a majority of N.
         w?: Integer<1, REPLICAS_MAX>,
-        /// If true, only the N nodes that store the key count. Otherwise others stand in for those that do not respond.
+        /// If true, only the key's N replicas count towards the quorum. Otherwise fallback nodes replace unresponsive
+        /// replicas (a sloppy quorum).
         strict?: bool,
     }
 
@@ -31,8 +32,8 @@ requests! {
         value?: String,
         /// The value in base64, if it is not valid UTF-8.
         value_base64?: String,
-        /// The context of the last response for this key, which the header X-Context can also have. The change replaces
-        /// or removes what that response contained.
+        /// The context of the last response for this key, which can also be sent in the X-Context header. The change
+        /// replaces or removes what that response contained.
         context?: String | null,
     }
 
@@ -41,46 +42,46 @@ requests! {
         /// A whole number, which may be negative.
         #[schemars(with = "Value")]
         add: i64,
-        /// The context of the last response for this key, which the header X-Context can also have. The change replaces
-        /// or removes what that response contained.
+        /// The context of the last response for this key, which can also be sent in the X-Context header. The change
+        /// replaces or removes what that response contained.
         context?: String | null,
     }
 
     /// The body of `POST /set/{key}`.
     struct SetChange {
-        /// Wins over a removal that has not seen it.
+        /// The elements to add. An addition wins over a concurrent removal.
         insert?: Vec<String>,
         remove?: Vec<String>,
-        /// The context of the last response for this key, which the header X-Context can also have. The change replaces
-        /// or removes what that response contained.
+        /// The context of the last response for this key, which can also be sent in the X-Context header. The change
+        /// replaces or removes what that response contained.
         context?: String | null,
     }
 
     /// The body of `POST /map/{key}`.
     struct MapChange {
-        /// For each field its kind (register, counter, set or map), and for that a change as of a key of the kind, or
-        /// `{"delete": true}`.
+        /// The changes, by field and then by kind (register, counter, set or map). Each change has the same form as for
+        /// a key of that kind, or is `{"delete": true}`.
         #[schemars(with = "BTreeMap<String, BTreeMap<String, Map<String, Value>>>")]
         fields: Map<String, Value>,
-        /// The context of the last response for this key, which the header X-Context can also have. The change replaces
-        /// or removes what that response contained.
+        /// The context of the last response for this key, which can also be sent in the X-Context header. The change
+        /// replaces or removes what that response contained.
         context?: String | null,
     }
 
     /// The body of a deletion.
     struct Deletion {
-        /// The context of the last response for this key, which the header X-Context can also have. The change replaces
-        /// or removes what that response contained.
+        /// The context of the last response for this key, which can also be sent in the X-Context header. The change
+        /// replaces or removes what that response contained.
         context?: String | null,
     }
 
     /// The query of `GET /keys`.
     struct ListingQuery {
-        /// The beginning of the names. The default is all keys.
+        /// The prefix of the keys to list. The default is all keys.
         prefix?: String,
         /// The cursor of the last page. Any node accepts it.
         cursor?: String,
-        /// The most keys in the page. The default is 1000.
+        /// The maximum number of keys in the page. The default is 1000.
         limit?: Integer<1, LIMIT_MAX>,
         /// If true, each key comes with its value.
         values?: bool,
@@ -91,12 +92,12 @@ requests! {
 
     /// The query of `GET /ring`.
     struct RingQuery {
-        /// Also say in which partition this key is.
+        /// Also return the partition of this key.
         key?: String,
-        /// Its kind.
+        /// The kind of the key.
         #[schemars(extend("enum" = ["register", "counter", "set", "map"]))]
         kind?: String,
-        /// Also say what would move if so many nodes joined. Nothing is changed.
+        /// Also return what would move if this many nodes joined. Nothing is changed.
         add?: Integer<0, PLANNED_NODES_MAX>,
         /// Also say what would move if the member with this name or id left. It may be repeated.
         remove?: String,
@@ -104,21 +105,21 @@ requests! {
 
     /// The body of `POST /members`.
     struct JoiningMember {
-        /// Name for people.
+        /// A human-readable name.
         name: String,
         /// Address for other nodes, host:port.
         peer_address: String,
         /// Address for clients, host:port.
         client_address: String,
-        /// The id in its data folder.
+        /// The id in the node's data folder.
         id?: crate::node::MemberId,
-        /// Name or id of a member that has ended and will not return. The new node takes its place.
+        /// Name or id of a member that has failed permanently. The new node takes its place.
         replacing?: String | null,
     }
 
     /// The query of `DELETE /members/{member}`.
     struct LeaveQuery {
-        /// If true, the node has ended and will not return. What only this node has stored is lost.
+        /// If true, the node has failed permanently. Data that only this node stored is lost.
         lost?: bool,
     }
 
@@ -157,8 +158,8 @@ responses! {
         value_base64?: String,
         /// All values, if concurrent changes have left several. A write with the context replaces them.
         siblings?: Vec<Sibling>,
-        /// What the client has now seen. It belongs to the next change of this key. A user who may not read the key
-        /// gets neither a context nor a value.
+        /// The causal context, which records what the client has seen. Send it with the next change of this key. A user
+        /// who may not read the key gets neither a context nor a value.
         context: Option<String>,
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<RespondingNode>,
@@ -174,7 +175,7 @@ responses! {
     /// A node that took part in a request.
     struct RespondingNode {
         name: String,
-        /// False if the node stands in for one that does not respond.
+        /// False if the node is a fallback node for an unresponsive replica.
         replica: bool,
         /// How long ago its version was changed, in milliseconds. Null if it had none.
         version_age_ms: Option<u64>,
@@ -185,8 +186,8 @@ responses! {
         key: String,
         /// A whole number.
         value?: Value,
-        /// What the client has now seen. It belongs to the next change of this key. A user who may not read the key
-        /// gets neither a context nor a value.
+        /// The causal context, which records what the client has seen. Send it with the next change of this key. A user
+        /// who may not read the key gets neither a context nor a value.
         context: Option<String>,
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<RespondingNode>,
@@ -196,8 +197,8 @@ responses! {
     struct SetReply {
         key: String,
         elements?: Vec<String>,
-        /// What the client has now seen. It belongs to the next change of this key. A user who may not read the key
-        /// gets neither a context nor a value.
+        /// The causal context, which records what the client has seen. Send it with the next change of this key. A user
+        /// who may not read the key gets neither a context nor a value.
         context: Option<String>,
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<RespondingNode>,
@@ -206,10 +207,10 @@ responses! {
     /// A map.
     struct MapReply {
         key: String,
-        /// For each field its kind, and for that the value as of a key.
+        /// The values, by field and then by kind. Each value has the same form as for a key of that kind.
         fields?: BTreeMap<String, FieldValues>,
-        /// What the client has now seen. It belongs to the next change of this key. A user who may not read the key
-        /// gets neither a context nor a value.
+        /// The causal context, which records what the client has seen. Send it with the next change of this key. A user
+        /// who may not read the key gets neither a context nor a value.
         context: Option<String>,
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<RespondingNode>,
@@ -218,10 +219,10 @@ responses! {
     /// The response to a deletion.
     struct DeletionReply {
         key: String,
-        /// False if there is something that the client has not seen.
+        /// False if a concurrent write that the client has not seen survived the deletion.
         deleted: bool,
-        /// What the client has now seen. It belongs to the next change of this key. A user who may not read the key
-        /// gets neither a context nor a value.
+        /// The causal context, which records what the client has seen. Send it with the next change of this key. A user
+        /// who may not read the key gets neither a context nor a value.
         context: Option<String>,
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<RespondingNode>,
@@ -259,11 +260,11 @@ responses! {
         replicas: u64,
         /// Reads and changes in progress that this node coordinates.
         operations: u64,
-        /// Partitions whose data it keeps for a replica that it cannot reach.
+        /// Partitions whose data this node holds for an unreachable replica (hinted handoff).
         kept_partitions: u64,
         members: Vec<RingMember>,
         bootstrap?: crate::node::Bootstrap,
-        /// Its disk, clock and certificate.
+        /// The node's disk, clock and certificate.
         machine: crate::node::Machine,
     }
 
@@ -275,7 +276,7 @@ responses! {
         client_address: String,
         #[schemars(extend("enum" = ["member", "leaving", "removed"]))]
         part: String,
-        /// True if this node expects no response from it.
+        /// True if this node suspects that the member has failed.
         suspected: bool,
         /// `direct`: it responds. `incoming`: its messages arrive, but it does not respond. `relayed`: only other nodes
         /// pass on its heartbeats. `silent`: there is no sign of life.
@@ -284,12 +285,12 @@ responses! {
         old_copy: bool,
         /// A copy of its data folder with a lower checkpoint is old.
         checkpoint: u64,
-        /// The connection over which this node sends to it.
+        /// The connection over which this node sends to the member.
         #[schemars(extend("enum" = ["connected", "connecting", "down", "refused"]))]
         link?: String,
         /// Why one of the two nodes refuses the other's connections.
         refusal?: String,
-        /// Milliseconds since the last message from it.
+        /// Milliseconds since the last message from the member.
         silent_ms?: u64,
     }
 
@@ -300,9 +301,9 @@ responses! {
         members: Vec<RingMember>,
         /// For each partition the nodes that store it, as positions in `members`.
         partitions: Vec<Vec<usize>>,
-        /// Members without the last change of the ring.
+        /// Members that have not yet received the latest change of the ring.
         waits_for: Vec<String>,
-        /// The buckets in which only the last write remains.
+        /// The buckets in which the last write wins.
         last_write_wins: Vec<String>,
         /// How far the keys have moved, while nodes join, leave or are replaced.
         movement?: RingMovement,
@@ -324,9 +325,9 @@ responses! {
         joining: Vec<String>,
         /// The nodes that will store nothing.
         leaving: Vec<String>,
-        /// How many copies of partitions the new replicas have.
+        /// How many partition copies the new replicas have received.
         copied: u64,
-        /// How many they need before reads use them.
+        /// How many partition copies the new replicas need before they serve reads.
         needed: u64,
     }
 

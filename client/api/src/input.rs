@@ -99,7 +99,11 @@ pub(crate) fn cached_fields(cache: &OnceLock<Vec<Field>>, describe: Describe) ->
         let field = |(name, schema): (&String, &Value)| Field {
             name: name.clone(),
             schema: schema.clone(),
-            is_required: object["required"].as_array().into_iter().flatten().any(|it| it == name),
+            is_required: object["required"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|required| required == name),
         };
         object["properties"].as_object().into_iter().flatten().map(field).collect()
     })

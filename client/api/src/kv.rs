@@ -14,9 +14,9 @@ pub const KEY_BYTES_MAX: usize = 4096;
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The longest time to live.
 pub const LEASE_SECONDS_MAX: u64 = 9_000_000_000;
-/// The most pairs on a page.
+/// The maximum number of pairs on a page.
 pub const PAGE_ITEMS_MAX: u64 = 1000;
-/// The most changes on a page.
+/// The maximum number of changes on a page.
 pub const CHANGES_MAX: u64 = 100;
 /// The longest time that a request may wait, in seconds.
 pub const WAIT_S_MAX: u64 = 300;
@@ -32,20 +32,20 @@ requests! {
         value?: String,
         /// The value in base64, if it is not valid UTF-8.
         value_base64?: String,
-        /// The condition for the write: null if the key must not exist, a string if its value must be equal, or the
-        /// revision that must have written it last.
+        /// The condition for the write: null if the key must not exist, a string with the expected value, or the
+        /// expected revision of the last write.
         #[serde(default, deserialize_with = "present")]
         expect?: Option<Expected> | null,
         /// The pair is deleted after this time, unless it is written again.
         ttl_seconds?: Integer<1, LEASE_SECONDS_MAX> | null,
-        /// Instead of `ttlSeconds`: the pair stays on its lease. The status is 409 if it does not exist.
+        /// Instead of `ttlSeconds`: keep the pair's current lease. The status is 409 if the pair does not exist.
         keep_lease?: bool | null,
     }
 
     /// The body of `DELETE /kv/{key}`.
     struct DeletePair {
-        /// The condition for the write: null if the key must not exist, a string if its value must be equal, or the
-        /// revision that must have written it last.
+        /// The condition for the write: null if the key must not exist, a string with the expected value, or the
+        /// expected revision of the last write.
         #[serde(default, deserialize_with = "present")]
         expect?: Option<Expected> | null,
     }
@@ -60,11 +60,11 @@ requests! {
     struct PairsQuery {
         /// The prefix of the keys.
         prefix?: String,
-        /// The most pairs on a page. The default is 100.
+        /// The maximum number of pairs on a page. The default is 100.
         limit?: Integer<1, PAGE_ITEMS_MAX>,
         /// The page begins after this key.
         after?: String,
-        /// The same in base64, if that key is not valid UTF-8.
+        /// The `after` key in base64, if it is not valid UTF-8.
         after_base64?: String,
         consistency?: Consistency,
     }
@@ -75,7 +75,7 @@ requests! {
         key?: String,
         /// The key in base64, if it is not valid UTF-8.
         key_base64?: String,
-        /// The most changes on a page.
+        /// The maximum number of changes on a page.
         limit?: Integer<0, CHANGES_MAX>,
         /// Only changes before this revision: the `before` of the previous page.
         before?: Integer<0, REVISION_MAX>,
@@ -134,7 +134,7 @@ responses! {
 
     /// The response to `GET /watch`.
     struct Events {
-        /// In order; empty if nothing changed in time.
+        /// The changes in order; empty if nothing changed before the timeout.
         events: Vec<WatchEvent>,
         /// The `after` for the next request.
         after: u64,
@@ -160,7 +160,7 @@ responses! {
         key: String,
         /// The key in base64, if it is not valid UTF-8; `key` is then an approximation.
         key_base64?: String,
-        /// The first one has the present value, unless the pair was deleted.
+        /// The changes, newest first. The first change holds the current value, unless the pair was deleted.
         changes: Vec<KeyChange>,
         /// The `before` for the next page; null on the last page.
         before: Option<u64>,
@@ -189,7 +189,7 @@ responses! {
         items: Vec<PairItem>,
         /// The `after` for the next page; null on the last page.
         after: Option<String>,
-        /// The same in base64, if that key is not valid UTF-8.
+        /// The `after` key in base64, if it is not valid UTF-8.
         after_base64?: String,
     }
 
@@ -201,11 +201,11 @@ responses! {
         value: String,
         /// The value in base64, if it is not valid UTF-8; `value` is then an approximation.
         value_base64?: String,
-        /// How often it was written since it was created.
+        /// How many times the key was written since it was created.
         version: u64,
         /// The length of the value.
         value_bytes: u64,
-        /// The revision that wrote it last.
+        /// The revision of the key's last write.
         revision: u64,
     }
 
@@ -214,7 +214,7 @@ responses! {
         items: Vec<KeyItem>,
         /// The `after` for the next page; null on the last page.
         after: Option<String>,
-        /// The same in base64, if that key is not valid UTF-8.
+        /// The `after` key in base64, if it is not valid UTF-8.
         after_base64?: String,
     }
 
@@ -223,11 +223,11 @@ responses! {
         key: String,
         /// The key in base64, if it is not valid UTF-8; `key` is then an approximation.
         key_base64?: String,
-        /// How often it was written since it was created.
+        /// How many times the key was written since it was created.
         version: u64,
         /// The length of the value.
         value_bytes: u64,
-        /// The revision that wrote it last.
+        /// The revision of the key's last write.
         revision: u64,
     }
 
@@ -257,11 +257,11 @@ responses! {
 #[serde(untagged, deny_unknown_fields)]
 #[schemars(inline, description = "")]
 pub enum Expected {
-    /// Its value is this.
+    /// The pair's value must equal this string.
     Equal(String),
-    /// It is unchanged.
+    /// The pair must be unchanged since a given revision.
     Unchanged {
-        /// The revision that wrote it last.
+        /// The revision of the key's last write.
         revision: u64,
     },
 }

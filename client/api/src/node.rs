@@ -31,7 +31,7 @@ requests! {
 
     /// The query of `GET /health`.
     struct HealthQuery {
-        /// `true` checks only this node, `false` also a leader and a majority.
+        /// With `true`, only this node is checked. With `false`, the cluster must also have a leader and a majority.
         serializable?: Truth,
         /// An alarm or check to ignore.
         exclude?: String,
@@ -49,19 +49,19 @@ requests! {
 
     /// The query of `GET /metrics/history`.
     struct SamplesQuery {
-        /// Only samples after this second, since 1970.
+        /// Return only samples after this Unix time, in seconds.
         after?: u64,
     }
 
     /// The query of `GET /access`.
     struct AccessQuery {
-        /// A key or a queue. Without it, any of them.
+        /// The key or queue to check. By default, access to any key or queue counts.
         name?: String,
     }
 
     /// The body of `POST /members`.
     struct NewMember {
-        /// Name for people.
+        /// A human-readable name.
         #[schemars(length(min = 1, max = 1000))]
         name: String,
         /// Address for other nodes, host:port.
@@ -70,13 +70,13 @@ requests! {
         /// Address for clients, host:port.
         #[schemars(length(min = 1, max = 1000))]
         client_address: String,
-        /// The id in its data folder, if it already has one.
+        /// The id in the node's data folder, if it already has one.
         id?: MemberId,
     }
 
     /// The body of `POST /members/{member}/promote`.
     struct Promotion {
-        /// Name or id of the voter that it replaces.
+        /// Name or id of the voter that this member replaces.
         replacing?: String | null,
     }
 
@@ -88,7 +88,7 @@ requests! {
 
     /// The fields of all requests that `simulator/player/src/responder.rs` lists for recordings.
     struct ReplayRequest {
-        /// `recording`, which is the first one, `moment`, `next`, `told` or `code`.
+        /// The kind of request: `recording`, which must come first, `moment`, `next`, `told` or `code`.
         ask: String,
         /// `en` or `fr`.
         language?: Value,
@@ -100,7 +100,7 @@ requests! {
         node?: Value,
         /// 1 for the next step, -1 for the previous one.
         by?: Value,
-        /// The least importance of a step, from 0 to 2.
+        /// The minimum importance of a step, from 0 to 2.
         weight?: Value,
         /// The number of steps.
         count?: Value,
@@ -110,16 +110,16 @@ requests! {
 
     /// The query of `PUT /backups/{name}`.
     struct BackupQuery {
-        /// Ask no majority. The last writes may be missing.
+        /// Back up this node's data without consulting a majority. The latest writes may be missing.
         stale?: bool,
-        /// The backup ends after so many seconds without a request. The default is the maximum.
+        /// The backup is discarded after this many seconds without a request. The default is the maximum.
         #[schemars(range(min = 1, max = BACKUP_LEASE_SECONDS_MAX))]
         lease_seconds?: u16,
     }
 
     /// The query of `GET /backups/{name}`.
     struct BackupPartQuery {
-        /// Counts from 0: the next part, or the last one again.
+        /// The number of the part, counted from 0. Request the next part, or repeat the previous request.
         part?: u32,
     }
 }
@@ -172,7 +172,7 @@ components! {
         #[schemars(pattern(DIGITS))]
         id: String,
         name: String,
-        /// Whether it has a vote.
+        /// Whether the member is a voter.
         #[schemars(extend("enum" = ["voter", "leaving", "learner", "none"]))]
         part: String,
         peer_address: String,
@@ -181,7 +181,7 @@ components! {
 
     /// One array for each metric, with a value for each second; null if the node does not have it.
     struct Metrics {
-        /// The second of each sample, since 1970.
+        /// The Unix time of each sample, in seconds.
         at_s: Vec<u64>,
         /// Requests per second, of all protocols. Commands that the store combines count as one.
         requests: Vec<Option<u64>>,
@@ -238,7 +238,7 @@ responses! {
     struct Health {
         /// False if there is no leader, or a check has failed.
         healthy: bool,
-        /// The same as a string, as in etcd.
+        /// The health as a string, as etcd reports it.
         #[schemars(extend("enum" = ["true", "false"]))]
         health: String,
         /// What is wrong; empty if nothing is.
@@ -268,9 +268,9 @@ responses! {
         user: Option<String>,
         /// Whether you may do everything, such as changing the members.
         root: bool,
-        /// Whether you may read what `name` says.
+        /// Whether you may read the key or queue in `name`.
         read: bool,
-        /// Whether you may write it.
+        /// Whether you may write the key or queue in `name`.
         write: bool,
     }
 
@@ -301,7 +301,7 @@ responses! {
     struct NodeStatus {
         /// The process that responds.
         node: Process,
-        /// The newest format that it can read, and the one that the cluster writes.
+        /// The newest format that the node can read, and the format that the cluster writes.
         format: Formats,
         system: String,
         /// Id of the cluster.
@@ -318,7 +318,7 @@ responses! {
         log: LogRange,
         /// Number of requests without a response yet.
         waiting: u64,
-        /// True if it may have lost acknowledged entries and therefore does not vote.
+        /// True if the node may have lost acknowledged entries and therefore does not vote.
         uncertain: bool,
         disk_full: bool,
         /// True during a change of voters (joint consensus).
@@ -328,7 +328,7 @@ responses! {
         #[schemars(extend("enum" = ["fenced", "removed", "wrong-cluster", "no-leader"]))]
         isolation?: String,
         bootstrap?: Bootstrap,
-        /// Its disk, clock and certificate.
+        /// The node's disk, clock and certificate.
         machine: Machine,
         /// The limits on what the cluster stores.
         limits?: Vec<LimitUsage>,
@@ -345,16 +345,16 @@ responses! {
 
     /// What distinguishes the cluster from others that were created with the same options.
     struct Bootstrap {
-        /// The first members. Nodes that list different disks for one of them belong to different clusters.
+        /// The founding members. Nodes that list different disks for the same founder belong to different clusters.
         founders: Vec<Founder>,
         /// A node on a new folder first listens for members of an earlier cluster, and is fenced if it finds some.
         #[schemars(extend("enum" = ["listening", "serving", "fenced"]))]
         state: String,
-        /// Why it has recently refused other nodes.
+        /// Why this node has recently refused other nodes.
         conflicts: Vec<String>,
     }
 
-    /// A first member.
+    /// A founding member of the cluster.
     struct Founder {
         #[schemars(pattern(DIGITS))]
         id: String,
@@ -393,7 +393,7 @@ responses! {
         #[schemars(pattern(DIGITS))]
         id: String,
         name: String,
-        /// Whether it has a vote.
+        /// Whether the member is a voter.
         #[schemars(extend("enum" = ["voter", "leaving", "learner", "none"]))]
         part: String,
         peer_address: String,
@@ -404,12 +404,12 @@ responses! {
         replication?: String,
         /// True if the leader has received a message from it recently.
         active?: bool,
-        /// The connection over which this node sends to it.
+        /// The connection over which this node sends to the member.
         #[schemars(extend("enum" = ["connected", "connecting", "down", "refused"]))]
         link?: String,
         /// Why one of the two nodes refuses the other's connections.
         refusal?: String,
-        /// Milliseconds since the last message from it.
+        /// Milliseconds since the last message from the member.
         silent_ms?: u64,
     }
 
@@ -419,7 +419,7 @@ responses! {
         wall_ms: u64,
         /// Free disk space in bytes.
         room_bytes: Option<u64>,
-        /// Bytes that the node can still store before it refuses writes that add data; 0 while it does.
+        /// Bytes that the node can still store before it refuses writes that add data; 0 if it already refuses them.
         growth_room_bytes?: u64,
         /// True if there is too little space to flush the tables.
         tables_lack_room: bool,
@@ -430,7 +430,7 @@ responses! {
         open_peer_address?: String,
         /// Number of flushes of the log.
         flushes: u64,
-        /// 99th percentile of their duration.
+        /// The 99th percentile of the duration of log flushes.
         flush_microseconds_p99: u64,
     }
 
@@ -469,9 +469,9 @@ responses! {
         /// Its status; null if it does not respond.
         #[schemars(with = "Option<Map<String, Value>>")]
         status: Value,
-        /// How long ago it last responded, if it does not; null if that is unknown.
+        /// For an unresponsive member, the time since its last response; null if unknown.
         silent_ms: Option<u64>,
-        /// Its metrics of the last seconds.
+        /// The member's metrics for the last few seconds.
         metrics: Metrics,
     }
 
@@ -491,8 +491,8 @@ responses! {
     struct BegunBackup {
         /// Roughly the size of the file.
         estimated_bytes: u64,
-        /// The id of the data folder of each node that this one has met, by the node's id. A cluster that starts again
-        /// on empty folders has other ones.
+        /// The data folder id of each node that this node has contacted, by node id. These ids change if the cluster is
+        /// recreated on empty folders.
         disks: BTreeMap<String, String>,
     }
 }
@@ -559,14 +559,14 @@ impl Metrics {
 }
 
 impl Bootstrap {
-    /// A first member for which the two have different disks. If there is one, they are two clusters.
+    /// Finds a founding member for which the two nodes list different disks, which proves that they belong to different
+    /// clusters.
     #[must_use]
     pub fn disputed_founder(&self, other: &Self) -> Option<&Founder> {
         let is_disputed = |own: &&Founder| {
-            other
-                .founders
-                .iter()
-                .any(|it| it.id == own.id && it.disk.is_some() && it.disk != own.disk)
+            other.founders.iter().any(|founder| {
+                founder.id == own.id && founder.disk.is_some() && founder.disk != own.disk
+            })
         };
         self.founders.iter().filter(|own| own.disk.is_some()).find(is_disputed)
     }

@@ -8,9 +8,9 @@ use crate::{Integer, RawJson, node::Consistency, scalar::DIGITS, scalar::present
 
 /// The longest name of a queue or of a task type.
 pub const NAME_BYTES_MAX: usize = 200;
-/// The most tasks that one request takes.
+/// The maximum number of tasks that one request takes.
 pub const TASKS_PER_ENTRY_MAX: u64 = 256;
-/// The most items on a page.
+/// The maximum number of items on a page.
 pub const PAGE_TASKS_MAX: u64 = 1000;
 /// The longest time that a request may wait for a task, in seconds.
 pub const WAIT_S_MAX: u64 = 300;
@@ -26,7 +26,7 @@ requests! {
         r#type: String,
         /// The data for the worker.
         payload: Value,
-        /// `default` if it is missing.
+        /// The name of the queue; `default` if omitted.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         queue?: String | null,
         /// The lowest number is served first.
@@ -43,14 +43,14 @@ requests! {
         /// A deduplication key: while a task with the key exists, another one is not added.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         key?: String | null,
-        /// How many attempts a task has; null for no limit.
+        /// The maximum number of attempts per task; null for no limit.
         #[serde(default, deserialize_with = "present")]
         max_retries?: Option<u32> | null,
-        /// The delay after the first failure. It doubles with each further one.
+        /// The delay after the first failure. It doubles with each further failure.
         backoff_ms?: TimeMs | null,
         /// The longest delay.
         backoff_limit_ms?: TimeMs | null,
-        /// By how much the delay is varied at random.
+        /// The jitter: how much the delay varies at random.
         jitter_percent?: Integer<0, 100> | null,
     }
 
@@ -65,14 +65,14 @@ requests! {
         /// The queues to take from.
         #[schemars(inner(length(min = 1, max = NAME_BYTES_MAX)))]
         queue?: Vec<String>,
-        /// The task types to take; all if it is missing.
+        /// The task types to take; all if omitted.
         #[schemars(inner(length(min = 1, max = NAME_BYTES_MAX)))]
         r#type?: Vec<String>,
         /// How many seconds to wait for a task.
         wait?: Integer<0, WAIT_S_MAX>,
         /// How long the lease lasts.
         lease_ms?: TimeMs,
-        /// The most tasks to take. The response is then a list.
+        /// The maximum number of tasks to take. The response is then a list.
         count?: Integer<1, TASKS_PER_ENTRY_MAX>,
     }
 
@@ -110,10 +110,10 @@ requests! {
 
     /// The query of `GET /peek`.
     struct PeekQuery {
-        /// `default` if it is missing.
+        /// The name of the queue; `default` if omitted.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         queue?: String,
-        /// The state of the task; `ready` if it is missing.
+        /// The state of the task; `ready` if omitted.
         #[schemars(extend("enum" = ["ready", "delayed", "failed"]))]
         state?: String,
         consistency?: Consistency,
@@ -121,7 +121,7 @@ requests! {
 
     /// The query of `GET /stats`.
     struct StatsQuery {
-        /// All queues if it is missing.
+        /// All queues if omitted.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         queue?: String,
         consistency?: Consistency,
@@ -129,13 +129,13 @@ requests! {
 
     /// The query of `GET /tasks`.
     struct TasksQuery {
-        /// `default` if it is missing.
+        /// The name of the queue; `default` if omitted.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         queue?: String,
-        /// The state of the tasks; `ready` if it is missing.
+        /// The state of the tasks; `ready` if omitted.
         #[schemars(extend("enum" = ["ready", "delayed", "reserved", "buried", "completed", "expired"]))]
         state?: String,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_TASKS_MAX>,
         /// The `after` of the previous page.
         #[schemars(pattern("^[0-9]{1,20}-[0-9]{1,20}$"))]
@@ -145,10 +145,10 @@ requests! {
 
     /// The query of `GET /dead`.
     struct DeadQuery {
-        /// `default` if it is missing.
+        /// The name of the queue; `default` if omitted.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         queue?: String,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_TASKS_MAX>,
         /// The `after` of the previous page.
         after?: Integer<0, { u64::MAX - 1 }>,
@@ -157,7 +157,7 @@ requests! {
 
     /// The query of a request for all dead letters of a queue.
     struct QueueQuery {
-        /// `default` if it is missing.
+        /// The name of the queue; `default` if omitted.
         #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
         queue?: String,
     }
@@ -173,7 +173,7 @@ requests! {
 
     /// The query of `GET /queues`.
     struct QueuesQuery {
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_TASKS_MAX>,
         /// The `after` of the previous page.
         after?: String,
@@ -187,18 +187,18 @@ requests! {
 
     /// The body of `PUT /queues/{name}`.
     struct ConfigureQueue {
-        /// The most tasks in the queue; null for no limit.
+        /// The maximum number of tasks in the queue; null for no limit.
         max_length?: Integer<0, { 1 << 52 }> | null,
         /// How long a worker's lease lasts.
         lease_ms?: TimeMs | null,
-        /// How many attempts a task has; null for no limit.
+        /// The maximum number of attempts per task; null for no limit.
         #[serde(default, deserialize_with = "present")]
         max_retries?: Option<u32> | null,
-        /// The delay after the first failure. It doubles with each further one.
+        /// The delay after the first failure. It doubles with each further failure.
         backoff_ms?: TimeMs | null,
         /// The longest delay.
         backoff_limit_ms?: TimeMs | null,
-        /// By how much the delay is varied at random.
+        /// The jitter: how much the delay varies at random.
         jitter_percent?: Integer<0, 100> | null,
         /// How long a task stays readable after it has ended.
         retention_ms?: TimeMs | null,
@@ -206,7 +206,7 @@ requests! {
 
     /// The body of `POST /queues/{name}/pause`.
     struct PauseQueue {
-        /// How long; until the queue is resumed if it is missing.
+        /// How long to pause the queue. By default, it stays paused until it is resumed.
         for_ms?: TimeMs | null,
     }
 }
@@ -340,7 +340,7 @@ responses! {
         stats: Option<Summary>,
     }
 
-    /// The course's four numbers of a queue.
+    /// The four task counts that the course's queue API reports.
     struct Summary { pending: u64, processing: u64, completed: u64, failed: u64 }
 
     /// A delivery that has ended.
@@ -374,16 +374,16 @@ responses! {
 
     /// The response to `GET /tasks`.
     struct TaskPage {
-        /// The next one to leave the state comes first. A page may have fewer tasks than the limit, even none.
+        /// The tasks, in the order in which they will leave this state. A page may be shorter than the limit, or empty.
         tasks: Vec<StoredTask>,
-        /// Send it to get the next page; null on the last page.
+        /// The cursor for the next page; null on the last page.
         after: Option<String>,
     }
 
     /// The response to `GET /dead`.
     struct DeadLetters {
         tasks: Vec<StoredTask>,
-        /// Send it to get the next page; null on the last page.
+        /// The cursor for the next page; null on the last page.
         after: Option<String>,
     }
 
@@ -411,13 +411,13 @@ responses! {
         /// Its IP address.
         address: Option<String>,
         user: Option<String>,
-        /// Those of its queues that you may read.
+        /// The consumer's queues that you may read.
         queues: Vec<String>,
         /// The task types that it takes; empty for all.
         types: Vec<String>,
         /// How many of its requests wait for a task now.
         waiting: u64,
-        /// How many tasks it got since it is listed.
+        /// How many tasks the consumer has received since it was first listed.
         delivered: u64,
         /// How long ago its last request ended; 0 while one waits.
         idle_ms: u64,
@@ -426,7 +426,7 @@ responses! {
     /// The response to `GET /queues`.
     struct QueuePage {
         queues: Vec<String>,
-        /// Send it to get the next page; null on the last page.
+        /// The cursor for the next page; null on the last page.
         after: Option<String>,
         /// The counts of the queues on this page that you may read.
         counts?: Vec<QueueCounts>,
@@ -441,7 +441,7 @@ responses! {
         paused: bool,
         stats: Stats,
         settings: QueueSettings,
-        /// How long the next task has been ready; of several priorities, the longest time. Null if no task is ready.
+        /// How long the next task has been ready, taking the maximum over all priorities. Null if no task is ready.
         oldest_ready_ms: Option<u64>,
     }
 

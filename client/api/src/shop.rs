@@ -14,7 +14,7 @@ pub const PRICE_MAX: u64 = 1 << 46;
 pub const AMOUNT_MAX: u64 = 100 * PRICE_MAX;
 /// The longest time that a customer may allow the bank.
 pub const BANK_TIMEOUT_MS_MAX: u64 = 86_400_000;
-/// The most items on a page.
+/// The maximum number of items on a page.
 pub const PAGE_MAX: u64 = 1000;
 
 type ShortText = Text<TEXT_BYTES_MAX>;
@@ -34,7 +34,7 @@ requests! {
     struct AnimalsQuery {
         /// The last number of the previous page.
         after?: u64,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_MAX>,
         consistency?: Consistency,
     }
@@ -56,7 +56,7 @@ requests! {
         amount?: Integer<0, AMOUNT_MAX>,
         /// The ids of the animals that the customer has seen in the basket. If they have changed, nothing is ordered.
         animals?: Vec<u64>,
-        /// How long the bank may take before the payment is cancelled; five minutes if it is missing.
+        /// How long the bank may take before the payment is cancelled; five minutes if omitted.
         patience_ms?: Integer<0, BANK_TIMEOUT_MS_MAX>,
     }
 
@@ -64,7 +64,7 @@ requests! {
     struct OrdersQuery {
         /// The last number of the previous page.
         after?: u64,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_MAX>,
         /// Only the orders of this customer.
         customer?: String,
@@ -75,8 +75,8 @@ requests! {
     struct BankAddress {
         /// The addresses of its nodes, with commas between them.
         at: ShortText,
-        /// If true, the shop sends each payment until the bank responds. If false, the customer's request sends it
-        /// once.
+        /// If true, the shop retries each payment until the bank responds. If false, the payment is sent only once,
+        /// during the customer's request.
         posts: bool,
     }
 
@@ -106,7 +106,7 @@ components! {
     struct FullOrder {
         /// The number of the basket, the order and the payment.
         number: u64,
-        /// While it is held or cancelling, the bank has not responded.
+        /// While the order is held or cancelling, the bank has not responded.
         #[schemars(extend("enum" = ["basket", "held", "cancelling", "paid", "declined", "cancelled"]))]
         state: String,
         /// In cents.
@@ -121,7 +121,7 @@ components! {
     struct BookedOrder {
         /// The number of the basket, the order and the payment.
         number: u64,
-        /// While it is held or cancelling, the bank has not responded.
+        /// While the order is held or cancelling, the bank has not responded.
         #[schemars(extend("enum" = ["basket", "held", "cancelling", "paid", "declined", "cancelled"]))]
         state: String,
         /// In cents.

@@ -8,14 +8,14 @@ pub const DATABASES: u64 = 16;
 pub const SECONDS_MAX: u64 = 3_200_000_000;
 /// The highest position in a list that JSON numbers hold exactly.
 pub const POSITION_MAX: u64 = (1 << 53) - 1;
-/// The most keys or items on a page.
+/// The maximum number of keys or items on a page.
 pub const PAGE_MAX: u64 = 1000;
 
 requests! {
     /// The query of `GET /key/{key}`.
     struct GetQuery {
-        /// The consistency of the read. `session` includes everything that the client has seen, as its header X-Seen
-        /// says.
+        /// The consistency of the read. `session` includes everything that the client has seen, according to its X-Seen
+        /// header.
         #[schemars(pattern("^(strong|session|bounded=[0-9]+m?s|eventual|read_your_writes|linearizable|stale)$"))]
         consistency?: String,
         /// If false, a node that is not the leader responds with 503 and the leader's address.
@@ -26,7 +26,7 @@ requests! {
     struct PutQuery {
         /// When the key expires.
         ttl_seconds?: Integer<1, SECONDS_MAX>,
-        /// Write only if the key is absent, or if its X-Revision is still this.
+        /// Write only if the key is absent, or if its X-Revision still equals this value.
         #[schemars(pattern("^(absent|[0-9]{1,20})$"))]
         expect?: String,
         /// When the response is sent: after the write is on a majority of disks, which is the default, or on all. With
@@ -39,7 +39,7 @@ requests! {
 
     /// The query of `DELETE /key/{key}`.
     struct DeleteQuery {
-        /// Write only if the key is absent, or if its X-Revision is still this.
+        /// Write only if the key is absent, or if its X-Revision still equals this value.
         #[schemars(pattern("^(absent|[0-9]{1,20})$"))]
         expect?: String,
         /// When the response is sent: after the write is on a majority of disks, which is the default, or on all. With
@@ -54,8 +54,8 @@ requests! {
     struct NamesQuery {
         /// Only keys that match this glob pattern, such as user:*
         pattern?: String,
-        /// The consistency of the read. `session` includes everything that the client has seen, as its header X-Seen
-        /// says.
+        /// The consistency of the read. `session` includes everything that the client has seen, according to its X-Seen
+        /// header.
         #[schemars(pattern("^(strong|session|bounded=[0-9]+m?s|eventual|read_your_writes|linearizable|stale)$"))]
         consistency?: String,
         /// If false, a node that is not the leader responds with 503 and the leader's address.
@@ -71,13 +71,13 @@ requests! {
         r#type?: String,
         /// The database, as for SELECT; 0 by default.
         database?: Integer<0, { DATABASES - 1 }>,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_MAX>,
         /// The `after` of the previous page.
         #[schemars(pattern(DIGITS))]
         after?: String,
-        /// The consistency of the read. `session` includes everything that the client has seen, as its header X-Seen
-        /// says.
+        /// The consistency of the read. `session` includes everything that the client has seen, according to its X-Seen
+        /// header.
         #[schemars(pattern("^(strong|session|bounded=[0-9]+m?s|eventual|read_your_writes|linearizable|stale)$"))]
         consistency?: String,
     }
@@ -89,13 +89,13 @@ requests! {
         key_base64?: String,
         /// The database, as for SELECT; 0 by default.
         database?: Integer<0, { DATABASES - 1 }>,
-        /// The most items to return.
+        /// The maximum number of items to return.
         limit?: Integer<0, PAGE_MAX>,
         /// The `after` of the previous part.
         #[schemars(pattern("^[0-9]{1,20}(-[0-9]{1,20})?$"))]
         after?: String,
-        /// The consistency of the read. `session` includes everything that the client has seen, as its header X-Seen
-        /// says.
+        /// The consistency of the read. `session` includes everything that the client has seen, according to its X-Seen
+        /// header.
         #[schemars(pattern("^(strong|session|bounded=[0-9]+m?s|eventual|read_your_writes|linearizable|stale)$"))]
         consistency?: String,
     }
@@ -107,7 +107,7 @@ requests! {
         key_base64?: String,
         /// The database, as for SELECT; 0 by default.
         database?: Integer<0, { DATABASES - 1 }>,
-        /// Write only if the key is absent, or if its X-Revision is still this.
+        /// Write only if the key is absent, or if its X-Revision still equals this value.
         #[schemars(pattern("^(absent|[0-9]{1,20})$"))]
         expect?: String,
     }
@@ -178,11 +178,11 @@ responses! {
 
     /// The response to `GET /entries`.
     struct Entries {
-        /// Those that you may read. A page may have fewer keys than the limit, even none.
+        /// The keys that you may read. A page may be shorter than the limit, or empty.
         keys: Vec<Entry>,
-        /// Send it to get the next page; null on the last page.
+        /// The cursor for the next page; null on the last page.
         after: Option<String>,
-        /// The number of all keys if you may read all of them; otherwise of those on this page.
+        /// The total number of keys if you may read all keys; otherwise the number of keys on this page.
         total: u64,
         /// True if `total` is the number of all keys.
         counts_all: bool,
@@ -199,7 +199,7 @@ responses! {
         r#type: String,
         /// The length of a string in bytes, or the number of items.
         length: u64,
-        /// Null if it does not.
+        /// The time until the key expires, in milliseconds; null if it never expires.
         expires_in_ms: Option<u64>,
     }
 
@@ -212,13 +212,13 @@ responses! {
         r#type: String,
         /// The length of a string in bytes, or the number of items.
         length: u64,
-        /// Null if it does not.
+        /// The time until the key expires, in milliseconds; null if it never expires.
         expires_in_ms: Option<u64>,
         /// The log entry that wrote the key last, for `expect`.
         revision: u64,
         /// A string is one item.
         items: Vec<Item>,
-        /// Send it to get the next page; null on the last page.
+        /// The cursor for the next page; null on the last page.
         after: Option<String>,
     }
 
@@ -232,7 +232,7 @@ responses! {
         value_bytes?: u64,
         /// The value, item or member.
         value?: String,
-        /// The same, if it is not UTF-8.
+        /// The value in base64, if it is not valid UTF-8.
         value_base64?: String,
         /// The score in a sorted set.
         score?: String,
@@ -252,7 +252,7 @@ responses! {
         value_bytes?: u64,
         /// The value, item or member.
         value?: String,
-        /// The same, if it is not UTF-8.
+        /// The value in base64, if it is not valid UTF-8.
         value_base64?: String,
     }
 

@@ -112,9 +112,10 @@ pub fn parse_number(text: &[u8]) -> io::Result<i64> {
 
 /// Takes a string whose length was read, and the line end behind it.
 pub fn take_string<'b>(rest: &mut &'b [u8], length: usize) -> Result<&'b [u8], usize> {
-    let Some(string) = rest.get(..length).filter(|_| rest.len() >= length + 2) else {
+    if rest.len() < length + 2 {
         return Err(length + 2 - rest.len());
-    };
+    }
+    let string = &rest[..length];
     *rest = &rest[length + 2..];
     Ok(string)
 }
