@@ -4,7 +4,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 
 use bytes::Bytes;
 use kernel::FormatVersion;
-use store::{RedisVersion, Reply, commands::CommandSpec};
+use store::{RedisVersion, Reply, commands::CommandSpec, error_texts::NOT_DONE};
 use tokio::time::sleep;
 
 use super::{
@@ -82,7 +82,7 @@ pub(super) fn format_error(server: &Server, spec: &CommandSpec, args: &[Bytes]) 
         ))
     } else {
         Some(format!(
-            "ERR Not done: some nodes run an earlier version, which does not support '{}' with these arguments. \
+            "{NOT_DONE}: some nodes run an earlier version, which does not support '{}' with these arguments. \
              Try again when all nodes run the new version.",
             spec.name
         ))

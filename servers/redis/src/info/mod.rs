@@ -6,7 +6,7 @@ mod sections;
 use std::{fmt::Write as _, io, time::Duration};
 
 use bytes::Bytes;
-use store::{Reply, commands::CommandSpec};
+use store::{Reply, commands::CommandSpec, error_texts::NOT_SUPPORTED};
 
 use super::{
     Server,
@@ -28,7 +28,7 @@ pub(super) fn is_about_node(spec: &CommandSpec, args: &[Bytes]) -> bool {
 }
 
 pub(super) fn refuse_unsupported(reply: &mut Reply, name: &str) {
-    reply.error(format!("ERR '{name}' is not supported: {}", advice(name)).as_bytes());
+    reply.error(format!("ERR '{name}' {NOT_SUPPORTED}: {}", advice(name)).as_bytes());
 }
 
 /// `MEMORY` with subcommands about the node.
