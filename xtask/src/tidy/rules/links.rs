@@ -28,6 +28,8 @@ fn links(line: &str) -> impl Iterator<Item = &str> {
 
 /// Source files named by their path from the root, such as `core/raft/src/node.rs`.
 fn named_sources(line: &str) -> impl Iterator<Item = &str> {
+    // The fence of a block is not quoted code. The rule for excerpts checks the file that it names.
+    let line = line.trim_start_matches("```");
     quoted(line).into_iter().filter(|word| word.contains('/') && word.ends_with(".rs"))
 }
 

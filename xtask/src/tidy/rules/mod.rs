@@ -4,6 +4,7 @@ mod code;
 mod commands;
 mod dependencies;
 mod disabled_tests;
+mod excerpts;
 mod links;
 mod references;
 mod samples;
@@ -23,6 +24,7 @@ pub(crate) fn all(repository: &Repository, workspace: &Workspace) -> Vec<Finding
     let mut findings = dependencies::check(repository, workspace);
     findings.extend(references::check(repository));
     findings.extend(links::check(repository));
+    findings.extend(excerpts::check(repository));
     findings.extend(disabled_tests::check(repository));
     findings.extend(samples::check(repository, crate::ci::sampled_tests()));
     for file in &repository.files {
