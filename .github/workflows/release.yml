@@ -41,7 +41,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
 
-  # docs/releasing.md says how to turn this on.
+  # docs/contribute/releasing.md says how to turn this on.
   pypi:
     needs: release
     if: vars.PUBLISH_TO_PYPI == 'true'

@@ -1,4 +1,4 @@
-//! `archipel class`: the teacher's server for the class board. `docs/class.md` is the manual.
+//! `archipel class`: the teacher's server for the class board. `docs/teach/class-board.md` is the manual.
 
 use std::{
     io,

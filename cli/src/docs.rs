@@ -14,24 +14,29 @@ const PAGES: &[(&str, &str)] = &[
     ("index", INDEX),
     ("changelog", include_str!("../../CHANGELOG.md")),
     ("install", include_str!("../../docs/install.md")),
-    ("learn", include_str!("../../docs/learn.md")),
-    ("course-labs", include_str!("../../docs/course-labs.md")),
-    ("projects", include_str!("../../docs/projects.md")),
-    ("labs-in-the-page", include_str!("../../docs/labs-in-the-page.md")),
-    ("labs-in-go", include_str!("../../docs/labs-in-go.md")),
-    ("lab-debug", include_str!("../../docs/lab-debug.md")),
-    ("lab", include_str!("../../docs/lab.md")),
-    ("lab-up", include_str!("../../docs/lab-up.md")),
-    ("lab-serve", include_str!("../../docs/lab-serve.md")),
-    ("class", include_str!("../../docs/class.md")),
-    ("grading", include_str!("../../docs/grading.md")),
+    ("book", include_str!("../../docs/learn/book.md")),
+    ("labs", include_str!("../../docs/learn/labs.md")),
+    ("lab-check", include_str!("../../docs/learn/lab-check.md")),
+    ("projects", include_str!("../../docs/learn/projects.md")),
+    ("browser-editor", include_str!("../../docs/learn/browser-editor.md")),
+    ("labs-in-go", include_str!("../../docs/learn/labs-in-go.md")),
+    ("lab-debug", include_str!("../../docs/learn/lab-debug.md")),
+    ("maelstrom", include_str!("../../docs/test/maelstrom.md")),
+    ("maelstrom-reference", include_str!("../../docs/test/maelstrom-reference.md")),
+    ("lab-up", include_str!("../../docs/learn/lab-up.md")),
+    ("lab-serve", include_str!("../../docs/learn/lab-serve.md")),
+    ("class-board", include_str!("../../docs/teach/class-board.md")),
+    ("grading", include_str!("../../docs/teach/grading.md")),
     ("write-a-lab", include_str!("../../course/labs/README.md")),
-    ("play", include_str!("../../docs/play.md")),
+    ("simulated-cluster", include_str!("../../docs/learn/simulated-cluster.md")),
     ("faults", include_str!("../../docs/faults.md")),
-    ("chaos", include_str!("../../docs/chaos.md")),
-    ("chaos-network", include_str!("../../docs/chaos-network.md")),
-    ("power-cuts", include_str!("../../docs/power-cuts.md")),
-    ("histories", include_str!("../../docs/histories.md")),
+    ("which-command", include_str!("../../docs/test/which-command.md")),
+    ("chaos", include_str!("../../docs/test/chaos.md")),
+    ("chaos-reference", include_str!("../../docs/test/chaos-reference.md")),
+    ("chaos-network", include_str!("../../docs/test/chaos-network.md")),
+    ("power-cuts", include_str!("../../docs/test/power-cuts.md")),
+    ("histories", include_str!("../../docs/test/histories.md")),
+    ("sim", include_str!("../../docs/test/sim.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),
     ("hosts", include_str!("../../docs/deploy/hosts.md")),
     ("containers", include_str!("../../docs/deploy/containers.md")),
@@ -45,19 +50,21 @@ const PAGES: &[(&str, &str)] = &[
     ("compatibility", include_str!("../../docs/compatibility.md")),
     ("disks", include_str!("../../docs/deploy/disks.md")),
     ("overhead", include_str!("../../docs/deploy/overhead.md")),
-    ("time", include_str!("../../docs/time.md")),
+    ("time", include_str!("../../docs/servers/time.md")),
     ("watch", include_str!("../../docs/deploy/watch.md")),
-    ("page", include_str!("../../docs/page.md")),
+    ("cluster-page", include_str!("../../docs/servers/cluster-page.md")),
     ("backups", include_str!("../../docs/deploy/backups.md")),
     ("disaster", include_str!("../../docs/deploy/disaster.md")),
-    ("kv", include_str!("../../docs/kv.md")),
+    ("which-store", include_str!("../../docs/servers/which-store.md")),
+    ("kv", include_str!("../../docs/servers/kv.md")),
     ("store", include_str!("../../docs/store.md")),
-    ("redis-migration", include_str!("../../docs/redis-migration.md")),
-    ("queue", include_str!("../../docs/queue.md")),
-    ("chat", include_str!("../../docs/chat.md")),
-    ("dht", include_str!("../../docs/dht.md")),
-    ("shop", include_str!("../../docs/shop.md")),
-    ("dynamo", include_str!("../../docs/dynamo.md")),
+    ("redis-migration", include_str!("../../docs/servers/redis-migration.md")),
+    ("queue", include_str!("../../docs/servers/queue.md")),
+    ("chat", include_str!("../../docs/servers/chat.md")),
+    ("dht", include_str!("../../docs/servers/dht.md")),
+    ("shop", include_str!("../../docs/servers/shop.md")),
+    ("dynamo", include_str!("../../docs/servers/dynamo.md")),
+    ("rust-client", include_str!("../../docs/servers/rust-client.md")),
     ("reference", include_str!("../../docs/reference/README.md")),
     ("node-options", include_str!("../../docs/reference/node-options.md")),
     ("metrics", include_str!("../../docs/reference/metrics.md")),
@@ -73,10 +80,11 @@ const PAGES: &[(&str, &str)] = &[
     ("websocket", include_str!("../../docs/reference/websocket.md")),
     ("glossary", include_str!("../../docs/glossary.md")),
     ("speed", include_str!("../../docs/speed.md")),
-    ("dht-simulated", include_str!("../../docs/dht-simulated.md")),
+    ("dht-simulated", include_str!("../../docs/learn/dht-simulated.md")),
     ("mistakes", include_str!("../../docs/mistakes.md")),
+    ("tour", include_str!("../../docs/contribute/tour.md")),
     ("contract", include_str!("../../docs/contract.md")),
-    ("proofs", include_str!("../../docs/proofs.md")),
+    ("proofs", include_str!("../../docs/contribute/proofs.md")),
 ];
 
 /// Read the documentation, which is part of this program.
@@ -94,20 +102,37 @@ pub(crate) struct DocsOptions {
     page: Option<String>,
 }
 
-/// The systems whose page has another name than the system has on the command line, with the name of that page.
-const PAGES_OF_SYSTEMS: [(&str, &str); 4] =
-    [("redis", "store"), ("http-redis", "http-store"), ("bank", "shop"), ("shop+bank", "shop")];
+/// Other names for pages, each with the name in [`PAGES`].
+const ALIASES: &[(&str, &str)] = &[
+    // The names of systems on the command line.
+    ("redis", "store"),
+    ("http-redis", "http-store"),
+    ("bank", "shop"),
+    ("shop+bank", "shop"),
+    // The names that pages had up to version 0.4.0.
+    ("learn", "book"),
+    ("course-labs", "labs"),
+    ("labs-in-the-page", "browser-editor"),
+    ("play", "simulated-cluster"),
+    ("class", "class-board"),
+    ("lab", "maelstrom"),
+    ("page", "cluster-page"),
+];
 
 fn page_names() -> impl Iterator<Item = &'static str> {
-    PAGES.iter().chain(&PAGES_OF_SYSTEMS).map(|&(name, _)| name)
+    PAGES.iter().chain(ALIASES).map(|&(name, _)| name)
+}
+
+/// Returns the text of the page with this name or alias.
+fn find_page(name: &str) -> Option<&'static str> {
+    let alias = ALIASES.iter().find(|(alias, _)| *alias == name);
+    let name = alias.map_or(name, |&(_, page)| page);
+    PAGES.iter().find(|(page, _)| *page == name).map(|&(_, text)| text)
 }
 
 /// Prints a page, or the list of pages.
 pub(crate) fn run(options: &DocsOptions) -> CommandResult {
-    let given = options.page.as_deref();
-    let of_system = PAGES_OF_SYSTEMS.iter().find(|(system, _)| Some(*system) == given);
-    let page = of_system.map(|(_, page)| *page).or(given);
-    if let Some((_, text)) = PAGES.iter().find(|(name, _)| Some(*name) == page) {
+    if let Some(text) = options.page.as_deref().and_then(find_page) {
         print!("{text}");
         return Ok(Exit::Success);
     }
@@ -124,7 +149,25 @@ pub(crate) fn run(options: &DocsOptions) -> CommandResult {
 mod tests {
     use std::{fs, path::Path};
 
-    use super::{INDEX, PAGES};
+    use super::{INDEX, PAGES, find_page, page_names};
+
+    /// The folders of the manual that have no index of their own.
+    const INDEXED_FOLDERS: [&str; 6] = ["", "learn/", "teach/", "test/", "servers/", "contribute/"];
+
+    /// The path and text of each page in a folder of the manual, except those that only forward an old link.
+    fn pages_in(folder: &str) -> Vec<(String, String)> {
+        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+        let mut pages = Vec::new();
+        for entry in folder_listing::read_dir(docs.join(folder)).unwrap() {
+            let name = entry.unwrap().file_name().into_string().unwrap();
+            if name.ends_with(".md") {
+                let text = fs::read_to_string(docs.join(folder).join(&name)).unwrap();
+                pages.push((format!("{folder}{name}"), text));
+            }
+        }
+        pages.retain(|(_, text)| !text.starts_with("Moved to "));
+        pages
+    }
 
     /// Calls `check` with the text of each source file below a folder.
     fn for_each_source(folder: &Path, check: &mut impl FnMut(&Path, &str)) {
@@ -152,7 +195,7 @@ mod tests {
                 // Comments become the texts of `--help`.
                 for rest in line.split("`archipel docs ").skip(1) {
                     let name = rest.split('`').next().unwrap();
-                    assert!(PAGES.iter().any(|(page, _)| *page == name), "there is no page {name}");
+                    assert!(find_page(name).is_some(), "there is no page {name}");
                     references += 1;
                 }
             }
@@ -164,30 +207,27 @@ mod tests {
     }
 
     #[test]
-    fn the_index_links_to_every_page_beside_it() {
-        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-        for entry in folder_listing::read_dir(docs).unwrap() {
-            let name = entry.unwrap().file_name().into_string().unwrap();
-            if name.ends_with(".md") && name != "README.md" {
-                assert!(INDEX.contains(&format!("]({name})")), "add {name} to docs/README.md");
-            }
+    fn every_name_and_alias_leads_to_a_page() {
+        for name in page_names() {
+            assert!(find_page(name).is_some(), "there is no page {name}");
+        }
+    }
+
+    #[test]
+    fn the_index_links_to_every_page() {
+        for (path, _) in INDEXED_FOLDERS.into_iter().flat_map(pages_in) {
+            let is_linked = INDEX.contains(&format!("]({path})"));
+            assert!(is_linked || path == "README.md", "add {path} to docs/README.md");
         }
     }
 
     /// So each link between two of them leads to a page that `archipel docs` prints.
     #[test]
     fn all_pages_for_users_are_included() {
-        const FOR_DEVELOPERS: [&str; 4] =
-            ["checks.md", "fuzzing.md", "packages.md", "releasing.md"];
-        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-        let entries = [".", "deploy", "reference"]
-            .map(|folder| folder_listing::read_dir(docs.join(folder)).unwrap());
-        for path in entries.into_iter().flatten().map(|entry| entry.unwrap().path()) {
-            let is_page = path.extension().is_some_and(|extension| extension == "md");
-            if is_page && !FOR_DEVELOPERS.iter().any(|name| path.ends_with(name)) {
-                let text = fs::read_to_string(&path).unwrap();
-                assert!(PAGES.iter().any(|(_, page)| *page == text), "{}", path.display());
-            }
+        let folders = INDEXED_FOLDERS.into_iter().chain(["deploy/", "reference/"]);
+        for (path, text) in folders.flat_map(pages_in) {
+            let is_included = PAGES.iter().any(|(_, page)| *page == text);
+            assert!(is_included || path.starts_with("contribute/"), "add {path} to PAGES");
         }
     }
 }

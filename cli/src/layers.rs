@@ -102,10 +102,12 @@ const LAYERS: &[Layer] = &[
     Layer {
         name: "page in `docs` with a link",
         place: "docs/README.md",
-        has_row: |system, text| text.contains(&format!("({system}.md)")),
+        has_row: |system, text| {
+            ["(", "(servers/"].iter().any(|start| text.contains(&format!("{start}{system}.md)")))
+        },
         exceptions: &[
-            ("bank", "docs/shop.md describes it"),
-            ("market", "docs/shop.md describes it"),
+            ("bank", "docs/servers/shop.md describes it"),
+            ("market", "docs/servers/shop.md describes it"),
         ],
     },
 ];

@@ -36,7 +36,7 @@ pub(crate) enum Task {
     /// A hundred kills, clients that stay connected for ten minutes, tests that measure time, the exhaustive sweeps, an
     /// upgrade and all known bugs. Then the fuzzer and new seeds, whose failures go to simulator/regressions/.
     Soak(soak::Plan),
-    /// Run a fuzzer on the decoders in docs/fuzzing.md
+    /// Run a fuzzer on the decoders in docs/contribute/fuzzing.md
     Fuzz(fuzz::Plan),
     /// Add known bugs, which the simulator must find
     Zoo {

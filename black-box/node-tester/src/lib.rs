@@ -1,5 +1,5 @@
 //! Tests a user's program under faults, and judges its behaviour. The program speaks the protocol of Jepsen's
-//! Maelstrom, with one JSON message per line. `docs/lab.md` is the manual.
+//! Maelstrom, with one JSON message per line. `docs/test/maelstrom.md` is the manual.
 //!
 //! This crate uses no clock, process, file or socket. It decides which node runs next, and the caller reports that
 //! node's output.

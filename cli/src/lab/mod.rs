@@ -1,4 +1,4 @@
-//! `archipel lab`: runs anybody's program under faults, and judges it. `docs/lab.md` is the manual.
+//! `archipel lab`: runs anybody's program under faults, and judges it. `docs/test/maelstrom.md` is the manual.
 //!
 //! ```text
 //!   course                           the labs of the course: `new`, `check`, `grade`, `verify` and others

@@ -59,7 +59,8 @@ pub(crate) struct RunOptions {
     /// Run in real time, like Maelstrom. Such a run cannot be repeated.
     #[arg(long)]
     real_time: bool,
-    /// Run in virtual time. The program must end each of its turns with `idle`: see `archipel docs lab`.
+    /// Run in virtual time. The program must end each of its turns with `idle`: see
+    /// `archipel docs maelstrom-reference`.
     #[arg(long, conflicts_with = "real_time")]
     takes_turns: bool,
 

@@ -25,7 +25,8 @@ const DEFAULT_SEED: u64 = 1;
 /// Test one node in scripted scenes, in which the lab plays all peers and clients.
 ///
 /// Each scene leads your node into a situation that random faults seldom produce, and accepts every correct reaction. A
-/// failure is explained as a short story. `archipel docs lab` describes the messages that your node must understand.
+/// failure is explained as a short story. `archipel docs maelstrom-reference` describes the messages that your node
+/// must understand.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -57,7 +58,8 @@ pub(crate) struct ScenesOptions {
     /// Run in real time. On a busy machine, a correct program can then miss a deadline.
     #[arg(long)]
     real_time: bool,
-    /// Run in virtual time. The program must end each of its turns with `idle`: see `archipel docs lab`.
+    /// Run in virtual time. The program must end each of its turns with `idle`: see
+    /// `archipel docs maelstrom-reference`.
     #[arg(long, conflicts_with = "real_time")]
     takes_turns: bool,
     /// Print the result as JSON.

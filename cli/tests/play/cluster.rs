@@ -6,7 +6,7 @@ use harness::{Folder, Process, Signal, Up, archipel, free_ports, pause, signal, 
 
 use crate::play::browser::Browser;
 
-/// The size of the picture in `docs/page.md`; `xtask/src/picture.rs` has the same.
+/// The size of the picture in `docs/servers/cluster-page.md`; `xtask/src/picture.rs` has the same.
 const PICTURE: (u32, u32) = (1000, 640);
 
 /// The text of an element.
@@ -60,7 +60,7 @@ impl Nodes {
     }
 }
 
-/// Lets the charts fill, if the pictures for `docs/page.md` are taken.
+/// Lets the charts fill, if the pictures for `docs/servers/cluster-page.md` are taken.
 fn fill_charts(seconds: u64) {
     if env::var_os("ARCHIPEL_PICTURES").is_some() {
         // The charts show the time that has passed.

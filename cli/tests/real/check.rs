@@ -6,7 +6,7 @@ use harness::Folder;
 
 use crate::real::cluster::run;
 
-const DOCUMENTATION: &str = include_str!("../../../docs/histories.md");
+const DOCUMENTATION: &str = include_str!("../../../docs/test/histories.md");
 
 struct CheckFolder {
     folder: Folder,

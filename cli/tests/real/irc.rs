@@ -1,4 +1,4 @@
-//! Private messages over IRC, including the differences from other servers that `docs/chat.md` lists.
+//! Private messages over IRC, including the differences from other servers that `docs/servers/chat.md` lists.
 
 use harness::wait_until;
 

@@ -30,7 +30,7 @@ fn test_echo(source: &str, options: &[&str]) -> CommandResult {
 
 /// The program in the manual.
 pub(super) fn echo_program() -> &'static str {
-    let manual = include_str!("../../../docs/lab.md");
+    let manual = include_str!("../../../docs/test/maelstrom.md");
     manual.split("```python\n").nth(1).unwrap().split("```").next().unwrap()
 }
 

@@ -11,7 +11,8 @@ use crate::{
     questions::{TomlError, tables, text, translated},
 };
 
-/// What a figure leaves out unless its field `shows` names it. `docs/play.md` describes these topics.
+/// What a figure leaves out unless its field `shows` names it. `docs/learn/simulated-cluster.md` describes these
+/// topics.
 const TOPICS: [&str; 8] =
     ["heartbeats", "majorities", "leases", "tokens", "ids", "logs", "pre-vote", "no-op"];
 

@@ -1,4 +1,5 @@
-//! The class board: a teacher sees who is stuck, collects votes, and receives programs. `docs/class.md` is the manual.
+//! The class board: a teacher sees who is stuck, collects votes, and receives programs. `docs/teach/class-board.md` is
+//! the manual.
 //!
 //! ```text
 //!   a learner's machine                                 the teacher's machine

@@ -1,4 +1,4 @@
-//! Grades the submissions of a class. `docs/grading.md` is the manual.
+//! Grades the submissions of a class. `docs/teach/grading.md` is the manual.
 //!
 //! ```text
 //!   folder or zip file ─▶ class ─▶ files ─▶ program ─▶ checker ─▶ score ─▶ Row ─▶ reports      CSV, JUnit

@@ -1,5 +1,5 @@
 //! The labs of the course, in which learners build each system themselves. Each lab is a folder beside `src/`, which
-//! `README.md` describes. `docs/course-labs.md` is the manual.
+//! `README.md` describes. `docs/learn/labs.md` is the manual.
 //!
 //! ```text
 //!   NAME/manifest.toml ─▶ document ─▶ manifest, runs ─▶ Lab      catalog has those of the course

@@ -1,4 +1,5 @@
-//! Serves a program of the lab: peers over TCP, a real disk, HTTP and WebSocket. `docs/lab-serve.md` is the manual.
+//! Serves a program of the lab: peers over TCP, a real disk, HTTP and WebSocket. `docs/learn/lab-serve.md` is the
+//! manual.
 //!
 //! ```text
 //!   clients ◀─▶ http, websocket, page ◀─┐

@@ -5,7 +5,7 @@
 //!            └─ cargo xtask fuzz    generates new inputs with libFuzzer: libfuzzer/
 //! ```
 //! A decoder that is private to a server or to the command line is included by its path, so that this crate does not
-//! depend on them. docs/fuzzing.md explains the targets.
+//! depend on them. docs/contribute/fuzzing.md explains the targets.
 
 mod machine;
 mod targets;

@@ -1,5 +1,5 @@
 //! Exhaustive sweeps, which repeat one test for all labs, mutants, pages or seeds. The full level runs a fixed sample
-//! of each, and `cargo xtask soak` runs them whole. docs/checks.md lists them.
+//! of each, and `cargo xtask soak` runs them whole. docs/contribute/checks.md lists them.
 
 use std::env;
 

@@ -74,7 +74,7 @@ pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// Types the commands of a page, such as `docs/kv.md`.
+/// Types the commands of a page, such as `docs/servers/kv.md`.
 pub(crate) fn follow(page: &str, shell: Shell) {
     Reader::new(page, shell).type_all();
 }
@@ -102,7 +102,7 @@ impl Reader {
         let folder = Folder::new("typed");
         fs::create_dir_all(folder.join("bin")).unwrap();
         symlink(program(), folder.join("bin/archipel")).unwrap();
-        if page.starts_with("docs/lab") {
+        if page == "docs/test/maelstrom.md" {
             symlink(root().join("course"), folder.join("course")).unwrap();
         }
         fs::write(folder.join("film.mkv"), [7; 100_000]).unwrap();

@@ -52,7 +52,9 @@ pub(super) struct Python {
 
 pub(super) fn build(root: &Path) -> Result<Python, String> {
     debian::install(&["clang-14", "lld-14", "llvm-14", "make", "python3.11"]).map_err(|error| {
-        format!("{error}. CPython for the page is built on Debian 12: see docs/labs-in-the-page.md")
+        format!(
+            "{error}. CPython for the page is built on Debian 12: see docs/learn/browser-editor.md"
+        )
     })?;
     let folder = python::folder(root, "cpython-wasi");
     let sources = folder.join(SOURCE_FOLDER);

@@ -1,4 +1,4 @@
-//! The values of the placeholders in a node's commands, variables and files. `docs/chaos.md` lists them.
+//! The values of the placeholders in a node's commands, variables and files. `docs/test/chaos-reference.md` lists them.
 
 use super::{
     Cluster,

@@ -1,4 +1,4 @@
-//! The unvalidated contents of `cluster.toml`. `docs/chaos.md` explains each key.
+//! The unvalidated contents of `cluster.toml`. `docs/test/chaos-reference.md` explains each key.
 
 use std::collections::BTreeMap;
 

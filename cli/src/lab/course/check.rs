@@ -30,7 +30,7 @@ use crate::lab::{
 /// The check of a lab plays scripted scenes first, and then random runs with faults. A project has stages, which are
 /// checked in order.
 ///
-/// A failure is explained as a story. A program runs with your permissions: see `archipel docs course-labs` before you
+/// A failure is explained as a story. A program runs with your permissions: see `archipel docs lab-check` before you
 /// check somebody else's program. For a folder or zip file of submissions, this command runs `archipel lab grade`. For
 /// the folder that defines a lab, it runs `archipel lab verify`.
 #[derive(Args, Clone, Debug)]

@@ -1,5 +1,5 @@
-//! `archipel lab debug`: records the node that has failed, and replays it in a debugger. `docs/lab-debug.md` is the
-//! manual.
+//! `archipel lab debug`: records the node that has failed, and replays it in a debugger. `docs/learn/lab-debug.md` is
+//! the manual.
 
 use std::{io, num::NonZero, path::PathBuf};
 

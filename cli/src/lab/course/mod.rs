@@ -1,5 +1,5 @@
 //! The commands for the labs and projects of the course. They parse and print; the crates in `course/` do the work.
-//! `docs/course-labs.md` and `docs/projects.md` are the manuals.
+//! `docs/learn/labs.md` and `docs/learn/projects.md` are the manuals.
 //!
 //! ```text
 //!   check ─┬─▶ watch ─▶ once ─▶ show      again after each save; one check; its trace and its player

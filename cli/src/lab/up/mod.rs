@@ -1,4 +1,4 @@
-//! `archipel lab up`: runs the whole system of a lab or a project. `docs/lab-up.md` is the manual.
+//! `archipel lab up`: runs the whole system of a lab or a project. `docs/learn/lab-up.md` is the manual.
 //!
 //! ```text
 //!   page, `archipel fault` ─▶ server ─▶ running ─▶ chaos::Cluster ─▶ the processes, and the proxies between them

@@ -1,7 +1,7 @@
 //! [`Plan`]: turns the `system` of a manifest into the commands and variables of its processes.
 //!
-//! The nodes come first, and then the producer and the workers. The placeholders are those of `docs/chaos.md`, which
-//! calls the processes n1, n2 and so on, whatever their names are here.
+//! The nodes come first, and then the producer and the workers. The placeholders are those of
+//! `docs/test/chaos-reference.md`, which calls the processes n1, n2 and so on, whatever their names are here.
 
 use std::{env, fs, path};
 

@@ -1,4 +1,4 @@
-//! The steps of `docs/shop.md`, while a customer orders.
+//! The steps of `docs/servers/shop.md`, while a customer orders.
 
 use std::{collections::BTreeSet, thread};
 

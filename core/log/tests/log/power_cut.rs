@@ -1,5 +1,5 @@
 //! Tries every subset of unflushed sectors of small batches, and every state in which a faulty disk may leave them. The
-//! model in docs/proofs.md relies on recovery to tell these cases apart.
+//! model in docs/contribute/proofs.md relies on recovery to tell these cases apart.
 
 use kernel::{Index, NodeId};
 use log::{DiskOperation, LogIntegrity, RecoveryError, SegmentNumber};

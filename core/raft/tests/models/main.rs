@@ -1,5 +1,5 @@
-//! Model checking of two rules: visits every state that is reachable within bounds. docs/proofs.md explains the
-//! results.
+//! Model checking of two rules: visits every state that is reachable within bounds. docs/contribute/proofs.md explains
+//! the results.
 //!
 //! This command prints state counts and traces:
 //!

@@ -70,12 +70,12 @@ fn a_rule_has_the_hints_of_the_latest_lab_that_names_it() {
 #[test]
 fn the_manual_has_the_table_of_labs() {
     const HEAD: &str = "| number | name | title |\n|---|---|---|\n";
-    let path = root().join("../../docs/course-labs.md");
+    let path = root().join("../../docs/learn/labs.md");
     let manual = fs::read_to_string(&path).unwrap();
     let (before, rest) = manual.split_once(HEAD).unwrap();
     let (_, after) = rest.split_once("\n\n").unwrap();
     let row = |(number, Lab { name, title, .. }): (usize, &Lab)| {
-        format!("| {number} | [`{name}`](../course/labs/{name}/en.md) | {} |\n", title.english)
+        format!("| {number} | [`{name}`](../../course/labs/{name}/en.md) | {} |\n", title.english)
     };
     let expected =
         format!("{before}{HEAD}{}\n{after}", (1..).zip(labs()).map(row).collect::<String>());

@@ -32,7 +32,7 @@ rules! {
          and another node needs its place.",
         "Un nœud entre dans la table de routage dès qu'il a répondu. Il en est retiré s'il ne répond pas deux fois de \
          suite et qu'un autre nœud a besoin de sa place.";
-    VALUES_EXPIRE: "docs/dht.md, Values",
+    VALUES_EXPIRE: "docs/servers/dht.md, Values",
         "A value expires two hours after it was last stored.",
         "Une valeur expire deux heures après avoir été stockée pour la dernière fois.";
     DISJOINT_PATHS: "S/Kademlia §4.4",

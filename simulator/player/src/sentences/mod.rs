@@ -443,13 +443,13 @@ mod tests {
     /// True if the source of a rule exists, as far as it is a file of this repository.
     fn has_source(rule: &Rule) -> bool {
         let contract = include_str!("../../../../docs/contract.md");
-        let dht = include_str!("../../../../docs/dht.md");
+        let dht = include_str!("../../../../docs/servers/dht.md");
         let promises = include_str!("../../../../systems/dht/src/lib.rs");
         if let Some(section) = rule.source.strip_prefix("docs/contract.md, ") {
             return contract.contains(&format!("| {section} |"))
                 || contract.contains(&format!("## {section}\n"));
         }
-        if let Some(section) = rule.source.strip_prefix("docs/dht.md, ") {
+        if let Some(section) = rule.source.strip_prefix("docs/servers/dht.md, ") {
             return dht.contains(&format!("## {section}\n"));
         }
         let promise = rule.source.strip_prefix("systems/dht, promise ");

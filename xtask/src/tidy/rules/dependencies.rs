@@ -1,8 +1,8 @@
 //! Checks dependencies between our crates, and on third-party packages.
 //!
 //! Dependencies point down: to an earlier group in [`GROUPS`], and within a group to a lower layer. The order is
-//! defined here, so that a change of ARCHITECTURE.md cannot alter it. docs/packages.md gives the reasons for each
-//! third-party package.
+//! defined here, so that a change of ARCHITECTURE.md cannot alter it. docs/contribute/packages.md gives the reasons for
+//! each third-party package.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,7 @@ const GROUPS: [&str; 13] = [
     "tests",
     "xtask",
 ];
-const PACKAGES: &str = "docs/packages.md";
+const PACKAGES: &str = "docs/contribute/packages.md";
 /// Packages that the shipped code of core crates may use: small, `no_std`, and with few dependencies.
 const CORE_PACKAGES: &[&str] = &["bytes", "xxhash-rust"];
 /// Packages that only one core crate may use, because its protocol needs them.
@@ -262,7 +262,7 @@ core < systems < services < host < client < servers < simulator < black-box < co
         };
         let mut files: Vec<File> = crates.iter().map(|member| manifest(&member.folder)).collect();
         files.push(File::new("ARCHITECTURE.md", map.as_bytes().to_vec()));
-        files.push(File::new("docs/packages.md", map.as_bytes().to_vec()));
+        files.push(File::new("docs/contribute/packages.md", map.as_bytes().to_vec()));
         let repository = Repository::of_files("", files);
         let findings = check(&repository, &Workspace { crates });
         findings.into_iter().map(|finding| finding.message).collect()
