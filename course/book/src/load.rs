@@ -41,28 +41,25 @@ const IMAGE_BUILD_S: usize = 60;
 
 /// What a part of a session asks for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Load {
+struct Load {
     /// The words to read, with those of questions and their explanations.
-    pub words: usize,
-    /// The figures of all kinds.
-    pub figures: usize,
+    words: usize,
     /// The lines of code to write.
-    pub lines_written: usize,
+    lines_written: usize,
     /// The time for all but the words.
     other_s: usize,
 }
 
 impl Load {
     /// The time that it takes.
-    #[must_use]
-    pub const fn seconds(&self) -> usize {
+    const fn seconds(&self) -> usize {
         self.words * 60 / WORDS_PER_MINUTE + self.other_s
     }
 
     /// The reader needs only one programming language: the one that takes longer counts.
     fn of(markdown: &str, language: Language) -> Self {
-        let loads =
-            CodeLanguage::IN_BOOK.map(|it| Self::of_chosen(&choose(markdown, it), language));
+        let loads = CodeLanguage::IN_BOOK
+            .map(|code_language| Self::of_chosen(&choose(markdown, code_language), language));
         loads.into_iter().max_by_key(Self::seconds).unwrap_or_default()
     }
 
@@ -81,7 +78,7 @@ impl Load {
                 (Some(_), Some(_), _) => block = None,
                 (None, Some(kind), _) => load.add_line_of_block(kind, line),
                 (None, None, Some((kind, name))) => load.add_insert(kind, name, language),
-                (None, None, None) if line.starts_with("<svg") => load.add_figure(FIGURE_S),
+                (None, None, None) if line.starts_with("<svg") => load.other_s += FIGURE_S,
                 (None, None, None) => prose.extend([line, "\n"]),
             }
         }
@@ -100,23 +97,22 @@ impl Load {
         }
     }
 
-    const fn add_figure(&mut self, seconds: usize) {
-        self.figures += 1;
-        self.other_s += seconds;
-    }
-
     fn add_insert(&mut self, kind: &str, name: &str, language: Language) {
         match kind {
-            "figure" | "diagram" => self.add_figure(FIGURE_S),
-            "widget" => self.add_figure(WIDGET_S),
+            "figure" | "diagram" => self.other_s += FIGURE_S,
+            "widget" => self.other_s += WIDGET_S,
             "code" => self.add_listing(&code::excerpts(name, language).unwrap_or_default()),
             "program" => {
                 self.add_listing(&code::program(name, language, "").unwrap_or_default());
                 self.other_s += PROGRAM_S;
             }
             "question" => {
-                if let Some(it) = questions().iter().find(|question| question.id == name) {
-                    self.add_question([&it.asks, &it.why], Some(&it.answers), language);
+                if let Some(question) = questions().iter().find(|question| question.id == name) {
+                    self.add_question(
+                        [&question.asks, &question.why],
+                        Some(&question.answers),
+                        language,
+                    );
                 }
             }
             "exercise" => self.add_exercise(name, language),
@@ -131,7 +127,7 @@ impl Load {
                     self.add_lab(
                         lab,
                         version,
-                        name.rsplit(' ').next().and_then(|it| it.parse().ok()),
+                        name.rsplit(' ').next().and_then(|count| count.parse().ok()),
                     );
                 }
             }
@@ -174,8 +170,8 @@ impl Load {
         };
         self.add_question([&exercise.asks, &exercise.why], answers, language);
         match answers {
-            Some(Answers::Run(..)) => self.add_figure(FIGURE_S),
-            None => self.add_figure(BREAK_S),
+            Some(Answers::Run(..)) => self.other_s += FIGURE_S,
+            None => self.other_s += BREAK_S,
             Some(_) => {}
         }
     }
@@ -214,7 +210,8 @@ fn is_code(line: &str) -> bool {
 /// The lines of the solution that the starter lacks, without comments.
 fn count_new_lines(starter: &str, solution: &str) -> usize {
     let mut given: Vec<&str> = starter.lines().map(str::trim).collect();
-    let is_comment = |line: &str| ["#", "//", "/*", "\"\"\""].iter().any(|it| line.starts_with(it));
+    let is_comment =
+        |line: &str| ["#", "//", "/*", "\"\"\""].iter().any(|marker| line.starts_with(marker));
     let lines = solution.lines().map(str::trim).filter(|line| is_code(line) && !is_comment(line));
     let is_new = |line: &&str| {
         given.iter().position(|other| other == line).map(|index| given.swap_remove(index)).is_none()
@@ -224,8 +221,7 @@ fn count_new_lines(starter: &str, solution: &str) -> usize {
 
 impl CourseSession {
     /// The load of each part, in the order of the page.
-    #[must_use]
-    pub fn loads(&self, language: Language) -> Vec<(SessionPart, Load)> {
+    fn loads(&self, language: Language) -> Vec<(SessionPart, Load)> {
         let parts = self.parts(language).into_iter();
         let mut loads: Vec<_> =
             parts.map(|(part, text)| (part, Load::of(&text, language))).collect();
@@ -244,13 +240,14 @@ pub(crate) fn table(language: Language) -> String {
         row([vec![first.to_owned()], parts.to_vec(), vec![total]].concat())
     };
     let minutes = |seconds: usize| ((seconds + 30) / 60).to_string();
-    let [session, planned] =
-        [["Session", "Séance"], ["usual plan", "plan habituel"]].map(|it| language.choose(it));
+    let [session, planned] = [["Session", "Séance"], ["usual plan", "plan habituel"]]
+        .map(|label| language.choose(label));
     let mut table =
-        line(session, SessionPart::ALL.map(|it| it.title(language).into()), "Total".into());
+        line(session, SessionPart::ALL.map(|part| part.title(language).into()), "Total".into());
     table += &row(vec!["--:".to_owned(); 9]);
     let total: usize = SessionPart::ALL.iter().map(|part| part.minutes).sum();
-    table += &line(planned, SessionPart::ALL.map(|it| it.minutes.to_string()), total.to_string());
+    table +=
+        &line(planned, SessionPart::ALL.map(|part| part.minutes.to_string()), total.to_string());
     for session in sessions() {
         let loads = session.loads(language);
         let seconds = SessionPart::ALL.map(|part| {
@@ -270,7 +267,7 @@ fn rates(language: Language) -> String {
         (["a figure or a diagram", "une figure ou un schéma"], FIGURE_S),
         (["a figure to experiment with", "une figure à manipuler"], WIDGET_S),
         (["a cluster to break", "un cluster à mettre en défaut"], BREAK_S),
-        (["a question, beside its words", "une question, en plus de ses mots"], QUESTION_S),
+        (["thinking about a question", "réfléchir à une question"], QUESTION_S),
         (["a command", "une commande"], COMMAND_S),
         (["building an image", "construire une image"], IMAGE_BUILD_S),
         (
@@ -305,7 +302,7 @@ mod tests {
             "[word](a.md) ".repeat(260)
         );
         let load = Load::of(&text, Language::English);
-        assert_eq!((load.words, load.figures, load.seconds()), (260, 1, 120 + 180 + 30 + 10));
+        assert_eq!((load.words, load.seconds()), (260, 120 + 180 + 30 + 10));
     }
 
     #[test]

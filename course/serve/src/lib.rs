@@ -160,7 +160,7 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
     let result = tokio::select! {
         biased;
         () = pin!(stop) => Ok(()),
-        result = process::run(&config, &router, (lines, disk_requests), ready) => result,
+        result = process::run(&config, &router, lines, disk_requests, ready) => result,
         result = open_ports => result,
     };
 
@@ -185,14 +185,22 @@ fn link_to(peer: &Peer) -> ((String, Link), (Peer, LineReceiver)) {
 
 fn http_server(config: &Config, router: &Arc<Router>, memory: Arc<MemoryPool>) -> StandaloneServer {
     let router = Arc::clone(router);
-    let timeouts = [config.limits.request_timeout, config.limits.client_timeout];
+    let request_timeout = config.limits.request_timeout;
+    let client_timeout = config.limits.client_timeout;
     let page = config.page.clone();
     let handler: Handler = Box::new(move |head, body, client| {
         if let Some(response) = page.respond(&head, router.language) {
             return Box::pin(std::future::ready(Ok(response)));
         }
-        let limits = (timeouts, Arc::clone(&memory));
-        Box::pin(http::respond(Arc::clone(&router), (head, body, client), limits))
+        Box::pin(http::respond(
+            Arc::clone(&router),
+            head,
+            body,
+            client,
+            request_timeout,
+            client_timeout,
+            Arc::clone(&memory),
+        ))
     });
     StandaloneServer::new(config.limits.clone(), config.origins.clone(), handler)
 }
@@ -204,13 +212,13 @@ fn check_names(own: &str, peers: &[Peer], language: Language) -> Result<(), Stri
             name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         let problem = if !is_plain || name.len() > NAME_BYTES_MAX {
             [
-                "a name has up to 64 letters, digits, dots, hyphens and underscores",
-                "un nom compte au plus 64 lettres, chiffres, points, tirets et tirets bas",
+                "a name must consist of at most 64 letters, digits, dots, hyphens and underscores",
+                "un nom doit compter au plus 64 lettres, chiffres, points, tirets et tirets bas",
             ]
         } else if !name.starts_with(|first: char| first.is_ascii_alphanumeric()) {
             [
-                "a name begins with a letter or a digit",
-                "un nom commence par une lettre ou un chiffre",
+                "a name must begin with a letter or a digit",
+                "un nom doit commencer par une lettre ou un chiffre",
             ]
         } else if name.starts_with('c') {
             [

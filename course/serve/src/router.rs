@@ -385,10 +385,10 @@ impl Router {
         let reason = if SERVICES.contains(&message.dest.as_str()) {
             translate!(
                 self.language,
-                "{dest} exists only in `archipel lab test`; a served program has its peers \
+                "{dest} exists only in `archipel lab test`; a deployed program can use only its peers \
                  and `disk`",
-                "{dest} n'existe que dans `archipel lab test` ; un programme déployé a ses \
-                 pairs et `disk`"
+                "{dest} n'existe que dans `archipel lab test` ; un programme déployé ne dispose que de ses pairs et de \
+                 `disk`"
             )
         } else {
             translate!(
@@ -548,7 +548,13 @@ mod tests {
         let (router, mut program, _) = router();
         let client = router.connect(true);
         let send = || client.send(json!({ "text": "x".repeat(1 << 20) }), RequestOrigin::default());
-        assert_eq!((0..20).filter(|_| send()).count(), 16);
+        let mut accepted = 0;
+        for _ in 0..20 {
+            if send() {
+                accepted += 1;
+            }
+        }
+        assert_eq!(accepted, 16);
         program.clear();
         assert!(send());
     }
