@@ -137,6 +137,13 @@ impl ScenarioReport {
         format!("was {state} for {}", seconds(self.duration_of(fault)))
     }
 
+    fn list_faults(&self, faults: &[LeaderFault]) -> String {
+        let describe = |fault: &LeaderFault| {
+            format!("{} {}", node_name(fault.node), self.describe_fault(fault))
+        };
+        faults.iter().map(describe).collect::<Vec<_>>().join(", then ")
+    }
+
     fn describe_nodes(&self) -> String {
         let describe = |node| {
             let NodeOutcomes { done, not_done, unknown, redirected } = self.outcomes_at(node);
@@ -153,11 +160,11 @@ impl ScenarioReport {
     }
 
     fn describe_leader_faults(&self) -> Option<String> {
-        let last = self.leader_faults.last()?;
+        let (last, earlier) = self.leader_faults.split_last()?;
         let name = node_name(last.node);
         let fault = self.describe_fault(last);
         let led = if last.is_guess { "seemed to lead" } else { "led" };
-        Some(match last.effect {
+        let mut summary = match last.effect {
             Effect::Bypassed => {
                 format!("the links of {name} were cut, but its traffic bypassed the partition")
             }
@@ -171,17 +178,10 @@ impl ScenarioReport {
                 format!("{name} {led}, and {fault}; {successor} after {}", seconds(after))
             }
             Effect::Unaffected => {
-                let nodes: Vec<usize> = self.leader_faults.iter().map(|fault| fault.node).collect();
-                let state = if last.kind == FaultKind::Partition { "cut off" } else { "down" };
-                let were = if nodes.len() == 1 {
-                    format!("was {state}")
-                } else {
-                    format!("were {state} in turn")
-                };
-                format!(
-                    "{} {were}; the other nodes served without interruption, so no leader was found",
-                    names(&nodes)
-                )
+                let all = self.list_faults(&self.leader_faults);
+                return Some(format!(
+                    "{all}; the other nodes kept serving, so no leader was found"
+                ));
             }
             Effect::NoTakeover if self.expects_failover => {
                 format!("{name} {led}, and {fault}; no node took over")
@@ -190,7 +190,11 @@ impl ScenarioReport {
                 format!("{name} {led}, and {fault}; the file expects no failover")
             }
             Effect::Interrupted => format!("{name} {fault}; no node had taken over yet"),
-        })
+        };
+        if !earlier.is_empty() {
+            summary += &format!("; earlier, {}", self.list_faults(earlier));
+        }
+        Some(summary)
     }
 
     fn describe_restart(&self) -> Option<String> {
@@ -251,5 +255,37 @@ impl ScenarioReport {
             }
             (_, None) => format!("faults: {faults}; no takeover"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use super::{Duration, Effect, FaultKind, LeaderFault, Scenario, ScenarioReport};
+
+    #[test]
+    fn the_summary_names_every_targeted_node_with_the_duration_of_its_fault() {
+        let kill = |node, began_s, ended_s| LeaderFault {
+            kind: FaultKind::Kill,
+            node,
+            is_guess: false,
+            began: Duration::from_secs(began_s),
+            ended: Some(Duration::from_secs(ended_s)),
+            effect: Effect::Unaffected,
+        };
+        let mut report = ScenarioReport::not_run(Scenario::Failover, "", 2, PathBuf::new());
+        report.leader_faults = vec![kill(0, 1, 2), kill(1, 3, 9)];
+        assert_eq!(
+            report.describe_leader_faults().unwrap(),
+            "n1 was down for 1.0 s, then n2 was down for 6.0 s; the other nodes kept serving, so no leader was found"
+        );
+
+        report.leader_faults[1].effect =
+            Effect::Takeover { successor: Some(0), after: Duration::from_secs(5) };
+        assert_eq!(
+            report.describe_leader_faults().unwrap(),
+            "n2 led, and was down for 6.0 s; n1 took over after 5.0 s; earlier, n1 was down for 1.0 s"
+        );
     }
 }

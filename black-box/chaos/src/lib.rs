@@ -77,7 +77,7 @@ pub struct Options<'a> {
 pub trait Observer {
     /// Called when a scenario begins a new step.
     fn on_step(&mut self, scenario: Scenario, step: &str);
-    /// Called after a scenario has ended and its processes have exited.
+    /// Called after a scenario has ended and its processes have exited, and for each scenario that is skipped.
     fn on_report(&mut self, report: ScenarioReport);
 }
 
@@ -97,21 +97,34 @@ pub fn run(
     let mut schedule = Schedule { planned_end, deadline, pace: Pace::default() };
     let mut config = config.clone();
     let mut have_all_passed = true;
+    let mut reason_to_stop = None;
     if options.scenarios.contains(&Scenario::PowerCut) && !config.cuts_power() {
         config.faults.push(FaultKind::PowerCut);
     }
 
     for &scenario in options.scenarios {
-        if scenario == Scenario::Random && !have_all_passed {
+        let folder = options.folder.join(scenario.name());
+        let reason_to_skip = if scenario == Scenario::Random && !have_all_passed {
+            reason_to_stop.or(Some("an earlier scenario did not pass"))
+        } else {
+            reason_to_stop
+        };
+        if let Some(reason) = reason_to_skip {
+            observer.on_report(ScenarioReport::not_run(
+                scenario,
+                reason,
+                config.node_count(),
+                folder,
+            ));
             continue;
         }
+
         schedule.planned_end = planned_end;
         // Both of these scenarios run until their time is up, so the remaining time is split between them.
         if scenario == Scenario::PowerCut && options.scenarios.contains(&Scenario::Random) {
             schedule.planned_end -= planned_end.saturating_duration_since(Instant::now()) / 2;
         }
 
-        let folder = options.folder.join(scenario.name());
         let mut on_step = |step: &str| observer.on_step(scenario, step);
         let mut attempts =
             Attempts { scenario, rng: &mut rng, schedule: &mut schedule, on_step: &mut on_step };
@@ -123,8 +136,10 @@ pub fn run(
         observer.on_report(report);
         let is_time_up = deadline.is_some_and(|deadline| Instant::now() >= deadline);
         // Further scenarios are pointless if time has run out, or if the cluster fails even without faults.
-        if is_undecided && (scenario == Scenario::NoFault || is_time_up) {
-            break;
+        if is_undecided && is_time_up {
+            reason_to_stop = Some("time ran out");
+        } else if is_undecided && scenario == Scenario::NoFault {
+            reason_to_stop = Some("the test was undecided even without faults");
         }
     }
     Ok(())

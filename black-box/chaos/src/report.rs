@@ -8,7 +8,7 @@ use node_tester::{
     translate,
 };
 
-use crate::{BrokenRule, LeaderFault, Loss, Operation, Outcome, Scenario, sentences};
+use crate::{BrokenRule, LeaderFault, Loss, Operation, Outcome, Scenario, node_name, sentences};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,7 +99,7 @@ pub enum ScenarioVerdict {
     Violated(Violation),
     /// Too few requests succeeded to decide, or a fault had no effect. The string gives the reason.
     Undecided(String),
-    /// The scenario's faults cannot be injected. The string gives the reason.
+    /// The scenario's faults cannot be injected, or the run ended before its turn. The string gives the reason.
     Skipped(String),
 }
 
@@ -152,6 +152,29 @@ const FAULTS_MAX: usize = 6;
 const RECENT: Duration = Duration::from_secs(2);
 
 impl ScenarioReport {
+    /// The report of a requested scenario that was never started.
+    pub(crate) fn not_run(
+        scenario: Scenario,
+        reason: &str,
+        node_count: usize,
+        folder: PathBuf,
+    ) -> Self {
+        Self {
+            scenario,
+            verdict: ScenarioVerdict::Skipped(reason.to_owned()),
+            time: Duration::ZERO,
+            nodes: (0..node_count).map(node_name).collect(),
+            operations: Vec::new(),
+            faults: Vec::new(),
+            leader_faults: Vec::new(),
+            expects_failover: false,
+            has_missed_connections: false,
+            notes: Vec::new(),
+            history: None,
+            folder,
+        }
+    }
+
     /// Counts the requests that succeeded, that definitely failed, and whose outcome is unknown.
     #[must_use]
     pub fn outcomes(&self) -> [usize; 3] {

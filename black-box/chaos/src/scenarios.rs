@@ -146,6 +146,7 @@ fn fail_over(trial: &mut Trial<'_>) -> Step {
 
 fn cut_off_leader(trial: &mut Trial<'_>) -> Step {
     hit_leader(trial, |trial, nodes| trial.cut_off(nodes), 600)?;
+    trial.prolong_partition_if_leaderless()?;
     trial.wait_for_stopped_message()
 }
 

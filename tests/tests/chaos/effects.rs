@@ -55,8 +55,9 @@ fn without_a_takeover_the_last_line_says_so_unless_the_file_expects_none() {
 
 #[test]
 fn a_time_that_ends_the_wait_for_a_takeover_is_no_pass() {
-    let result = Setup::new(CLUSTER).run(&["--scenario", "leader-cut-off", "--time", "8s"]);
-    assert_says(&result, 4, "The time was up");
+    let result = Setup::new(CLUSTER).run(&["--scenario", "leader-cut-off,restart-all", "--time", "8s"]);
+    assert_says(&result, 4, "Time ran out");
+    assert_says(&result, 4, "restart-all     skipped, time ran out");
 }
 
 #[test]
@@ -66,7 +67,7 @@ fn copies_that_avoid_the_proxies_make_a_cut_undecided() {
         sidecars = 'python3 toy_cluster.py {name} {spare_port} {n1.spare_address}'\nports = ['spare']
         intercept = false";
     let result = cluster(keys).run(&CUT);
-    assert_says(&result, 4, "The cut has not isolated n");
+    assert_says(&result, 4, "The partition did not isolate n");
     assert_says(&result, 4, "These requests were on different sides of it");
 }
 
@@ -92,7 +93,7 @@ fn random_passes_only_after_each_kind_of_fault() {
     // A long `recovery` lets the run exceed its time.
     let result = cluster(keys).run(&briefly);
     assert_says(&result, 0, "1 pause, 1 partition, 1 delay, 1 lose-response");
-    assert_says(&Setup::new(&format!("{keys}\n{CLUSTER}")).run(&briefly), 4, "The time was up");
+    assert_says(&Setup::new(&format!("{keys}\n{CLUSTER}")).run(&briefly), 4, "Time ran out");
 }
 
 #[test]
@@ -103,7 +104,7 @@ fn a_cut_that_stops_nothing_is_undecided() {
         failover = '1s'
         peer = '127.0.0.1:{client_port}'
         node.n2.prepare = "curl --noproxy '*' http://{n1.address}/role""#;
-    assert_says(&cluster(keys).run(&CUT), 4, "The fault `partition` has affected no message");
+    assert_says(&cluster(keys).run(&CUT), 4, "The fault `partition` did not affect any message");
 }
 
 #[test]

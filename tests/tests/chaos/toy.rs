@@ -28,13 +28,14 @@ fn payments() -> Setup {
 fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
     let setup = toy("PUT /", "PUT /moved/");
     let result =
-        setup.run(&["--scenario", "no-fault,leader-cut-off,restart-all", "--junit", "report.xml"]);
+        setup.run(&["--scenario", "no-fault,leader-cut-off,restart-all,random", "--junit", "report.xml"]);
     assert_eq!(result.code, Some(1), "{result:?}");
     let mut rest = result.stdout.as_str();
     for text in [
         "✓ no-fault",
         "skipped, it needs more nodes",
         "✗ restart-all",
+        "skipped, an earlier scenario did not pass",
         ": acknowledged  [200 stored",
         "n1 is killed",
         "n1 is started again",

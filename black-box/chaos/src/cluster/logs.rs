@@ -113,7 +113,8 @@ impl Log {
     }
 }
 
-/// Returns the last `count` lines that the named process printed up to the time `until`. The lines are not escaped.
+/// Returns the last `count` lines that the named process printed up to the time `until`. Colour sequences are
+/// removed, but the lines are not escaped.
 #[must_use]
 pub fn log_excerpt(folder: &Path, name: &str, until: Duration, count: usize) -> Vec<String> {
     let files =
@@ -130,5 +131,32 @@ pub fn log_excerpt(folder: &Path, name: &str, until: Duration, count: usize) -> 
             last.pop_front();
         }
     }
-    last.into()
+    last.iter().map(|line| strip_colours(line)).collect()
+}
+
+/// Removes the ANSI sequences that set colours and text styles, such as `ESC [ 1;31 m`.
+fn strip_colours(line: &str) -> String {
+    const INTRODUCER: &str = "\x1b[";
+    let is_parameter = |character| matches!(character, '0'..='9' | ';' | ':');
+    let mut parts = line.split(INTRODUCER);
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        if let Some(text) = part.trim_start_matches(is_parameter).strip_prefix('m') {
+            plain += text;
+        } else {
+            plain.extend([INTRODUCER, part]);
+        }
+    }
+    plain
+}
+
+#[cfg(test)]
+mod tests {
+    use super::strip_colours;
+
+    #[test]
+    fn colour_sequences_are_removed_and_all_other_text_stays() {
+        assert_eq!(strip_colours("at \x1b[1;32mINFO\x1b[0m 5m\x1b[m"), "at INFO 5m");
+        assert_eq!(strip_colours("\x1b[2Jmore\x1b[3"), "\x1b[2Jmore\x1b[3");
+    }
 }

@@ -30,7 +30,7 @@ use process_runner::Process;
 
 pub(crate) use self::takeover::Pace;
 use crate::{
-    Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport,
+    BrokenRule, Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport,
     ScenarioVerdict, Violation, clients,
     cluster::Cluster,
     config::{Proxy, node_name},
@@ -492,10 +492,13 @@ impl<'a> Trial<'a> {
             && self.was_responsive_since(progress_at + limit / 2);
         let mut checked = self.check(is_overdue);
         if is_overdue && let Err(Stop::Violated(violation)) = &mut checked {
-            violation.summary += &format!(
-                " The test waited {} s; if your server needs longer, raise `recovery`.",
-                limit.as_secs()
-            );
+            // Under eventual consistency the advice depends on the final reads, so the workload gives it.
+            let advice = if violation.rule == BrokenRule::Model(Consistency::Eventual) {
+                ""
+            } else {
+                "; if your server needs longer, raise `recovery`"
+            };
+            violation.summary += &format!(" The test waited {} s{advice}.", limit.as_secs());
         }
         checked?;
 

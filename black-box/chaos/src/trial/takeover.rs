@@ -9,11 +9,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{Step, Trial};
+use super::{RESERVE, Step, Trial};
 use crate::{Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, config::Topic};
 
 /// How long a fault lasts if no takeover is expected.
 const SHORT_FAULT: Duration = Duration::from_secs(2);
+/// How much longer the last partition lasts if the cluster seems to be leaderless.
+const LEADERLESS_PARTITION: Duration = Duration::from_secs(5);
 /// A cluster whose takeovers last longer than this counts as slow, because it cannot be tested within a minute.
 const QUICK_TAKEOVER_MAX: Duration = Duration::from_secs(5);
 /// The shortest plausible election. If writes resume sooner after a fault, or within three times their usual latency,
@@ -262,6 +264,23 @@ impl Trial<'_> {
         }
         self.begin_period();
         Ok(effect != Effect::Unaffected)
+    }
+
+    /// Prolongs the current partition if no node's isolation has affected the other nodes. Without a takeover to wait
+    /// for, the partition would end before the nodes' own timeouts expire.
+    pub(crate) fn prolong_partition_if_leaderless(&mut self) -> Step {
+        let is_leaderless =
+            self.leader_faults.iter().all(|fault| fault.effect == Effect::Unaffected);
+        if !is_leaderless || self.config.is_trusted || self.is_cut_bypassed() {
+            return Ok(());
+        }
+
+        // Leave enough time for the repair and the review.
+        let now = Instant::now();
+        let time_left = self.deadline.saturating_duration_since(now);
+        let spare_time =
+            time_left.saturating_sub(RESERVE + self.config.recovery + self.config.lease);
+        self.wait_until(now + LEADERLESS_PARTITION.min(spare_time), Self::is_history_full).map(drop)
     }
 
     /// Keeps the fault active and probes the other nodes, until the fault's effect is known or the wait times out.

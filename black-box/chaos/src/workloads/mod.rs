@@ -212,34 +212,86 @@ mod tests {
 
     use serde_json::json;
 
-    use super::{Circumstances, Config, Duration, Operation, Outcome, Rng, Stop, Value, create};
+    use super::{
+        Circumstances, Config, Duration, Operation, Outcome, Rng, Stop, Value, Workload, create,
+    };
+
+    fn create_with(nodes: usize, keys: &str) -> Box<dyn Workload> {
+        let text = format!(
+            "command = 'a {{port}}'\nnodes = {nodes}\n{keys}\n[client]\nprotocol = 'adapter'\ncommand = 'b'"
+        );
+        create(&Config::parse(&text, Path::new(".")).unwrap(), String::new())
+    }
+
+    fn completed(index: usize, node: usize, request: Value, result: Value) -> Operation {
+        let began = Duration::from_secs(index as u64);
+        Operation {
+            client: 1,
+            node,
+            asked: node,
+            is_answered: true,
+            request,
+            outcome: Outcome::Done(result),
+            response: String::new(),
+            doubt: None,
+            began,
+            ended: Some(began),
+            start_position: 2 * index,
+            end_position: Some(2 * index + 1),
+        }
+    }
+
+    /// Checks an eventually consistent history: a write of "a", and reads that return `values`. The reads alternate
+    /// between two nodes.
+    fn check_eventual(values: &[Option<&str>], is_last_review: bool) -> Result<(), Stop> {
+        let write = json!({ "type": "write", "key": "1", "value": "a" });
+        let mut operations = vec![completed(0, 0, write, json!({}))];
+        for (index, value) in values.iter().enumerate() {
+            let read = json!({ "type": "read", "key": "1" });
+            operations.push(completed(index + 1, index % 2, read, json!({ "value": value })));
+        }
+
+        let mut workload = create_with(2, "model = 'eventual'");
+        workload.begin_review(1, is_last_review);
+        for (index, operation) in operations.iter().enumerate() {
+            workload.observe(index, operation, &mut Rng::new(1));
+        }
+        workload.check(
+            &operations,
+            Circumstances { is_overdue: is_last_review, first_fault: Duration::MAX },
+        )
+    }
+
+    #[test]
+    fn under_eventual_consistency_writes_may_stay_invisible_until_the_last_review() {
+        check_eventual(&[None, None], false).unwrap();
+        assert!(matches!(check_eventual(&[None, None], true), Err(Stop::Undecided(_))));
+    }
+
+    #[test]
+    fn diverged_replicas_are_told_apart_from_a_write_that_is_missing_everywhere() {
+        let violation = |values: &[Option<&str>]| match check_eventual(values, true) {
+            Err(Stop::Violated(violation)) => violation,
+            other => panic!("{other:?}"),
+        };
+        let diverged = violation(&[Some("a"), None]);
+        assert!(diverged.summary.contains("replicas still differ"), "{diverged:?}");
+        assert!(diverged.evidence.ends_with(&[1, 2]), "{diverged:?}");
+
+        let lost = violation(&[Some("a"), None, None]);
+        assert!(lost.summary.contains("missing on every node"), "{lost:?}");
+        assert!(!lost.summary.contains("`recovery`"), "{lost:?}");
+    }
 
     /// Checks a sequence of successful requests. Returns the broken rule, if any, before and after the review times
     /// out.
     fn broken_rules(workload: &str, steps: &[(Value, Value)]) -> [Option<&'static str>; 2] {
-        let text = format!(
-            "command = 'a {{port}}'\nnodes = 1\n{workload}\n[client]\nprotocol = 'adapter'\ncommand = 'b'"
-        );
         let mut rng = Rng::new(1);
-        let mut workload = create(&Config::parse(&text, Path::new(".")).unwrap(), String::new());
+        let mut workload = create_with(1, workload);
         (0..20).for_each(|_| drop(workload.requests(0, &mut rng)));
         let mut operations = Vec::new();
         for (index, (request, result)) in steps.iter().cloned().enumerate() {
-            let began = Duration::from_secs(index as u64);
-            operations.push(Operation {
-                client: 1,
-                node: 0,
-                asked: 0,
-                is_answered: true,
-                request,
-                outcome: Outcome::Done(result),
-                response: String::new(),
-                doubt: None,
-                began,
-                ended: Some(began),
-                start_position: 2 * index,
-                end_position: Some(2 * index + 1),
-            });
+            operations.push(completed(index, 0, request, result));
             if index == 2 {
                 workload.begin_review(index, true);
             }

@@ -37,6 +37,20 @@ struct Key {
     reviewed: BTreeMap<usize, ReviewRead>,
 }
 
+impl Key {
+    /// Tells diverged replicas apart from a write that no replica returns. Returns `None` if neither is the case.
+    fn explain_final_reads(&self) -> Option<&'static str> {
+        let values: BTreeSet<_> = self.reviewed.values().map(|read| &read.value).collect();
+        if values.len() > 1 {
+            Some("The replicas still differ. If they need longer to converge, raise `recovery`.")
+        } else if self.is_acknowledged && values.contains(&None) {
+            Some("An acknowledged write is missing on every node that served a final read.")
+        } else {
+            None
+        }
+    }
+}
+
 struct ReviewRead {
     /// The index of the operation.
     index: usize,
@@ -63,6 +77,7 @@ pub(super) struct Registers {
     last_value: u64,
     review_first: usize,
     review_rounds: usize,
+    has_last_review_begun: bool,
     /// The keys that the review still has to read.
     unreviewed: BTreeSet<usize>,
 }
@@ -80,6 +95,7 @@ impl Registers {
             last_value: 1000,
             review_first: usize::MAX,
             review_rounds: 0,
+            has_last_review_begun: false,
             unreviewed: BTreeSet::new(),
         }
     }
@@ -295,6 +311,7 @@ impl Workload for Registers {
     fn begin_review(&mut self, first: usize, is_last: bool) {
         self.review_first = first;
         self.review_rounds = 0;
+        self.has_last_review_begun = is_last;
         let is_due = |(_, key): &(usize, &Key)| {
             is_last || (key.is_changed && self.model != Consistency::Eventual)
         };
@@ -332,13 +349,28 @@ impl Workload for Registers {
     ) -> Step {
         let values: BTreeSet<&str> = operations.iter().filter_map(Operation::stored).collect();
         let has_read_back = operations.iter().filter_map(found).any(|value| values.contains(value));
+        // Under eventual consistency, writes may stay invisible until the last review, which waits for them.
+        if !has_read_back && self.model == Consistency::Eventual && !self.has_last_review_begun {
+            return Ok(());
+        }
         require_read_back(has_read_back, operations, "read", "value")?;
         self.check_missing(operations, &values)?;
 
         let judged = self.judged(operations, is_overdue);
         if self.model != Consistency::Linearizable {
-            let Some(evidence) = self.find_evidence(operations, &judged)? else { return Ok(()) };
-            let summary = format!("These requests alone violate the model {}.", self.model.name());
+            let Some(mut evidence) = self.find_evidence(operations, &judged)? else {
+                return Ok(());
+            };
+            let mut summary =
+                format!("These requests alone violate the model {}.", self.model.name());
+            if self.model == Consistency::Eventual
+                && let Some(&last) = evidence.last()
+                && let Some(number) = self.number_of(operations[last].text("key"))
+                && let Some(explanation) = self.keys[number].explain_final_reads()
+            {
+                summary = format!("{summary} {explanation}");
+                evidence.extend(self.keys[number].reviewed.values().map(|read| read.index));
+            }
             return violation(BrokenRule::Model(self.model), summary, evidence);
         }
 
