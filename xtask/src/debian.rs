@@ -51,7 +51,7 @@ pub(crate) fn source(folder: &Path, package: &str) -> Result<PathBuf, String> {
     let codename = release.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME="));
     let codename = codename.ok_or("only Debian has sources of its packages")?;
     let action = ["source", "--download-only", package];
-    download(folder, ("deb-src", codename), &action, ".orig.tar")
+    download(folder, "deb-src", codename, &action, ".orig.tar")
 }
 
 /// Like [`source`], from Debian 12.
@@ -61,7 +61,8 @@ pub(crate) fn source(folder: &Path, package: &str) -> Result<PathBuf, String> {
 pub(crate) fn source_from_bookworm(folder: &Path, package: &str) -> Result<PathBuf, String> {
     let archive = download(
         folder,
-        ("deb-src", "bookworm"),
+        "deb-src",
+        "bookworm",
         &["source", "--download-only", package],
         ".orig.tar",
     )?;
@@ -79,7 +80,7 @@ pub(crate) fn source_from_bookworm(folder: &Path, package: &str) -> Result<PathB
 /// If it cannot be downloaded.
 pub(crate) fn download_from_bookworm(folder: &Path, package: &str) -> Result<PathBuf, String> {
     let name = package.split('=').next().unwrap_or(package);
-    download(folder, ("deb", "bookworm"), &["download", package], &format!("{name}_"))
+    download(folder, "deb", "bookworm", &["download", package], &format!("{name}_"))
 }
 
 /// Unpacks the newest version of a package, that of Debian's unstable suite, into `folder`. Nothing is installed.
@@ -87,7 +88,7 @@ pub(crate) fn download_from_bookworm(folder: &Path, package: &str) -> Result<Pat
 /// # Errors
 /// If it cannot be downloaded.
 pub(crate) fn unpack_newest(folder: &Path, package: &str) -> Result<(), String> {
-    let file = download(folder, ("deb", "sid"), &["download", package], ".deb")?;
+    let file = download(folder, "deb", "sid", &["download", package], ".deb")?;
     succeed(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder))
 }
 
@@ -98,14 +99,15 @@ pub(crate) fn unpack_newest(folder: &Path, package: &str) -> Result<(), String> 
 pub(crate) fn unpack_from_trixie(folder: &Path, package: &str) -> Result<(), String> {
     // Without the suite, apt would choose a newer version that is installed.
     let action = ["download", &format!("{package}/trixie")];
-    let file = download(folder, ("deb", "trixie"), &action, &format!("{package}_"))?;
+    let file = download(folder, "deb", "trixie", &action, &format!("{package}_"))?;
     succeed(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder))
 }
 
 /// Runs `apt-get` in `folder` with only one source, and returns the file whose name contains `name_part`.
 fn download(
     folder: &Path,
-    (kind, suite): (&str, &str),
+    kind: &str,
+    suite: &str,
     action: &[&str],
     name_part: &str,
 ) -> Result<PathBuf, String> {

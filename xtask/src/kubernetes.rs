@@ -27,7 +27,9 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// The errors in the first invalid file.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let program = python::folder(root, "kubernetes/bin/kubernetes-validate");
-    for (file, version) in FILES.into_iter().flat_map(|file| VERSIONS.map(|it| (file, it))) {
+    for (file, version) in
+        FILES.into_iter().flat_map(|file| VERSIONS.map(|version| (file, version)))
+    {
         let mut validate = Command::new(&program);
         validate.args(["--strict", "--kubernetes-version", version, file]);
         let status = validate.current_dir(root).status();

@@ -25,7 +25,11 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 
 /// A command that has the subcommand `nextest`: the machine's own Cargo, or else the program from [`PACKAGE`].
 fn cargo(root: &Path) -> Result<Command, String> {
-    if crate::cargo().args(["nextest", "--version"]).output().is_ok_and(|it| it.status.success()) {
+    if crate::cargo()
+        .args(["nextest", "--version"])
+        .output()
+        .is_ok_and(|output| output.status.success())
+    {
         return Ok(crate::cargo());
     }
     conda::install(root, "nextest", &[PACKAGE])?;

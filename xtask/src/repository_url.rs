@@ -60,7 +60,10 @@ fn links(url: &str) -> Result<String, String> {
         return Ok(NO_DOWNLOADS.to_owned());
     }
     let is_name = |name: &str| {
-        !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "-_.".contains(it))
+        !name.is_empty()
+            && name
+                .chars()
+                .all(|character| character.is_ascii_alphanumeric() || "-_.".contains(character))
     };
     let (owner, name) = url
         .strip_prefix("https://github.com/")

@@ -169,7 +169,7 @@ impl Task {
 /// The plan of a task with these arguments, for another task that includes it.
 pub(crate) fn parse<T: clap::Args>(args: &[&str]) -> Result<T, String> {
     let command = T::augment_args(clap::Command::new("xtask").no_binary_name(true));
-    let plan = command.try_get_matches_from(args).and_then(|it| T::from_arg_matches(&it));
+    let plan = command.try_get_matches_from(args).and_then(|matches| T::from_arg_matches(&matches));
     plan.map_err(|error| error.to_string())
 }
 
@@ -187,7 +187,9 @@ mod tests {
     fn the_examples_in_the_help_are_accepted() {
         let all = Task::command();
         all.clone().debug_assert();
-        for help in all.get_subcommands().chain([&all]).filter_map(|it| it.get_after_help()) {
+        for help in
+            all.get_subcommands().chain([&all]).filter_map(|command| command.get_after_help())
+        {
             for example in help.to_string().lines().skip(1) {
                 if let Err(error) = Task::try_parse_from(example.split_whitespace().skip(1)) {
                     assert!(!error.use_stderr(), "{example}: {error}");

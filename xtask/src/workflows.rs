@@ -39,7 +39,7 @@ mod tests {
     fn after(prefix: &str) -> Vec<String> {
         let root = workspace_root();
         let workflows = folder_listing::read_dir(root.join(".github/workflows")).unwrap();
-        let others = [".github/actions/prepare/action.yml", ".ci/run"].map(|it| root.join(it));
+        let others = [".github/actions/prepare/action.yml", ".ci/run"].map(|path| root.join(path));
         let paths = workflows.map(|entry| entry.unwrap().path()).chain(others);
         let text: String = paths.map(|path| fs::read_to_string(path).unwrap()).collect();
         let found: Vec<String> =
@@ -53,7 +53,7 @@ mod tests {
         for action in after("uses: ").iter().filter(|action| !action.starts_with("./")) {
             let revision = action.split(['@', ' ']).nth(1).unwrap();
             assert!(
-                revision.len() == 40 && revision.bytes().all(|it| it.is_ascii_hexdigit()),
+                revision.len() == 40 && revision.bytes().all(|byte| byte.is_ascii_hexdigit()),
                 "{action}"
             );
         }

@@ -275,7 +275,9 @@ impl Cluster {
             let mut client = self.client(index);
             wait_until("all nodes have the pair", || {
                 let response = client.get(&format!("/kv/{key}?consistency=stale"));
-                response.is_ok_and(|it| it.status == 200 && it.json()["value"] == value)
+                response.is_ok_and(|response| {
+                    response.status == 200 && response.json()["value"] == value
+                })
             });
         }
     }

@@ -70,8 +70,11 @@ fn is_history_event(after_mark: &str) -> bool {
 }
 
 fn has_modifier(after_dollar: &str) -> bool {
-    let rest = after_dollar.trim_start_matches(|it: char| it.is_ascii_alphanumeric() || it == '_');
-    let has_letter = rest.strip_prefix(':').is_some_and(|it| it.starts_with(char::is_alphabetic));
+    let rest = after_dollar.trim_start_matches(|character: char| {
+        character.is_ascii_alphanumeric() || character == '_'
+    });
+    let has_letter =
+        rest.strip_prefix(':').is_some_and(|modifier| modifier.starts_with(char::is_alphabetic));
     rest.len() < after_dollar.len() && (has_letter || rest.starts_with('['))
 }
 
@@ -93,7 +96,10 @@ mod tests {
             ("echo \"Hello!\"", "earlier command"),
             ("docker run \"$image:latest\"", "variable"),
         ] {
-            assert!(paste_problem(command).is_some_and(|it| it.contains(problem)), "{command}");
+            assert!(
+                paste_problem(command).is_some_and(|message| message.contains(problem)),
+                "{command}"
+            );
         }
     }
 

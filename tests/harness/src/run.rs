@@ -9,7 +9,7 @@ use std::{
 
 use crate::{
     process::{Process, describe},
-    wait::{TIMEOUT, poll},
+    wait::{TIMEOUT, poll, poll_until},
 };
 
 /// The exit status and output of a command.
@@ -58,8 +58,8 @@ fn run_to_end(timeout: Duration, command: &mut Command, input: Option<Vec<u8>>) 
     let status = poll(timeout, || process.exit_status());
     drop(process);
     // A child that has left the process group may still have the pipes.
-    let has_ended = poll(TIMEOUT, || readers.iter().all(JoinHandle::is_finished).then_some(()));
-    assert!(has_ended.is_some(), "`{}` has left a process behind", describe(command));
+    let has_ended = poll_until(TIMEOUT, || readers.iter().all(JoinHandle::is_finished));
+    assert!(has_ended, "`{}` has left a process behind", describe(command));
     let [stdout, stderr] = readers.map(|reader| reader.join().expect("reading does not panic"));
     let Some(status) = status else {
         panic!("`{}` has not ended within {timeout:?}:\n{stdout}\n{stderr}", describe(command));

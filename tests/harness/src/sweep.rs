@@ -40,7 +40,9 @@ mod tests {
         for count in 1..12 {
             let items: Vec<u32> = (0..count).collect();
             let samples = ["a", "b", "c", "d", "e"].map(|name| select(5, name, items.clone()));
-            assert!(samples.iter().all(|it| (1..=items.len().div_ceil(5)).contains(&it.len())));
+            assert!(
+                samples.iter().all(|sample| (1..=items.len().div_ceil(5)).contains(&sample.len()))
+            );
             assert!(items.iter().all(|item| samples.concat().contains(item)));
             assert_eq!(select(1, "a", items.clone()), items);
         }

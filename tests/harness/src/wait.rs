@@ -25,8 +25,17 @@ pub fn wait_for<T>(what: &str, attempt: impl FnMut() -> Option<T>) -> T {
 /// # Panics
 /// After [`TIMEOUT`].
 #[track_caller]
-pub fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
-    wait_for(what, || condition().then_some(()));
+pub fn wait_until(what: &str, condition: impl FnMut() -> bool) {
+    wait_until_within(TIMEOUT, what, condition);
+}
+
+/// Like [`wait_until`], for something that takes long even on an idle machine.
+///
+/// # Panics
+/// After `timeout`.
+#[track_caller]
+pub fn wait_until_within(timeout: Duration, what: &str, condition: impl FnMut() -> bool) {
+    assert!(poll_until(timeout, condition), "waited {timeout:?} in vain: {what}");
 }
 
 /// Like [`wait_for`], for something that takes long even on an idle machine.
@@ -47,8 +56,13 @@ pub fn wait_for_within<T>(timeout: Duration, what: &str, attempt: impl FnMut() -
 /// As soon as `condition` does not hold.
 #[track_caller]
 pub fn holds_for(duration: Duration, what: &str, mut condition: impl FnMut() -> bool) {
-    let broken = poll(duration, || (!condition()).then_some(()));
-    assert!(broken.is_none(), "this did not hold for {duration:?}: {what}");
+    let is_broken = poll_until(duration, || !condition());
+    assert!(!is_broken, "this did not hold for {duration:?}: {what}");
+}
+
+/// Calls `condition` until it holds. Returns false if `timeout` passes first.
+pub(crate) fn poll_until(timeout: Duration, mut condition: impl FnMut() -> bool) -> bool {
+    poll(timeout, || if condition() { Some(()) } else { None }).is_some()
 }
 
 /// Calls `attempt` until it returns a value. The last attempt begins after `timeout` has passed.

@@ -42,8 +42,9 @@ pub(super) fn run_with_servers(text: &str, options: &[&str]) -> CommandResult {
     let setup = Setup::new(text);
     // PostgreSQL refuses to run as root, so it gets a user namespace in which it has another id.
     let mut command = harness::command(if getuid().is_root() { "unshare" } else { "env" });
-    command
-        .args(["--map-user=1000", "--map-group=1000"].into_iter().filter(|_| getuid().is_root()));
+    if getuid().is_root() {
+        command.args(["--map-user=1000", "--map-group=1000"]);
+    }
     command
         .arg(harness::program())
         .args(["chaos", "--json"])
@@ -175,7 +176,7 @@ fn serializable_reads_of_etcd_are_sequential() {
 fn soak_servers_with_asynchronous_copies_have_a_violation_in_nine_of_ten_runs() {
     for name in ["mongodb-w1", "redis-sentinel", "postgresql-replica", "redis-cluster"] {
         let codes = [(); 10].map(|()| run_with_servers(&example(name), &[]).code);
-        let count = |code| codes.iter().filter(|it| **it == Some(code)).count();
+        let count = |code| codes.iter().filter(|actual| **actual == Some(code)).count();
         assert!(count(1) >= 9 && (name != "redis-cluster" || count(0) == 0), "{name}: {codes:?}");
     }
 }
@@ -204,7 +205,7 @@ fn repeat(text: &str, count: usize) -> Vec<Vec<String>> {
     let run =
         || (0..count / 2).map(|_| findings(&Setup::new(text).run(&["--json"]))).collect::<Vec<_>>();
     thread::scope(|scope| {
-        [scope.spawn(run), scope.spawn(run)].map(|it| it.join().unwrap()).concat()
+        [scope.spawn(run), scope.spawn(run)].map(|thread| thread.join().unwrap()).concat()
     })
 }
 
@@ -217,7 +218,9 @@ fn soak_etcd_and_our_store_have_no_violation_in_twenty_runs() {
                 assert_passed_with_takeovers(&Setup::new(&example(name)).run(&["--json"]));
             });
         };
-        thread::scope(|scope| [scope.spawn(run), scope.spawn(run)].map(|it| it.join().unwrap()));
+        thread::scope(|scope| {
+            [scope.spawn(run), scope.spawn(run)].map(|thread| thread.join().unwrap())
+        });
     }
 }
 

@@ -131,8 +131,9 @@ fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
     assert_eq!(stranger.code, Some(7), "only its own laptop reaches the port for clients");
 
     let role = |laptop: &Host| laptop.ask("status", &Value::Null)["state"]["role"].take();
-    let leader =
-        wait_for("a node leads", || class.laptops.iter().position(|it| role(it) == "leader"));
+    let leader = wait_for("a node leads", || {
+        class.laptops.iter().position(|laptop| role(laptop) == "leader")
+    });
     let other = &class.laptops[(leader + 1) % 3];
     class.plug(leader, "down");
     other.wait_for("write", &write("green"), "/type", "write_ok");
@@ -251,7 +252,9 @@ fn two_pet_shops_and_a_bank_share_a_store_that_loses_each_node_in_turn() {
             }
             fault("kill");
         });
-        class.laptops[..bank].iter().for_each(|it| race_for(it, &format!("Without {node}")));
+        class.laptops[..bank]
+            .iter()
+            .for_each(|laptop| race_for(laptop, &format!("Without {node}")));
         fault("restart");
         let url = format!("192.0.2.4:300{}/keys", &node[4..]);
         wait_until("the node serves again", || {

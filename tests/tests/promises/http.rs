@@ -113,8 +113,10 @@ impl<'a> Document<'a> {
         let kind = schema["type"].as_str().unwrap_or("anything");
         list.add_line(name, format!("{verb} {position} as {kind}"));
         // The values of a field in a response are not promised: programs must accept unknown ones.
-        for word in items(&schema["enum"]).filter(|_| side == Side::Taken) {
-            list.add_line(name, format!("takes {position} {word}"));
+        if side == Side::Taken {
+            for word in items(&schema["enum"]) {
+                list.add_line(name, format!("takes {position} {word}"));
+            }
         }
         for field in items(&schema["required"]) {
             list.add_line(name, format!("{needs} {position}.{}", text(field)));

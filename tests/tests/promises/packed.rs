@@ -54,7 +54,7 @@ pub(crate) fn pack(folder: &Path) -> Vec<u8> {
         bytes.extend_from_slice(&(file.len() as u64).to_le_bytes());
         let blocks = file.chunks(BLOCK).enumerate();
         let remaining: Vec<_> =
-            blocks.filter(|(_, block)| block.iter().any(|it| *it != 0)).collect();
+            blocks.filter(|(_, block)| block.iter().any(|byte| *byte != 0)).collect();
         put_u32(&mut bytes, remaining.len());
         for (number, block) in remaining {
             put_u32(&mut bytes, number);

@@ -166,7 +166,7 @@ impl Server {
         // On a busy machine, a deadline may pass. Nothing was done then.
         let is_late = |outcome: &str| outcome.starts_with("503") || outcome == "exit 3";
         wait_for(&case, || {
-            Some(attempt()).filter(|it| !is_late(it) || case.contains("--cluster {free}"))
+            Some(attempt()).filter(|outcome| !is_late(outcome) || case.contains("--cluster {free}"))
         })
     }
 

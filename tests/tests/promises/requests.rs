@@ -13,11 +13,17 @@ use harness::{
 };
 use tokio::runtime::Builder;
 
-/// Another protocol: the difference between its port and the HTTP port, and its reply to an echo of the word that
-/// follows.
-pub(crate) type Protocol = (u16, &'static str);
-pub(crate) const REDIS: Protocol = (3_378, "ECHO");
-pub(crate) const IRC: Protocol = (3_666, "PING");
+/// A line-based protocol that a node serves besides HTTP.
+#[derive(Clone, Copy)]
+pub(crate) struct Protocol {
+    /// The protocol's port minus the HTTP port.
+    port_offset: u16,
+    /// The command whose reply repeats its argument.
+    echo: &'static str,
+}
+
+pub(crate) const REDIS: Protocol = Protocol { port_offset: 3_378, echo: "ECHO" };
+pub(crate) const IRC: Protocol = Protocol { port_offset: 3_666, echo: "PING" };
 
 /// The word that is echoed at the end of a conversation.
 const LAST: &str = "that-is-all";
@@ -29,11 +35,11 @@ fn connect(address: impl ToSocketAddrs) -> TcpStream {
 }
 
 /// Sends some lines of another protocol and returns the replies.
-pub(crate) fn talk(address: &str, (above, echo): Protocol, lines: &str) -> String {
+pub(crate) fn talk(address: &str, protocol: Protocol, lines: &str) -> String {
     let mut address: SocketAddr = address.parse().expect("it has a port");
-    address.set_port(address.port() + above);
+    address.set_port(address.port() + protocol.port_offset);
     let mut stream = connect(address);
-    let text = format!("{lines}{echo} {LAST}\r\n");
+    let text = format!("{lines}{} {LAST}\r\n", protocol.echo);
     stream.write_all(text.as_bytes()).expect("the node takes it");
     let mut output = String::new();
     for line in BufReader::new(stream).lines() {
@@ -66,7 +72,7 @@ fn request_with(address: &str, headers: &str, line: &str) -> Value {
 /// Sends a request about the chat room `room` as a user who has joined it, because it is secret in some folders.
 fn request_from_room(address: &str, line: &str) -> Value {
     let mut irc: SocketAddr = address.parse().expect("it has a port");
-    irc.set_port(irc.port() + IRC.0);
+    irc.set_port(irc.port() + IRC.port_offset);
     let lines =
         "PASS secret\r\nNICK reader\r\nUSER reader\r\nREGISTER * * secret\r\nJOIN #room\r\n";
     let mut stream = connect(irc);
@@ -77,7 +83,7 @@ fn request_from_room(address: &str, line: &str) -> Value {
     let login = "authorization: Basic cmVhZGVyOnNlY3JldA==";
     wait_until("the reader counts as present", || {
         let list = request_with(address, login, "GET /rooms");
-        list["rooms"].as_array().into_iter().flatten().any(|it| it["room"] == "room")
+        list["rooms"].as_array().into_iter().flatten().any(|entry| entry["room"] == "room")
     });
     request_with(address, login, line)
 }

@@ -31,11 +31,11 @@ fn reported(cluster: &Cluster, from: usize, name: &str) -> Option<Value> {
 fn any_node_reports_which_others_do_not_respond() {
     let mut cluster = Cluster::start_steady("report", 3, &[]);
     for from in 0..3 {
-        wait_for("a report with all nodes", || {
-            let report = request_report(&cluster, from)?;
-            let nodes = report["nodes"].as_array()?;
+        wait_until("a report with all nodes", || {
+            let Some(report) = request_report(&cluster, from) else { return false };
+            let Some(nodes) = report["nodes"].as_array() else { return false };
             let respond = nodes.iter().all(|node| node["status"]["node"]["name"] == node["name"]);
-            (respond && nodes.len() == 3 && report["findings"].as_array()?.is_empty()).then_some(())
+            respond && nodes.len() == 3 && report["findings"].as_array().is_some_and(Vec::is_empty)
         });
     }
     cluster.nodes[2].kill();
@@ -44,9 +44,9 @@ fn any_node_reports_which_others_do_not_respond() {
         reported(&cluster, 0, "node3").filter(|node| node["status"].is_null())
     });
     assert!(node3["silentMs"].as_u64().is_some(), "{node3}");
-    wait_for("the finding", || {
-        let report = request_report(&cluster, 1)?;
-        (report["findings"][0]["code"] == "unreachable").then_some(())
+    wait_until("the finding", || {
+        let Some(report) = request_report(&cluster, 1) else { return false };
+        report["findings"][0]["code"] == "unreachable"
     });
     cluster.start_all();
     wait_for("its response", || reported(&cluster, 0, "node3")?["status"]["term"].as_u64());
@@ -58,11 +58,13 @@ fn a_cut_link_is_in_the_report_of_a_node_that_still_reaches_both_ends() {
     cluster.network().cut_off(&[2]);
     let leader = cluster.wait_for_leader_among(&[0, 1]);
     // The nodes do not notice at once, but clients still reach all of them.
-    wait_for("the cut", || {
-        let node = reported(&cluster, 2, &cluster.nodes[leader].name)?;
-        let members = node["status"]["members"].as_array()?;
-        let node3 = members.iter().find(|member| member["name"] == "node3")?;
-        (node3["active"] == false).then_some(())
+    wait_until("the cut", || {
+        let Some(node) = reported(&cluster, 2, &cluster.nodes[leader].name) else { return false };
+        let Some(members) = node["status"]["members"].as_array() else { return false };
+        let Some(node3) = members.iter().find(|member| member["name"] == "node3") else {
+            return false;
+        };
+        node3["active"] == false
     });
 }
 

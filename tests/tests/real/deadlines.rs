@@ -98,7 +98,9 @@ fn a_lease_ends_although_no_leader_lives_as_long_as_it() {
     let mut cluster = Cluster::start("lease-kills", 3, &SHORT_REQUEST_TIMEOUT);
     cluster.wait_for_latest_format();
     let post = |cluster: &Cluster, path, body| {
-        wait_for(path, || cluster.client(0).post(path, &body).ok().filter(|it| it.status == 200))
+        wait_for(path, || {
+            cluster.client(0).post(path, &body).ok().filter(|response| response.status == 200)
+        })
     };
     let start = Instant::now();
     let id = post(&cluster, "/v3/lease/grant", json!({ "TTL": 8 })).json()["ID"].to_string();

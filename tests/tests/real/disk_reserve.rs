@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::MetadataExt, time::Duration};
 
-use harness::{Cluster, http::Response, wait_for_within, wait_until};
+use harness::{Cluster, http::Response, wait_until, wait_until_within};
 use kernel::Rng;
 use serde_json::json;
 
@@ -97,8 +97,8 @@ impl Drop for SmallCluster {
 }
 
 /// Waits for a condition that takes many flushes.
-fn wait_for_flushes(what: &str, mut condition: impl FnMut() -> bool) {
-    wait_for_within(FLUSH_WAIT_MAX, what, || condition().then_some(()));
+fn wait_for_flushes(what: &str, condition: impl FnMut() -> bool) {
+    wait_until_within(FLUSH_WAIT_MAX, what, condition);
 }
 
 fn key(number: u64) -> String {

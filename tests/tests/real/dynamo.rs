@@ -35,7 +35,9 @@ const ITEMS_BEFORE_NEW_CARTS: u64 = 5_000;
 fn add(client: &mut Client, cart: &str, item: &str) -> Result<u16, RequestError> {
     let fields =
         json!({ "items": { "set": { "insert": [item] } }, "count": { "counter": { "add": 1 } } });
-    client.post(&format!("/map/{cart}"), &json!({ "fields": fields })).map(|it| it.status)
+    client
+        .post(&format!("/map/{cart}"), &json!({ "fields": fields }))
+        .map(|response| response.status)
 }
 
 /// The items of a cart according to all of its replicas; nothing if one of them does not respond.
@@ -100,12 +102,14 @@ impl Customers {
 
 /// Waits until the ring has exactly these nodes, and no keys move any more.
 fn wait_for_ring(client: &mut Client, expected: &[&str]) {
-    wait_for(&format!("a ring of {expected:?}"), || {
-        let ring = client.get("/ring").ok()?.json();
-        let members = ring["members"].as_array()?;
-        let names: BTreeSet<&str> = members.iter().filter_map(|it| it["name"].as_str()).collect();
+    wait_until(&format!("a ring of {expected:?}"), || {
+        let Ok(response) = client.get("/ring") else { return false };
+        let ring = response.json();
+        let Some(members) = ring["members"].as_array() else { return false };
+        let names: BTreeSet<&str> =
+            members.iter().filter_map(|member| member["name"].as_str()).collect();
         let is_settled = ring.get("movement").is_none() && ring["waitsFor"] == json!([]);
-        (is_settled && names == BTreeSet::from_iter(expected.iter().copied())).then_some(())
+        is_settled && names == BTreeSet::from_iter(expected.iter().copied())
     });
 }
 
@@ -137,7 +141,8 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     // The disk of this one is lost. A node with its name takes its place.
     let id_of = |client: &mut Client| {
         let members = client.get("/members").ok()?.json();
-        let member = members["members"].as_array()?.iter().find(|it| it["name"] == names[3])?;
+        let member =
+            members["members"].as_array()?.iter().find(|member| member["name"] == names[3])?;
         Some(member["id"].clone())
     };
     let lost = id_of(&mut client).expect("it is a member");
@@ -146,7 +151,7 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     let addresses = cluster.nodes[0].address();
     cluster.nodes[3].options.extend(["--join".to_owned(), addresses]);
     cluster.nodes[3].start();
-    wait_for("the new member", || (id_of(&mut client)? != lost).then_some(()));
+    wait_until("the new member", || id_of(&mut client).is_some_and(|id| id != lost));
     wait_for_ring(&mut client, &stay);
     customers.wait_for(100);
 
@@ -349,10 +354,11 @@ fn a_node_that_was_away_gets_what_it_missed() {
     let body = json!({ "value": "missed" }).to_string();
     for key in 0..KEYS {
         // The first requests may still wait for the node that is gone.
-        wait_for("a write", || {
+        wait_until("a write", || {
             let path = format!("/key/{key}");
-            let response = client.request("PUT", &path, &[], body.as_bytes()).ok()?;
-            (response.status == 200).then_some(())
+            client
+                .request("PUT", &path, &[], body.as_bytes())
+                .is_ok_and(|response| response.status == 200)
         });
     }
     let ring = client.get("/ring").unwrap().json();
@@ -370,14 +376,17 @@ fn a_node_that_was_away_gets_what_it_missed() {
         let response = cluster.client_without_retries(index).get("/hashes").ok()?;
         (response.status == 200).then(|| response.json()["hashes"].clone())
     };
-    wait_for("equal hashes on all replicas", || {
-        let hashes: Vec<Value> = (0..NODES).map(hashes).collect::<Option<_>>()?;
+    wait_until("equal hashes on all replicas", || {
+        let Some(hashes) = (0..NODES).map(hashes).collect::<Option<Vec<Value>>>() else {
+            return false;
+        };
         let is_equal = |(partition, nodes): (usize, &Value)| {
             let has = |index: &usize| nodes.as_array().unwrap().contains(&json!(index));
             let replicas = (0..NODES).filter(has).map(|index| hashes[index][partition].as_str());
             replicas.collect::<BTreeSet<_>>().len() == 1
         };
-        ring["partitions"].as_array()?.iter().enumerate().all(is_equal).then_some(())
+        let Some(partitions) = ring["partitions"].as_array() else { return false };
+        partitions.iter().enumerate().all(is_equal)
     });
     (0..AWAY).for_each(|index| cluster.nodes[index].kill());
     let mut alone = cluster.client_without_retries(AWAY);

@@ -54,10 +54,12 @@ fn a_strict_delete_without_a_context_deletes_what_was_written_beyond_a_cut_link(
         if !put(&mut writer, &path) {
             continue;
         }
-        let response =
-            wait_for("a deletion", || remover.delete(&path).ok().filter(|it| it.status == 200));
+        let response = wait_for("a deletion", || {
+            remover.delete(&path).ok().filter(|response| response.status == 200)
+        });
         assert_eq!(response.json()["deleted"], true);
-        let read = wait_for("a read", || writer.get(&path).ok().filter(|it| it.status < 500));
+        let read =
+            wait_for("a read", || writer.get(&path).ok().filter(|response| response.status < 500));
         assert_eq!(read.status, 404, "{}", read.text);
         deleted += 1;
     }

@@ -10,13 +10,15 @@ use crate::real::{archipel, damage::data_folder::copy};
 const SYSTEM: &[&str] = &["--system", "dynamo"];
 
 fn wait_for_role(port: u16, role: &str) {
-    wait_until(&format!("the role {role}"), || status(port).is_some_and(|it| it["role"] == role));
+    wait_until(&format!("the role {role}"), || {
+        status(port).is_some_and(|status| status["role"] == role)
+    });
 }
 
 /// What the node at `port` says about a member.
 fn member(port: u16, name: &str) -> Value {
-    let members = status(port).and_then(|it| it["members"].as_array().cloned());
-    members.into_iter().flatten().find(|it| it["name"] == name).unwrap_or_default()
+    let members = status(port).and_then(|status| status["members"].as_array().cloned());
+    members.into_iter().flatten().find(|member| member["name"] == name).unwrap_or_default()
 }
 
 /// Waits until the report of `archipel doctor` has this text, and nothing about the network.
@@ -52,7 +54,7 @@ fn a_node_on_an_old_copy_of_its_folder_is_noticed_and_returns_as_a_new_member() 
     let folder = cluster.nodes[2].folder.clone();
     let backups = Folder::new("dynamo-backups");
     let write = || Client::new(ports[0]).request("PUT", "/key/milk?w=3", &[], br#"{"value":"1"}"#);
-    wait_until("a write", || write().is_ok_and(|it| it.status == 200));
+    wait_until("a write", || write().is_ok_and(|response| response.status == 200));
     // A node that was killed serves again. Each copy lacks the checkpoint of the next start.
     for backup in ["two starts ago", "one start ago"] {
         cluster.nodes[2].kill();
@@ -60,7 +62,7 @@ fn a_node_on_an_old_copy_of_its_folder_is_noticed_and_returns_as_a_new_member() 
         start_last(&mut cluster);
     }
     let delete = || Client::new(ports[0]).delete("/key/milk?w=3");
-    wait_until("a deletion", || delete().is_ok_and(|it| it.status == 200));
+    wait_until("a deletion", || delete().is_ok_and(|response| response.status == 200));
     let restore = |cluster: &mut Cluster, backup: &str| {
         cluster.nodes[2].kill();
         fs::remove_dir_all(&folder).unwrap();
@@ -90,7 +92,7 @@ fn a_node_on_an_old_copy_of_its_folder_is_noticed_and_returns_as_a_new_member() 
     wait_for_role(ports[2], "replica");
     assert_ne!(member(ports[2], &name)["id"], old_id);
     let read = wait_for("a read", || {
-        Client::new(ports[2]).get("/key/milk?r=2").ok().filter(|it| it.status != 503)
+        Client::new(ports[2]).get("/key/milk?r=2").ok().filter(|response| response.status != 503)
     });
     assert_eq!(read.status, 404);
 }

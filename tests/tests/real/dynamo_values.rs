@@ -16,18 +16,22 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
         |index, path: &str| Some(cluster.client_without_retries(index).get(path).ok()?.json());
     let put = |index, path: &str, body: String| {
         let mut client = cluster.client_without_retries(index);
-        client.request("PUT", path, &[], body.as_bytes()).is_ok_and(|it| it.status == 200)
+        client
+            .request("PUT", path, &[], body.as_bytes())
+            .is_ok_and(|response| response.status == 200)
     };
     let ring =
-        wait_for("the ring", || get(0, "/ring?key=big").filter(|it| it["partition"].is_u64()));
+        wait_for("the ring", || get(0, "/ring?key=big").filter(|ring| ring["partition"].is_u64()));
     let at = |number: &Value| usize::try_from(number.as_u64().unwrap()).unwrap();
     let replicas = ring["partitions"][at(&ring["partition"])].as_array().unwrap();
     let is_replica = |index: &usize| {
-        replicas.iter().any(|it| ring["members"][at(it)]["name"] == cluster.nodes[*index].name)
+        replicas
+            .iter()
+            .any(|replica| ring["members"][at(replica)]["name"] == cluster.nodes[*index].name)
     };
     let stand_ins: Vec<usize> = (0..5).filter(|index| !is_replica(index)).collect();
     let has_key = |index| {
-        get(index, "/hashes").is_none_or(|it| !it["hashes"][at(&ring["partition"])].is_null())
+        get(index, "/hashes").is_none_or(|body| !body["hashes"][at(&ring["partition"])].is_null())
     };
 
     let body = json!({ "value": "x".repeat(VALUE_BYTES) }).to_string();
@@ -37,9 +41,9 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
         cluster.network().cut_off(&stand_ins[1..]);
         for index in &stand_ins {
             wait_until("a node that suspects all others", || {
-                let members = get(*index, "/status").map(|it| it["members"].clone());
+                let members = get(*index, "/status").map(|status| status["members"].clone());
                 let members = members.iter().filter_map(Value::as_array).flatten();
-                members.filter(|it| it["suspected"] == true).count() == 4
+                members.filter(|member| member["suspected"] == true).count() == 4
             });
             written += (0..2).filter(|_| put(*index, "/key/big?w=1", body.clone())).count();
         }
@@ -52,7 +56,9 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
         let Some(big) = read() else { return false };
         let Some(siblings) = big["siblings"].as_array() else { return big["value"] == "small" };
         // A write that seemed to fail may have been made. After it, only such writes are left.
-        assert!(siblings.len() >= written || siblings.iter().all(|it| it["value"] == "small"));
+        assert!(
+            siblings.len() >= written || siblings.iter().all(|sibling| sibling["value"] == "small")
+        );
         let body = json!({ "value": "small", "context": big["context"] });
         put(stand_ins[1], "/key/big", body.to_string());
         false

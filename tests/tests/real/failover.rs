@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for, wait_until};
 
 use crate::real::{
     load::{Load, read_everything, wait_for_writes},
@@ -35,18 +35,22 @@ fn writes_go_on_under_a_new_leader_and_the_old_one_comes_back_as_a_follower() {
             others.into_iter().find(|index| leads_after(&cluster, *index, old_term))
         });
         without_leader.push(killed.elapsed());
-        wait_for("a write", || {
-            (cluster.client_without_retries(new).put("next", "1").ok()?.status == 200).then_some(())
+        wait_until("a write", || {
+            cluster
+                .client_without_retries(new)
+                .put("next", "1")
+                .is_ok_and(|response| response.status == 200)
         });
         without_writes.push(killed.elapsed());
         let new_term = term(&cluster, new);
         cluster.start_all();
-        wait_for("the old leader to follow and to catch up", || {
-            let status = cluster.status(old)?;
-            let is_caught_up = status["applied"].as_u64() >= Some(commit(&cluster, new)?);
+        wait_until("the old leader to follow and to catch up", || {
+            let Some(status) = cluster.status(old) else { return false };
+            let Some(committed) = commit(&cluster, new) else { return false };
+            let is_caught_up = status["applied"].as_u64() >= Some(committed);
             // On a busy machine it may win a later election.
             let is_back = status["role"] == "follower" || leads_after(&cluster, old, new_term);
-            (is_back && is_caught_up).then_some(())
+            is_back && is_caught_up
         });
     }
     load.stop();

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, thread, time::Duration};
 
-use harness::{Cluster, command, run, wait_for, wait_until};
+use harness::{Cluster, command, run, wait_until};
 
 use crate::real::{
     full_disk::{OPTIONS, RETRY_LATER, SmallDisk, VALUE_BYTES, start_on_a_full_disk},
@@ -72,14 +72,16 @@ fn fill_at_every_step(kind: &str) {
         writer.read(&cluster);
         disk.make_room();
         // btrfs frees space with its next commit, and a busy one may need several.
-        wait_for("writes, now that there is room", || {
+        wait_until("writes, now that there is room", || {
             disk.release_deleted_blocks();
-            writer.write(&cluster).then_some(())
+            writer.write(&cluster)
         });
     }
 
     disk.fill();
-    let _ = (0..KEYS).filter(|_| writer.write(&cluster)).count();
+    for _ in 0..KEYS {
+        writer.write(&cluster);
+    }
     assert!(cluster.nodes[0].stop().success(), "{}", cluster.nodes[0].last_lines());
     let is_refused = start_on_a_full_disk(&mut cluster);
     disk.make_room();

@@ -141,7 +141,9 @@ fn fill_the_disk_of_one_node() -> Duration {
     assert_eq!(refused.error(), (507, "disk_full".to_owned()));
     assert!(written < 20, "{written} values found room on a full disk");
     assert_eq!(cluster.client(0).get("/kv/before").unwrap().status, 200, "reads go on");
-    wait_for("the status to say so", || (cluster.status(0)?["diskFull"] == true).then_some(()));
+    wait_until("the status to say so", || {
+        cluster.status(0).is_some_and(|status| status["diskFull"] == true)
+    });
 
     // The node is killed while the disk is full. It restarts or explains why it cannot, and loses nothing in either
     // case.

@@ -11,7 +11,7 @@ use std::{
 
 use harness::{
     http::{self, Client, RequestError},
-    wait_for, wait_until,
+    wait_until,
 };
 use history_checker::{EventKind, OpInput, OpOutput, Process};
 use kernel::Rng;
@@ -133,12 +133,12 @@ pub(crate) fn read_everything(recorder: &Recorder, ports: &[u16]) {
     let mut process = recorder.process();
     for (index, key) in recorder.keys().into_iter().enumerate() {
         let client = &mut clients[index % ports.len()];
-        wait_for("an answer to a read", || {
+        wait_until("an answer to a read", || {
             recorder.record_request(process, &key, OpInput::Read);
             let event = event_of(&OpInput::Read, client.get(&format!("/kv/{key}")));
             let is_answered = matches!(event, EventKind::Ok(_));
             process = recorder.record_result(process, event);
-            is_answered.then_some(())
+            is_answered
         });
     }
 }

@@ -62,15 +62,17 @@ fn a_learner_has_the_data_and_no_vote_until_it_is_promoted() {
     let mut client = cluster.client(1);
     let wrong = client.post("/members/node9/promote", &json!({})).unwrap();
     assert_eq!(wrong.error(), (404, "no_such_member".to_owned()));
-    wait_for("the promotion", || {
+    wait_until("the promotion", || {
         let response = client.post("/members/node4/promote", &json!({})).unwrap();
         assert!([200, 409, 503].contains(&response.status), "{}", response.text);
-        (response.status == 200).then_some(())
+        response.status == 200
     });
     wait_for_role(&cluster, 2, "node4", "voter");
     // A majority of four is three nodes, which includes the new one.
     cluster.nodes[0].kill();
-    wait_for("a write", || (cluster.client(3).put("a", "2").ok()?.status == 200).then_some(()));
+    wait_until("a write", || {
+        cluster.client(3).put("a", "2").is_ok_and(|response| response.status == 200)
+    });
     cluster.start_all();
     cluster.wait_until_replicated("a", "2");
 }
@@ -94,8 +96,8 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
         });
     };
     cluster.nodes[3].kill();
-    wait_for("a leader without it", || {
-        (cluster.client(0).put("a", "2").ok()?.status == 200).then_some(())
+    wait_until("a leader without it", || {
+        cluster.client(0).put("a", "2").is_ok_and(|response| response.status == 200)
     });
     remove(&cluster);
 
@@ -146,8 +148,8 @@ fn a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small() {
     let value = "v".repeat(MIB as usize - 100);
     for number in 0..VALUES {
         let mut client = cluster.client(number % 2);
-        wait_for("a write", || {
-            (client.put(&format!("key{number}"), &value).ok()?.status == 200).then_some(())
+        wait_until("a write", || {
+            client.put(&format!("key{number}"), &value).is_ok_and(|response| response.status == 200)
         });
     }
     wait_until("a log that is smaller than what went through it", || {

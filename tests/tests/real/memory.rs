@@ -71,7 +71,7 @@ fn check_memory_under(test: &str, load: impl FnOnce(&Cluster, &Tally)) {
     let tally = Tally::new();
     load(&cluster, &tally);
     wait_until("the node serves on", || {
-        cluster.client(0).put("after", "all").is_ok_and(|it| it.status == 200)
+        cluster.client(0).put("after", "all").is_ok_and(|response| response.status == 200)
     });
     let peak_mib = peak_kib(&cluster) / 1024;
     let (done, refused) = tally.counts();

@@ -9,7 +9,7 @@ use std::{
 use harness::{
     Cluster, SHORT_REQUEST_TIMEOUT, TIMEOUT, holds_for,
     http::{Client, Outcome},
-    wait_for,
+    wait_for, wait_until,
 };
 
 use crate::real::{
@@ -56,10 +56,9 @@ fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2], limit: 
     cluster.wait_until_replicated("shared", "before");
     cluster.network().cut_off(&minority);
 
-    wait_for("a leader of the majority", || {
+    wait_until("a leader of the majority", || {
         let leader = cluster.wait_for_leader_among(&majority);
-        let response = cluster.client(leader).put("shared", "after").ok()?;
-        (response.status == 200).then_some(())
+        cluster.client(leader).put("shared", "after").is_ok_and(|response| response.status == 200)
     });
     wait_for_writes(recorder, 20);
     for index in &majority {
@@ -75,9 +74,8 @@ fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2], limit: 
     cluster.network().heal();
     cluster.wait_until_replicated("shared", "after");
     for index in minority {
-        wait_for("a write through a node that was cut off", || {
-            let response = cluster.client(index).put("healed", "yes").ok()?;
-            (response.status == 200).then_some(())
+        wait_until("a write through a node that was cut off", || {
+            cluster.client(index).put("healed", "yes").is_ok_and(|response| response.status == 200)
         });
     }
 }
@@ -109,9 +107,8 @@ fn refuses(cluster: &Cluster, index: usize, limit: Duration) {
 }
 
 fn put(cluster: &Cluster, index: usize, key: &str, value: &str) {
-    wait_for("a write", || {
-        let response = cluster.client(index).put(key, value).ok()?;
-        (response.status == 200).then_some(())
+    wait_until("a write", || {
+        cluster.client(index).put(key, value).is_ok_and(|response| response.status == 200)
     });
 }
 
@@ -127,8 +124,8 @@ fn a_follower_that_was_cut_off_does_not_disturb_the_leader() {
     let term = |index: usize| cluster.status(index).expect("the node answers")["term"].as_u64();
     let before = term(leader);
     cluster.network().cut_off(&[follower]);
-    wait_for("the follower to stand for election", || {
-        (cluster.status(follower)?["role"] != "follower").then_some(())
+    wait_until("the follower to stand for election", || {
+        cluster.status(follower).is_some_and(|status| status["role"] != "follower")
     });
     holds_for(Duration::from_millis(700), "an isolated node does not increase its term", || {
         term(follower) == before

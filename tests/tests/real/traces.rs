@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use harness::{Cluster, wait_for};
+use harness::{Cluster, wait_for, wait_until};
 use serde_json::Value;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
@@ -54,7 +54,8 @@ impl Collector {
     fn keep(&self, document: &Value) {
         let response = &document["resourceSpans"][0];
         let attributes = response["resource"]["attributes"].as_array().unwrap();
-        let node = attributes.iter().find(|it| it["key"] == "service.instance.id").unwrap();
+        let node =
+            attributes.iter().find(|attribute| attribute["key"] == "service.instance.id").unwrap();
         let node = node["value"]["stringValue"].as_str().unwrap();
         let spans = response["scopeSpans"][0]["spans"].as_array().unwrap();
         let spans = spans.iter().map(|span| (node.to_owned(), span.clone()));
@@ -64,7 +65,8 @@ impl Collector {
     /// The nodes that reported a span with this name in this trace.
     fn reporting_nodes(&self, trace: &Value, name: &str) -> BTreeSet<String> {
         let spans = self.0.lock().unwrap();
-        let spans = spans.iter().filter(|(_, it)| it["traceId"] == *trace && it["name"] == name);
+        let spans =
+            spans.iter().filter(|(_, span)| span["traceId"] == *trace && span["name"] == name);
         spans.map(|(node, _)| node.clone()).collect()
     }
 
@@ -72,8 +74,10 @@ impl Collector {
     /// for it, which have no entry: a read that learns the cluster's format, and attempts that are refused.
     fn trace_of(&self, span: &str) -> Option<Value> {
         let spans = self.0.lock().unwrap().clone();
-        let ours = |it: &&(String, Value)| it.1["traceId"] == TRACE && it.1["parentSpanId"] == span;
-        let mut traces = spans.iter().filter(ours).map(|(_, it)| &it["links"][0]["traceId"]);
+        let ours = |(_, child): &&(String, Value)| {
+            child["traceId"] == TRACE && child["parentSpanId"] == span
+        };
+        let mut traces = spans.iter().filter(ours).map(|(_, span)| &span["links"][0]["traceId"]);
         traces.find(|trace| !self.reporting_nodes(trace, "apply").is_empty()).cloned()
     }
 }
@@ -98,8 +102,8 @@ fn all_nodes_report_spans_of_a_traced_request() {
             BTreeSet::from([node.name.clone()])
         );
         for work in ["log", "apply"] {
-            let all_tell = || (collector.reporting_nodes(&trace, work) == all).then_some(());
-            wait_for("all nodes to tell of it", all_tell);
+            let all_tell = || collector.reporting_nodes(&trace, work) == all;
+            wait_until("all nodes to tell of it", all_tell);
         }
     }
 }

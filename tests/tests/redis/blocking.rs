@@ -254,5 +254,7 @@ fn clients_that_wait_for_a_missing_disk_continue_when_it_returns() {
     // By the end of this wait, the others share their requests.
     assert_eq!(clients[0].execute(&["wait", "2", "200"]).unwrap(), Reply::Integer(1));
     server.cluster().start_all();
-    clients[1..].iter_mut().for_each(|it| assert_eq!(it.read().unwrap(), Reply::Integer(2)));
+    clients[1..]
+        .iter_mut()
+        .for_each(|client| assert_eq!(client.read().unwrap(), Reply::Integer(2)));
 }

@@ -114,7 +114,7 @@ fn every_refused_command_is_documented() {
         if is_whole || !found.is_empty() && others.is_empty() {
             refused.insert(text(&fields[0]).to_uppercase());
         } else {
-            let names = found.iter().map(|it| text(&it[0]).to_uppercase().replace('|', " "));
+            let names = found.iter().map(|entry| text(&entry[0]).to_uppercase().replace('|', " "));
             refused.extend(names);
         }
     }

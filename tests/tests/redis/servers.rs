@@ -160,7 +160,8 @@ impl Server {
         self.cluster().start_all();
         for port in &self.ports {
             wait_until("the node serves Redis clients", || {
-                match Connection::open(*port).and_then(|mut it| it.execute(&["exists", "nothing"]))
+                match Connection::open(*port)
+                    .and_then(|mut connection| connection.execute(&["exists", "nothing"]))
                 {
                     // With authentication, the reply only asks for a login, which the test does later.
                     Ok(Reply::Error(text)) => text.starts_with("NOAUTH"),

@@ -10,9 +10,15 @@ use crate::redis::servers::Server;
 /// Ends a part of a suite that hangs.
 const PART_TIMEOUT: Duration = Duration::from_secs(480);
 
+#[derive(Clone, Copy)]
+struct Suite {
+    parts: &'static [&'static [&'static str]],
+    passed_min: usize,
+}
+
 /// The arguments that select the parts of redis-py's tests, and how many tests pass at least.
-const REDIS_PY: (&[&[&str]], usize) = (
-    &[
+const REDIS_PY: Suite = Suite {
+    parts: &[
         &["tests/test_commands.py", "-k", "test_b or test_g or test_x or test_z"],
         &["tests/test_commands.py", "-k", "not (test_b or test_g or test_x or test_z)"],
         &["tests/test_cache.py::TestCache", "--protocol", "3"],
@@ -27,8 +33,8 @@ const REDIS_PY: (&[&[&str]], usize) = (
             "tests/test_scripting.py",
         ],
     ],
-    623,
-);
+    passed_min: 623,
+};
 
 /// Tests of redis-py that would connect to other servers than the one that they are given.
 const WITH_FIXED_ADDRESSES: [&str; 6] = [
@@ -118,8 +124,10 @@ const WITH_TIME_LIMITS: [&str; 26] = [
 
 /// The files of Redis' own tests, in parts, and how many tests pass at least. `unit/multi` ends its part, because it
 /// leaves a limit of the memory behind.
-const REDIS: (&[&[&str]], usize) =
-    (&[&["unit/type/incr", "unit/keyspace"], &["unit/multi"], &["unit/pubsub", "unit/quit"]], 127);
+const REDIS: Suite = Suite {
+    parts: &[&["unit/type/incr", "unit/keyspace"], &["unit/multi"], &["unit/pubsub", "unit/quit"]],
+    passed_min: 127,
+};
 
 /// Tests of Redis that fail whatever the timing.
 const REDIS_FAILURES: [&str; 16] = [
@@ -166,7 +174,8 @@ struct Results {
 
 /// Runs the parts of a suite at the same time, because they mostly wait.
 #[track_caller]
-fn run_suite((parts, least): (&[&[&str]], usize), run_part: fn(&[&str]) -> Results) {
+fn run_suite(suite: Suite, run_part: fn(&[&str]) -> Results) {
+    let Suite { parts, passed_min } = suite;
     let results: Vec<Results> = thread::scope(|scope| {
         let threads: Vec<_> =
             parts.iter().map(|part| scope.spawn(move || run_part(part))).collect();
@@ -180,7 +189,10 @@ fn run_suite((parts, least): (&[&[&str]], usize), run_part: fn(&[&str]) -> Resul
     assert!(failures.is_empty(), "these tests have failed: {failures:#?}");
     let by_part: Vec<usize> = results.iter().map(|part| part.passed).collect();
     let passed: usize = by_part.iter().sum();
-    assert!(passed >= least, "{passed} tests have passed, and {least} did before: {by_part:?}");
+    assert!(
+        passed >= passed_min,
+        "{passed} tests have passed, and {passed_min} did before: {by_part:?}"
+    );
     println!("{passed} tests have passed.");
 }
 

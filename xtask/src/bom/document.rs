@@ -32,8 +32,10 @@ pub(super) fn of(linked: &Packages, all: &Packages, lock: &str) -> String {
         .chain(COMPONENTS.iter().map(component_of_modules))
         .collect();
     let dependency = |(id, package): (&String, &Package)| {
-        let in_modules = COMPONENTS.iter().map(|component| component.url).filter(|_| id == program);
-        let needs: Value = package.needs.iter().map(String::as_str).chain(in_modules).collect();
+        let mut needs: Vec<&str> = package.needs.iter().map(String::as_str).collect();
+        if id == program {
+            needs.extend(COMPONENTS.iter().map(|component| component.url));
+        }
         json!({ "ref": id, "dependsOn": needs })
     };
     let dependencies: Vec<Value> = all.iter().map(dependency).collect();

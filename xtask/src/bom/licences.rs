@@ -55,7 +55,8 @@ fn folders(root: &Path) -> Result<BTreeMap<String, PathBuf>, String> {
 
 fn of_metadata(response: &str) -> Option<BTreeMap<String, PathBuf>> {
     let metadata: Value = serde_json::from_str(response).ok()?;
-    let outside = metadata["packages"].as_array()?.iter().filter(|it| !it["source"].is_null());
+    let outside =
+        metadata["packages"].as_array()?.iter().filter(|package| !package["source"].is_null());
     let folder_of = |package: &Value| {
         let folder = Path::new(package["manifest_path"].as_str()?).parent()?;
         let id = format!("{}@{}", package["name"].as_str()?, package["version"].as_str()?);

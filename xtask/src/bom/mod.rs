@@ -104,6 +104,8 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
     let mut validate = Command::new(python::folder(root, "cyclonedx/bin/python"));
     let status = validate.args(["-c", VALIDATE]).arg(&file).status();
     let status = status.map_err(|error| format!("Python did not start: {error}"))?;
-    let wrong = || format!("{} is not a valid CycloneDX document", file.display());
-    status.success().then_some(()).ok_or_else(wrong)
+    if !status.success() {
+        return Err(format!("{} is not a valid CycloneDX document", file.display()));
+    }
+    Ok(())
 }

@@ -117,7 +117,7 @@ fn run_all(
 ) -> Result<(), String> {
     let reports = schedule::run(root, steps, tests, passed_steps)?;
     print!("{}", summary::table(&reports));
-    summary::verdict(&reports, env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true"))
+    summary::verdict(&reports, env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true"))
 }
 
 /// Runs one step, or only the named tests of it, after installing what it needs.

@@ -46,7 +46,7 @@ pub(super) fn run(
     let start = Instant::now();
     // A third-party program may have been removed since, without a change of the sources.
     let has_passed = |step: &&Step| {
-        step.name != TOOLS && passed_steps.is_some_and(|it| it.has_passed(step.name))
+        step.name != TOOLS && passed_steps.is_some_and(|steps| steps.has_passed(step.name))
     };
     let (passed, steps): (Vec<&Step>, Vec<&Step>) = steps.iter().copied().partition(has_passed);
     let mut reports = Vec::new();

@@ -66,8 +66,9 @@ pub(super) fn table(reports: &[Report]) -> String {
 /// # Errors
 /// Each failure, with the command that repeats it alone.
 pub(super) fn verdict(reports: &[Report], is_on_github: bool) -> Result<(), String> {
-    let counts =
-        |it: &&Report| is_on_github || it.name != ADVISORIES || it.outcome != Outcome::NotRun;
+    let counts = |report: &&Report| {
+        is_on_github || report.name != ADVISORIES || report.outcome != Outcome::NotRun
+    };
     let failures: Vec<String> = reports.iter().filter(counts).flat_map(failures).collect();
     if failures.is_empty() { Ok(()) } else { Err(format!("\n{}", failures.join("\n"))) }
 }

@@ -10,7 +10,7 @@ use harness::http::{exchange, text_of};
 use serde_json::Value;
 
 use super::{
-    cluster::{Cluster, ensure, wait_until},
+    cluster::{Cluster, ensure, wait_for, wait_until},
     exercises::Exercise,
 };
 
@@ -27,7 +27,7 @@ pub(super) const TALK: Exercise = Exercise {
 };
 
 fn talk(cluster: &Cluster<'_>) -> Result<(), String> {
-    let page = wait_until("the page is there", || Ok(get("/", "text/html")))?;
+    let page = wait_for("the page is there", || Ok(get("/", "text/html")))?;
     ensure(page.contains("<!doctype html>"), || format!("the response is not a page: {page}"))?;
     let removal = cluster.execute(1, &["member", "remove", "node3", "--cluster", "3000"])?;
     ensure(removal.exit == 5, || format!("a visitor is not refused: {}", removal.text))?;
@@ -50,8 +50,7 @@ fn talk(cluster: &Cluster<'_>) -> Result<(), String> {
 fn send_until_stored(number: u32) -> Result<(), String> {
     wait_until(&format!("line {number} is stored"), || {
         let room = get("/rooms/den/messages", "application/json").unwrap_or_default();
-        Ok((room.contains(&format!("\"line {number}\"")) || send_line(number).is_ok())
-            .then_some(()))
+        Ok(room.contains(&format!("\"line {number}\"")) || send_line(number).is_ok())
     })
 }
 

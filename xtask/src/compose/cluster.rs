@@ -64,13 +64,13 @@ impl<'a> Cluster<'a> {
     pub(super) fn wait_for_health(&self, node: u32, expected: &str) -> Result<(), String> {
         wait_until(&format!("node {node} is {expected}"), || {
             let args = ["inspect", "--format", "{{.State.Health.Status}}", &self.container(node)];
-            Ok((run_program("docker", args)? == expected).then_some(()))
+            Ok(run_program("docker", args)? == expected)
         })
     }
 
     /// The number of the leader, as reported by one of the nodes in `among`.
     pub(super) fn leader(&self, among: &[u32]) -> Result<u32, String> {
-        wait_until("somebody leads", || {
+        wait_for("somebody leads", || {
             Ok(among.iter().find_map(|node| {
                 let ready =
                     self.execute(*node, &["status", "--ready", "--cluster", "3000", "--json"]);
@@ -107,7 +107,7 @@ impl<'a> Cluster<'a> {
     pub(super) fn wait_for_copy(&self, node: u32, key: &str, value: &str) -> Result<(), String> {
         wait_until(&format!("node {node} has {key} = {value}"), || {
             let output = self.kv(node, &["get", key, "--stale"])?;
-            Ok((output.exit == 0 && output.text == value).then_some(()))
+            Ok(output.exit == 0 && output.text == value)
         })
     }
 
@@ -156,7 +156,7 @@ impl Drop for Cluster<'_> {
 ///
 /// # Errors
 /// If it returns nothing in time, or fails.
-pub(super) fn wait_until<T>(
+pub(super) fn wait_for<T>(
     what: &str,
     mut found: impl FnMut() -> Result<Option<T>, String>,
 ) -> Result<T, String> {
@@ -170,6 +170,17 @@ pub(super) fn wait_until<T>(
         }
         sleep(Duration::from_millis(200));
     }
+}
+
+/// Calls `condition` until it holds.
+///
+/// # Errors
+/// If the condition does not hold in time, or fails.
+pub(super) fn wait_until(
+    what: &str,
+    mut condition: impl FnMut() -> Result<bool, String>,
+) -> Result<(), String> {
+    wait_for(what, || Ok(if condition()? { Some(()) } else { None }))
 }
 
 /// Returns an error with this message unless the condition is true.

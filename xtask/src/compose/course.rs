@@ -199,7 +199,7 @@ impl Drop for Learner {
     fn drop(&mut self) {
         let down = "docker compose --profile terminal down --volumes --remove-orphans --rmi all";
         let folders = folder_listing::read_dir(self.home.path()).into_iter().flatten().flatten();
-        for folder in folders.filter(|it| it.path().join("compose.yaml").exists()) {
+        for folder in folders.filter(|entry| entry.path().join("compose.yaml").exists()) {
             run(&mut self.command(&folder.file_name().to_string_lossy(), down));
         }
     }

@@ -1,7 +1,7 @@
 //! Follows the pages that deploy a lab, in PowerShell. Where a page sends its reader to the browser, this asks the
 //! nodes for what the browser would show.
 
-use harness::{TIMEOUT, command, run, wait_for, wait_for_within, wait_until};
+use harness::{TIMEOUT, command, run, wait_for, wait_until, wait_until_within};
 use serde_json::Value;
 
 use super::course::{Learner, blocks};
@@ -29,7 +29,7 @@ pub(super) fn follow(learner: &Learner, page: &str, [_, lab, language, mode]: [&
     assert!(transcripts.len() > 3, "{page}");
     for (transcript, below) in transcripts.iter().zip(page.split("\"language-shell\"").skip(1)) {
         let as_in_bash: Vec<&str> =
-            transcript.lines().filter_map(|it| it.strip_prefix("$ ")).collect();
+            transcript.lines().filter_map(|line| line.strip_prefix("$ ")).collect();
         let commands = blocks(below, "powershell").pop().unwrap_or_else(|| as_in_bash.join("\n"));
         if commands.contains("kill worker-1") {
             kill_busy_worker(&commands, type_in);
@@ -63,15 +63,15 @@ fn curl(arguments: &[&str]) -> Value {
 fn kill_busy_worker(commands: &str, type_in: impl Fn(&str) -> String) {
     let has_its_task = |lists: &[&str]| {
         let board = curl(&["localhost:3001/tasks"]);
-        let mut tasks = lists.iter().filter_map(|it| board[it]["tasks"].as_array()).flatten();
+        let mut tasks = lists.iter().filter_map(|list| board[list]["tasks"].as_array()).flatten();
         tasks.any(|task| task["workers"][0] == "worker-1")
     };
-    wait_for_within(10 * TIMEOUT, "another worker has finished the task", || {
+    wait_until_within(10 * TIMEOUT, "another worker has finished the task", || {
         type_in("docker compose start worker-1");
         wait_until("worker-1 has a task", || has_its_task(&["leased"]));
         type_in(commands);
         wait_until("its task is done", || !has_its_task(&["waiting", "leased"]));
-        has_its_task(&["rescued"]).then_some(())
+        has_its_task(&["rescued"])
     });
 }
 

@@ -21,7 +21,7 @@ fn find_value(cluster: &Cluster<'_>) -> Result<(), String> {
     for node in [1, 4, 5] {
         wait_until(&format!("node {node} finds the value"), || {
             let found = cluster.execute(node, &["dht", "get", &text, "--node", &port(node)])?;
-            Ok((found.exit == 0 && found.text == "hello").then_some(()))
+            Ok(found.exit == 0 && found.text == "hello")
         })?;
     }
     [2, 3].into_iter().try_for_each(|node| cluster.docker("start", node))?;

@@ -27,7 +27,7 @@ fn write_on_both_sides(cluster: &Cluster<'_>) -> Result<(), String> {
             let mut colors: Vec<String> =
                 run(node, &["get", "color"])?.text.lines().map(str::to_owned).collect();
             colors.sort_unstable();
-            Ok((colors == ["blue", "red"]).then_some(()))
+            Ok(colors == ["blue", "red"])
         })?;
     }
     Ok(())

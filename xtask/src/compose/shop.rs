@@ -7,7 +7,7 @@ use harness::http::{exchange, text_of};
 use serde_json::{Value, json};
 
 use super::{
-    cluster::{Cluster, ensure, wait_until},
+    cluster::{Cluster, ensure, wait_for, wait_until},
     exercises::Exercise,
 };
 
@@ -23,12 +23,12 @@ pub(super) const CHECKOUT: Exercise = Exercise {
 };
 
 fn check_out(cluster: &Cluster<'_>) -> Result<(), String> {
-    let animals = wait_until("the shop has animals", || {
+    let animals = wait_for("the shop has animals", || {
         let listed = ask("GET", "/shop/animals", "", &Value::Null);
-        Ok(listed.and_then(|it| it["animals"][5].is_object().then_some(it)))
+        Ok(listed.and_then(|body| body["animals"][5].is_object().then_some(body)))
     })?;
     let customer = json!({ "name": "ann", "password": "secret" });
-    let login = wait_until("ann has a token", || {
+    let login = wait_for("ann has a token", || {
         // If the customer exists already, this changes nothing.
         let _ = ask("POST", "/shop/customers", "", &customer);
         // The base64 text of `ann:secret`.
@@ -36,21 +36,21 @@ fn check_out(cluster: &Cluster<'_>) -> Result<(), String> {
     })?;
     let token = format!("Bearer {}", login["token"].as_str().unwrap_or_default());
     let path = format!("/shop/basket/{}", animals["animals"][0]["id"]);
-    let basket = wait_until("the basket is full", || Ok(ask("PUT", &path, &token, &Value::Null)))?;
+    let basket = wait_for("the basket is full", || Ok(ask("PUT", &path, &token, &Value::Null)))?;
     ask("POST", "/deeds/kill-shop", "", &Value::Null).ok_or("the fault is not accepted")?;
     let order = format!("/shop/orders/{}", basket["number"]);
     let card = json!({ "cardNumber": "4242 4242 4242 4242" });
     let is_paid = |order: Option<Value>| order.is_some_and(|order| order["state"] == "paid");
-    let pay = || Ok(is_paid(ask("POST", &order, &token, &card)).then_some(()));
+    let pay = || Ok(is_paid(ask("POST", &order, &token, &card)));
     wait_until("the order is paid", pay)?;
     cluster.docker("kill", 1)?;
     cluster.docker("start", 1)?;
     cluster.wait_until_all_are_ready()?;
     wait_until("the order is still paid", || {
-        Ok(is_paid(ask("GET", &order, &token, &Value::Null)).then_some(()))
+        Ok(is_paid(ask("GET", &order, &token, &Value::Null)))
     })?;
     let payments =
-        wait_until("the bank responds", || Ok(ask("GET", "/bank/payments", "", &Value::Null)))?;
+        wait_for("the bank responds", || Ok(ask("GET", "/bank/payments", "", &Value::Null)))?;
     let payments = payments["payments"].as_array().map_or(0, Vec::len);
     ensure(payments == 1, || format!("the bank has {payments} payments"))
 }

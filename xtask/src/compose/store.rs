@@ -57,7 +57,7 @@ fn wait_for_reply(node: u32, command: &str, expected: &str) -> Result<(), String
         ensure(is_late || output == expected, || {
             format!("node {node} answers {command:?}: {output}")
         })?;
-        Ok((!is_late).then_some(()))
+        Ok(!is_late)
     })
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{
-    cluster::{Cluster, ensure, wait_until},
+    cluster::{Cluster, ensure, wait_for, wait_until},
     engine::run_program,
     exercises::Exercise,
 };
@@ -23,7 +23,7 @@ pub(super) const TASKS: Exercise = Exercise {
 /// The worker may end its task before the kill arrives. Only then does the producer put further tasks.
 fn tasks(cluster: &Cluster<'_>) -> Result<(), String> {
     let mut count = 0;
-    wait_until("worker-1 is killed while it has a task", || {
+    wait_for("worker-1 is killed while it has a task", || {
         if count > 0 {
             run_program("docker", ["start", "worker-1", "producer"])?;
         }
@@ -63,10 +63,10 @@ fn interrupted_attempt<'a>(line: &str, tasks: &'a [Value]) -> Result<Option<&'a 
 /// Kills a worker, and returns the first `count` tasks when they have ended.
 fn kill_worker(cluster: &Cluster<'_>, count: usize) -> Result<Vec<Value>, String> {
     wait_until("worker-1 has a task, or none is left", || {
-        Ok((last_line()?.contains("has task") || ended(cluster, count)?.is_some()).then_some(()))
+        Ok(last_line()?.contains("has task") || ended(cluster, count)?.is_some())
     })?;
     run_program("docker", ["kill", "worker-1"])?;
-    let tasks = wait_until("all tasks have ended", || ended(cluster, count))?;
+    let tasks = wait_for("all tasks have ended", || ended(cluster, count))?;
     for task in &tasks {
         let is_done = task["status"] == "completed" && task["result"].is_object();
         let attempts = task["attempts"].as_array().map_or(0, Vec::len);

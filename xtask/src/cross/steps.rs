@@ -66,7 +66,10 @@ fn check_mach_o(file: &[u8]) -> Result<(), String> {
 
 /// The load commands of a Mach-O file. Each begins with its kind and its length.
 fn load_commands(file: &[u8]) -> Option<Vec<&[u8]>> {
-    let mut rest = file.get(COMMANDS_OFFSET..).filter(|_| file.starts_with(&MACH_O_FOR_ARM))?;
+    if !file.starts_with(&MACH_O_FOR_ARM) {
+        return None;
+    }
+    let mut rest = file.get(COMMANDS_OFFSET..)?;
     let mut commands = Vec::new();
     for _ in 0..number_at(file, COUNT_OFFSET)? {
         let (command, after) = rest.split_at_checked(number_at(rest, 4)?)?;

@@ -77,7 +77,7 @@ pub(super) fn build(root: &Path) -> Result<Python, String> {
 }
 
 fn compile(folder: &Path, sources: &Path) -> Result<(), String> {
-    LIBRARIES.into_iter().try_for_each(|library| unpack(folder, library))?;
+    LIBRARIES.into_iter().try_for_each(|(package, hash)| unpack(folder, package, hash))?;
     let archive = debian::source_from_bookworm(&folder.join("source-downloads"), SOURCES.0)?;
     check_hash(&archive, SOURCES.1)?;
     succeed(Command::new("tar").arg("-xf").arg(archive).current_dir(folder))?;

@@ -118,7 +118,7 @@ fn node_scripts(root: &Path) -> Result<PathBuf, String> {
         // Node's licence has a section for each of its parts.
         let text = read(&package_of_node(&environment)?.join("info/licenses/LICENSE"))?;
         let section = |part: &str| {
-            let found = text.split("\n- ").find(|it| it.starts_with(&format!("{part},")));
+            let found = text.split("\n- ").find(|item| item.starts_with(&format!("{part},")));
             found.ok_or_else(|| format!("Node's licence has no section for {part}"))
         };
         let sections = [section("Acorn")?, section("amaro")?, section("swc")?];
@@ -141,7 +141,7 @@ fn package_of_node(environment: &Path) -> Result<PathBuf, String> {
 }
 
 /// Downloads a package, checks it, and unpacks it into `folder`.
-fn unpack(folder: &Path, (package, hash): Pinned) -> Result<(), String> {
+fn unpack(folder: &Path, package: &str, hash: &str) -> Result<(), String> {
     let file = debian::download_from_bookworm(&folder.join("downloads"), package)?;
     check_hash(&file, hash)?;
     output_of(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder)).map(drop)

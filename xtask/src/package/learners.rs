@@ -57,7 +57,8 @@ pub(super) fn wheel_file(program: &Program) -> String {
 /// Writes the wheel and the npm package of a program. `linux` is the program for its containers.
 pub(super) fn write(
     root: &Path,
-    (program, linux): (&Program, &Program),
+    program: &Program,
+    linux: &Program,
     time: u64,
     into: &Path,
 ) -> Result<[PathBuf; 2], String> {

@@ -67,11 +67,13 @@ impl Plan {
         if self.target.is_empty() && self.built.is_empty() {
             return vec![Target::linux_of_this_machine()];
         }
-        let is_named =
-            |it: &Target| self.target.iter().any(|name| name == "all" || name == it.triple());
+        let is_named = |target: &Target| {
+            self.target.iter().any(|name| name == "all" || name == target.triple())
+        };
         let named = Target::ALL.into_iter().filter(is_named);
-        let needed: Vec<Target> = named.flat_map(|it| [it, learners::linux_for(it)]).collect();
-        Target::ALL.into_iter().filter(|it| needed.contains(it)).collect()
+        let needed: Vec<Target> =
+            named.flat_map(|target| [target, learners::linux_for(target)]).collect();
+        Target::ALL.into_iter().filter(|target| needed.contains(target)).collect()
     }
 }
 
@@ -152,7 +154,7 @@ fn write(
     url: Option<&str>,
     into: &Path,
 ) -> Result<Vec<PathBuf>, String> {
-    let linux = programs.iter().map(|it| find(programs, learners::linux_for(it.target)));
+    let linux = programs.iter().map(|program| find(programs, learners::linux_for(program.target)));
     let pairs = programs.iter().zip(linux.collect::<Result<Vec<_>, _>>()?);
     fs::create_dir_all(into).map_err(|error| format!("{}: {error}", into.display()))?;
     let time = pack::time(root)?;
@@ -160,11 +162,11 @@ fn write(
     // The manual is written by a program that runs here.
     let local = find(programs, Target::linux_of_this_machine()).ok();
     for (program, linux) in pairs {
-        files.extend(learners::write(root, (program, linux), time, into)?);
+        files.extend(learners::write(root, program, linux, time, into)?);
         if let Some(local) = local
             && program.target == linux.target
         {
-            files.extend(write_for_servers(root, (program, local), time, into)?);
+            files.extend(write_for_servers(root, program, local, time, into)?);
         }
     }
     Ok(files)
@@ -173,7 +175,8 @@ fn write(
 /// Writes the archive and the Debian package of a program for Linux.
 fn write_for_servers(
     root: &Path,
-    (program, local): (&Program, &Program),
+    program: &Program,
+    local: &Program,
     time: u64,
     into: &Path,
 ) -> Result<[PathBuf; 2], String> {

@@ -57,7 +57,9 @@ impl Workspace {
         for folder in manifests.filter_map(|path| path.strip_suffix("/Cargo.toml")) {
             if workspace.crates.iter().all(|member| member.folder != folder) {
                 let excluded = Self::read_in(&root.join(folder), root)?.crates.into_iter();
-                workspace.crates.extend(excluded.map(|it| Crate { is_excluded: true, ..it }));
+                workspace
+                    .crates
+                    .extend(excluded.map(|package| Crate { is_excluded: true, ..package }));
             }
         }
         Ok(workspace)

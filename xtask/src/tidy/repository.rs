@@ -74,11 +74,13 @@ impl File {
         let size = bytes.len();
         let text = String::from_utf8(bytes).ok();
         let is_rust = Path::new(path).extension().is_some_and(|extension| extension == "rs");
-        let rust = text.as_deref().filter(|_| is_rust).map(|text| {
+        let rust = if is_rust && let Some(text) = &text {
             let source = Source::new(text);
             let test_regions = test_regions(&source);
-            Rust { source, is_test_file: stands_among_tests(path), test_regions }
-        });
+            Some(Rust { source, is_test_file: stands_among_tests(path), test_regions })
+        } else {
+            None
+        };
         Self { path: path.to_owned(), size, text, rust }
     }
 

@@ -134,7 +134,7 @@ impl Client {
         let read = if method == "HEAD" { Response::read_head } else { Response::read };
         let response = read(&mut stream).map_err(RequestError::Lost)?;
         let closes = response.header("connection") == Some("close") || response.is_chunked();
-        self.stream = Some(stream).filter(|_| !closes);
+        self.stream = if closes { None } else { Some(stream) };
         Ok(response)
     }
 

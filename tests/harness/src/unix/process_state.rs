@@ -26,7 +26,7 @@ pub fn command_line(process: u32) -> String {
 /// The children of a process, their children, and so on.
 pub(super) fn descendants(process: u32) -> Vec<u32> {
     let table = without_starts(process_table::running).unwrap_or_default();
-    with_descendants(&table, |it| it.parent == process).iter().map(|it| it.id).collect()
+    with_descendants(&table, |entry| entry.parent == process).iter().map(|entry| entry.id).collect()
 }
 
 #[cfg(test)]
@@ -46,7 +46,10 @@ mod tests {
         let id = cat.id();
         let is_stopped = || find(id).unwrap().state == ProcessState::Stopped;
         wait_until("the launcher has become cat", || command_line(id) == "cat -u");
-        assert!(all().iter().any(|it| (it.id, it.parent) == (id, process::id())) && !is_stopped());
+        assert!(
+            all().iter().any(|entry| (entry.id, entry.parent) == (id, process::id()))
+                && !is_stopped()
+        );
         cat.pause();
         assert!(is_stopped());
         cat.signal(Signal::KILL);

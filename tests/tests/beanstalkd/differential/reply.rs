@@ -50,8 +50,11 @@ impl Reply {
         }
         let line = line.trim_end_matches("\r\n").to_owned();
         let has_body = ["RESERVED ", "FOUND ", "OK "].iter().any(|word| line.starts_with(word));
+        if !has_body {
+            return Ok(Self { line, body: None });
+        }
         let length = line.rsplit(' ').next().and_then(|length| length.parse::<usize>().ok());
-        let Some(length) = length.filter(|_| has_body) else {
+        let Some(length) = length else {
             return Ok(Self { line, body: None });
         };
         let mut body = vec![0; length + 2];
@@ -65,7 +68,10 @@ impl Reply {
         let mut words = self.line.split(' ');
         let word = words.next()?;
         let names_job = ["INSERTED", "RESERVED", "FOUND"].contains(&word);
-        words.next().filter(|_| names_job)?.parse().ok()
+        if !names_job {
+            return None;
+        }
+        words.next()?.parse().ok()
     }
 
     /// The comparable part of the reply, with the job's name in the script instead of its id.

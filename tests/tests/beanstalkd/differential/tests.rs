@@ -28,7 +28,8 @@ fn random_requests_get_the_replies_of_beanstalkd() {
         if let Err(found) = run(&script, node) {
             // Without a put, later steps refer to other jobs or to none, which is still a valid script.
             let run = |fewer: &[_]| run(fewer, node).err();
-            let smallest = shrink(&found.script.clone(), found, |it| it.script.len(), run);
+            let smallest =
+                shrink(&found.script.clone(), found, |difference| difference.script.len(), run);
             panic!("Seed {seed}:\n{smallest}");
         }
     }

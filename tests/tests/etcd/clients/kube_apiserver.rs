@@ -10,7 +10,7 @@ use std::{
 
 use harness::{
     Process, TIMEOUT, archipel, command, foreign, free_port, require_program, run, run_with_input,
-    wait_for, wait_for_within,
+    wait_until, wait_until_within,
 };
 use serde_json::{Value, json};
 
@@ -52,8 +52,8 @@ impl ApiServer {
         let server =
             Self { port, authority: folder.join("ca.crt"), _process: Process::watch(&mut server) };
         for path in ["/readyz", "/api/v1/namespaces/default", "/api/v1/namespaces/kube-public"] {
-            let is_there = || run(&mut server.curl(path)).status.success().then_some(());
-            wait_for_within(3 * TIMEOUT, path, is_there);
+            let is_there = || run(&mut server.curl(path)).status.success();
+            wait_until_within(3 * TIMEOUT, path, is_there);
         }
         server
     }
@@ -89,11 +89,11 @@ impl ApiServer {
 
     /// Repeats a write that has failed because the leader changed. `done` is the error if it took effect all the same.
     fn write(&self, method: &str, path: &str, body: &Value, done: &str) {
-        wait_for(path, || {
+        wait_until(path, || {
             let response = self.request(method, path, body);
             let message = response["message"].as_str().unwrap_or_default();
             assert!(!message.contains("too many requests"), "{message}");
-            (response["status"] != "Failure" || response["reason"] == done).then_some(())
+            response["status"] != "Failure" || response["reason"] == done
         });
     }
 

@@ -47,7 +47,9 @@ fn a_write_that_expires_without_a_leader_is_not_left_to_the_next_one() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let client = runtime.block_on(Client::connect(&cluster));
     cluster.kill_member(1);
-    wait_until("there is no leader", || cluster.status(0).is_some_and(|it| it["leader"].is_null()));
+    wait_until("there is no leader", || {
+        cluster.status(0).is_some_and(|status| status["leader"].is_null())
+    });
     let outcome = runtime.block_on(client.call(PUT, SOON, plain(&put("a", 1))));
     assert_eq!(outcome, Err(Code::DeadlineExceeded));
     cluster.start_member(1);

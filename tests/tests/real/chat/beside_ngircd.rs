@@ -219,7 +219,7 @@ impl<'a> Line<'a> {
             }
             // Our server does not reveal host names.
             "302" => {
-                let people = last.split_whitespace().filter_map(|it| it.split_once('='));
+                let people = last.split_whitespace().filter_map(|word| word.split_once('='));
                 let people: Vec<_> = people.map(|(name, rest)| (name, &rest[..1])).collect();
                 format!("302 {people:?}")
             }
@@ -286,7 +286,7 @@ impl Server {
 fn summarize(received: &ReceivedLines) -> ReceivedLines {
     let summarize_lines = |lines: &Vec<String>| {
         let mut lines: Vec<String> =
-            lines.iter().filter_map(|it| Line::read(it).learned()).collect();
+            lines.iter().filter_map(|line| Line::read(line).learned()).collect();
         lines.sort();
         lines
     };

@@ -69,7 +69,7 @@ fn close_frame_after(port: u16, subprotocol: &str, frame: &[u8]) -> (u16, String
     stream.write_all(frame).unwrap();
     let mut received = Vec::new();
     stream.read_to_end(&mut received).unwrap();
-    let begin = received.windows(4).position(|it| it == b"\r\n\r\n").unwrap() + 4;
+    let begin = received.windows(4).position(|window| window == b"\r\n\r\n").unwrap() + 4;
     let mut rest = &received[begin..];
     loop {
         let short = usize::from(rest[1]);

@@ -42,7 +42,7 @@ async fn all_users_see_edits_and_deletions() {
     let lines: Vec<&str> = received
         .lines()
         .filter_map(|line| line.split_once("PRIVMSG #den :"))
-        .map(|it| it.1)
+        .map(|(_, rest)| rest)
         .collect();
     assert_eq!(lines, ["helo", "  you", "* edited: hello", "  you", "* deleted a message"]);
 }

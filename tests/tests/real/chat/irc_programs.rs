@@ -45,9 +45,9 @@ impl ProgramTest {
         let line = format!(":{name}!{name}@user-{name} PRIVMSG #general :hello from a program");
         assert_eq!(self.anna.read_line_with("PRIVMSG"), line);
         self.anna.send("PRIVMSG #general :hello, program");
-        wait_for("the answer", || {
-            let text = fs::read(shows).ok()?;
-            String::from_utf8_lossy(&text).contains("hello, program").then_some(())
+        wait_until("the answer", || {
+            let Ok(text) = fs::read(shows) else { return false };
+            String::from_utf8_lossy(&text).contains("hello, program")
         });
     }
 }
@@ -117,7 +117,7 @@ fn the_program_weechat_works_unchanged() {
     let type_line = |line: &str| {
         // Others may see the join before WeeChat does, and until then it refuses to send to the room.
         wait_until("its join", || {
-            fs::read_to_string(&log).is_ok_and(|it| it.contains("has joined"))
+            fs::read_to_string(&log).is_ok_and(|text| text.contains("has joined"))
         });
         let pipe = wait_for("its pipe", pipe);
         fs::write(pipe, format!("irc.here.#general *{line}\n")).unwrap();

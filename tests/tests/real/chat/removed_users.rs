@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use harness::wait_for;
+use harness::wait_until;
 use serde_json::json;
 
 use super::{
@@ -41,9 +41,9 @@ fn messages_in_flight_to_a_removed_user_do_not_rejoin_the_room() {
     let received = anna.read_until("bye");
     assert!(received.contains("KICK #den anna :out") && !received.contains("secret"), "{received}");
 
-    wait_for("the others know that she is out", || {
+    wait_until("the others know that she is out", || {
         bo.send("WHO #den");
-        (!bo.read_until(" 315 ").contains("anna")).then_some(())
+        !bo.read_until(" 315 ").contains("anna")
     });
     anna.join("#den");
     bo.read_line_with(":anna!anna@user-anna JOIN #den");

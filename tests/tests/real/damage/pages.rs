@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use harness::{Cluster, Node, http::Client, run, wait_for, wait_until};
+use harness::{Cluster, Node, http::Client, run, wait_until};
 use kernel::Rng;
 
 use super::data_folder::copy;
@@ -104,8 +104,8 @@ fn overwritten_pages_of_a_running_node_are_no_answers() {
     let mut cluster = node_with_segments("pages-running");
     let node = &mut cluster.nodes[0];
     node.start();
-    wait_for("an answer", || {
-        (Client::new(node.client_port).get("/kv/key0").ok()?.status == 200).then_some(())
+    wait_until("an answer", || {
+        Client::new(node.client_port).get("/kv/key0").is_ok_and(|response| response.status == 200)
     });
     let mut rng = Rng::new(1);
     for path in files(&node.folder) {

@@ -2,7 +2,7 @@
 
 use std::{fs, sync::Arc};
 
-use harness::{Cluster, wait_for};
+use harness::{Cluster, wait_until};
 
 use super::data_folder::flip_a_bit_at;
 use crate::real::{
@@ -35,9 +35,10 @@ fn a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost() {
     cluster.nodes[1] = new;
     cluster.start_all();
     wait_for_role(&cluster, 0, "node2", "voter");
-    wait_for("the old self to be gone", || {
-        let members = cluster.client(0).get("/members").ok()?.json();
-        (members["members"].as_array()?.len() == 3).then_some(())
+    wait_until("the old self to be gone", || {
+        let Ok(response) = cluster.client(0).get("/members") else { return false };
+        let members = response.json();
+        members["members"].as_array().is_some_and(|list| list.len() == 3)
     });
     wait_for_writes(&recorder, 50);
     cluster.nodes[2].kill();

@@ -4,7 +4,7 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use harness::{Cluster, holds_for, wait_for};
+use harness::{Cluster, holds_for, wait_for, wait_until};
 use kernel::{
     Bytes, ClusterId, DiskId, Entry, EntryHead, EntryId, EntryKind, GroupId, Index, NodeId, Record,
 };
@@ -62,7 +62,9 @@ fn a_node_with_an_uncertain_log_tail_does_not_vote_until_it_has_caught_up() {
     wait_for("the doubt to end", || is_uncertain(&cluster).filter(|uncertain| !uncertain));
     cluster.wait_until_replicated("a", "9");
     cluster.nodes[1].kill();
-    wait_for("a write", || (cluster.client(0).put("a", "10").ok()?.status == 200).then_some(()));
+    wait_until("a write", || {
+        cluster.client(0).put("a", "10").is_ok_and(|response| response.status == 200)
+    });
     cluster.start_all();
     cluster.wait_until_replicated("a", "10");
 }

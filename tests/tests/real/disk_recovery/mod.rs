@@ -11,7 +11,7 @@ mod queue;
 mod shop;
 mod store;
 
-use harness::{http::Client, wait_for_within, wait_until};
+use harness::{http::Client, wait_for_within, wait_until, wait_until_within};
 use kernel::Rng;
 use serde_json::Value;
 
@@ -123,7 +123,7 @@ impl Trial {
     fn wait_until_flushed(&self) {
         let applied = self.node.cluster.status(0).unwrap()["applied"].as_u64().unwrap();
         let is_flushed = || self.node.cluster.metric(0, "archipel_tables_durable_index") >= applied;
-        wait_for_within(FLUSH_WAIT_MAX, "a flush", || is_flushed().then_some(()));
+        wait_until_within(FLUSH_WAIT_MAX, "a flush", is_flushed);
     }
 
     fn room_bytes(&self) -> u64 {

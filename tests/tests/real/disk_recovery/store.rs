@@ -60,7 +60,7 @@ impl Workload for Store {
             22 => format!("LTRIM list {count} -1"),
             _ => {
                 let [count, bytes, id] =
-                    [count * trial.size(20), bytes, id].map(|it| it.to_string());
+                    [count * trial.size(20), bytes, id].map(|number| number.to_string());
                 return execute(trial, &["EVAL", SCRIPT, "0", &count, &bytes, &id]).map(drop);
             }
         };

@@ -74,17 +74,18 @@ impl Request {
             change(all.last_mut().unwrap());
         };
         // A head this long is refused before any route, and its connection is closed.
-        let parameters = operation["parameters"].as_array().filter(|_| name.len() < 10_000);
+        let parameters =
+            if name.len() < 10_000 { operation["parameters"].as_array() } else { None };
         for parameter in parameters.into_iter().flatten() {
             let key = parameter["name"].as_str().unwrap();
             let value = encode(name);
             match parameter["in"].as_str().unwrap() {
-                "path" => vary(&|it| it.path = with_parameter(template, &value)),
-                "header" => vary(&|it| it.headers.push((key.into(), value.clone()))),
+                "path" => vary(&|request| request.path = with_parameter(template, &value)),
+                "header" => vary(&|request| request.headers.push((key.into(), value.clone()))),
                 _ if key == "wait" => {}
-                _ => vary(&|it| {
-                    it.query.retain(|pair| !pair.starts_with(&format!("{key}=")));
-                    it.query.push(format!("{key}={value}"));
+                _ => vary(&|request| {
+                    request.query.retain(|pair| !pair.starts_with(&format!("{key}=")));
+                    request.query.push(format!("{key}={value}"));
                 }),
             }
         }
@@ -96,7 +97,7 @@ impl Request {
                 Some("object") => json!({ name: { "counter": { "add": 1 } } }),
                 _ => json!(name),
             };
-            vary(&|it| it.body.get_or_insert_default()[key] = value.clone());
+            vary(&|request| request.body.get_or_insert_default()[key] = value.clone());
         }
         all
     }
@@ -104,7 +105,8 @@ impl Request {
     #[track_caller]
     fn send(&self, client: &mut Client) {
         let path = format!("{}?{}", self.path, self.query.join("&"));
-        let headers: Vec<_> = self.headers.iter().map(|(key, it)| (&key[..], &it[..])).collect();
+        let headers: Vec<_> =
+            self.headers.iter().map(|(key, value)| (&key[..], &value[..])).collect();
         let body = self.body.as_ref().map(Value::to_string).unwrap_or_default();
         let response = client.request(&self.method, &path, &headers, body.as_bytes());
         let result = response.map(|response| (response.status, response.text));
@@ -137,7 +139,9 @@ fn resolve(document: &Value, value: &Value, depth: usize) -> Value {
         _ if depth == 0 => value.clone(),
         (Some(target), _) => inner(document.pointer(&target[1..]).unwrap()),
         (_, Value::Array(items)) => items.iter().map(inner).collect(),
-        (_, Value::Object(map)) => map.iter().map(|(key, it)| (key.clone(), inner(it))).collect(),
+        (_, Value::Object(map)) => {
+            map.iter().map(|(key, field)| (key.clone(), inner(field))).collect()
+        }
         _ => value.clone(),
     }
 }
@@ -152,7 +156,7 @@ fn sweep_routes(system: &str, example_files: &[&str]) {
     let read = |file| fs::read_to_string(format!("{EXAMPLES}/{file}.txt")).unwrap();
     let examples: String = example_files.iter().map(read).collect();
     let mut examples: Vec<_> = examples.lines().filter_map(Request::of_example).collect();
-    examples.retain(|it| !SET_ADDRESSES.contains(&(&it.method, &it.path)));
+    examples.retain(|example| !SET_ADDRESSES.contains(&(&example.method, &example.path)));
     examples.iter().for_each(|example| example.send(client));
     let document = client.get("/openapi.json").unwrap().json();
     let mut count = 0;
@@ -163,9 +167,12 @@ fn sweep_routes(system: &str, example_files: &[&str]) {
             if SET_ADDRESSES.contains(&(&method, template)) {
                 continue;
             }
-            let example = examples.iter().find(|it| {
-                it.method == method
-                    && it.path.split('/').any(|part| with_parameter(template, part) == it.path)
+            let example = examples.iter().find(|example| {
+                example.method == method
+                    && example
+                        .path
+                        .split('/')
+                        .any(|part| with_parameter(template, part) == example.path)
             });
             let plain =
                 Request { method, path: with_parameter(template, "1"), ..Request::default() };

@@ -87,7 +87,7 @@ async fn the_messages_of_the_websocket_survive_odd_names() {
             .send_until(json!({ "type": "register", "password": "sesame-seed" }), "connected")
             .await;
         client.join(&own).await;
-        for (kind, fields) in WEBSOCKET.split('|').filter_map(|it| it.split_once(' ')) {
+        for (kind, fields) in WEBSOCKET.split('|').filter_map(|entry| entry.split_once(' ')) {
             for field in fields.split(' ') {
                 let mut message = json!({
                     "type": kind, "room": own, "user": "bo", "content": "hi", "text": "hi", "topic": "hi",

@@ -112,7 +112,8 @@ fn a_lost_lease_cannot_complete_a_task() {
     let mut slow = cluster.client(0);
     let mut quick = cluster.client(1);
     let mut task = email("x");
-    (task["leaseMs"], task["backoffMs"]) = (json!(200), json!(1));
+    task["leaseMs"] = json!(200);
+    task["backoffMs"] = json!(1);
     let id = put(&mut slow, &task);
     let first = take(&mut slow, "");
     let second = take(&mut quick, "?leaseMs=3600000");

@@ -18,7 +18,8 @@ fn a_dead_workers_task_is_delivered_again_after_its_lease() {
     let mut client = cluster.client(0);
     let mut task = email("x");
     task["leaseMs"] = json!(STEADY_LEASE.as_millis());
-    (task["backoffMs"], task["maxRetries"]) = (json!(1), Value::Null);
+    task["backoffMs"] = json!(1);
+    task["maxRetries"] = Value::Null;
     let id = put(&mut client, &task);
     // The worker is a separate process. It is killed while its command runs.
     let arguments = ["queue", "work", "--exec", "sleep 3600", "--cluster", &cluster.addresses()];
@@ -56,7 +57,8 @@ fn three_workers_share_twelve_tasks_and_one_of_them_leaves() {
     let ids: Vec<String> = (0..12)
         .map(|number| {
             let mut task = email(number);
-            (task["leaseMs"], task["backoffMs"]) = (json!(500), json!(1));
+            task["leaseMs"] = json!(500);
+            task["backoffMs"] = json!(1);
             put(&mut client, &task)
         })
         .collect();

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use harness::{Cluster, SHORT_REQUEST_TIMEOUT, http::Client, wait_for, wait_until};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, http::Client, wait_until};
 use kernel::Rng;
 
 use super::{SYSTEM, history::Recorder};
@@ -71,10 +71,10 @@ pub(super) fn during_work<C: HttpClient>(
         }
         disturb(cluster, &recorder);
         is_over.store(true, Ordering::Relaxed);
-        wait_for("everything to be done", || {
-            let stats = cluster.client(0).get("/stats").ok()?.json();
-            let left = stats["pending"].as_u64()? + stats["processing"].as_u64()?;
-            (left == 0).then_some(())
+        wait_until("everything to be done", || {
+            let Ok(response) = cluster.client(0).get("/stats") else { return false };
+            let stats = response.json();
+            stats["pending"] == 0 && stats["processing"] == 0
         });
     });
     let operations = recorder.judge();

@@ -114,7 +114,7 @@ fn check_out(test: &str, expected: u64, kills: u64) {
         }
         wait_for_checkouts();
         drop(closing);
-        customers.into_iter().flat_map(|it| it.join().unwrap()).collect()
+        customers.into_iter().flat_map(|customer| customer.join().unwrap()).collect()
     });
     let books = services.books();
     assert_eq!(check_accounts(&books, &results, true), None);
@@ -171,9 +171,9 @@ fn an_order_during_a_bank_outage_is_paid_once() {
     assert_eq!(services.shop.request_ok("GET", &ann.1, &ann.0, &Value::Null)["state"], "held");
     services.press_button("cut");
     for (token, order) in [&ann, &bob] {
-        wait_for("a paid order", || {
+        wait_until("a paid order", || {
             let response = services.shop.request("POST", order, token, &card);
-            (response.json()["state"] == "paid").then_some(())
+            response.json()["state"] == "paid"
         });
     }
     assert_eq!(check_accounts(&services.books(), &[], true), None);

@@ -47,9 +47,9 @@ fn an_order_ends_without_its_customer() {
     services.press_button("lose-answer");
     let held = services.shop.request_once("POST", &path, &token, &order);
     assert_eq!((held.status, &held.json()["state"]), (202, &json!("held")));
-    wait_for("the order to end", || {
+    wait_until("the order to end", || {
         let orders = services.shop.request_ok("GET", "/orders", "", &Value::Null);
-        (orders["orders"][0]["state"] == "paid").then_some(())
+        orders["orders"][0]["state"] == "paid"
     });
     assert_eq!(check_accounts(&services.books(), &[], true), None);
 }
@@ -72,7 +72,8 @@ fn customers_see_their_own_orders_and_root_sees_all() {
     // A basket has its number long before it is ordered.
     own_orders.sort_unstable_by_key(|(_, number)| *number);
     let expected = |customer: Option<&str>| -> Vec<u64> {
-        let own = own_orders.iter().filter(|(name, _)| customer.is_none_or(|it| it == *name));
+        let own =
+            own_orders.iter().filter(|(name, _)| customer.is_none_or(|wanted| wanted == *name));
         own.map(|(_, number)| *number).collect()
     };
     let list = |services: &ShopAndBank, query: &str, token: &str| -> Vec<u64> {
@@ -110,7 +111,11 @@ fn customers_see_their_own_orders_and_root_sees_all() {
     let all = shop.request_ok("GET", "/orders", &root, &Value::Null);
     let payments = services.bank.request_ok("GET", "/payments", "", &Value::Null);
     let numbers = |list: &Value, name: &str| -> BTreeSet<String> {
-        list.as_array().unwrap().iter().map(|it| it[name].as_str().unwrap().to_owned()).collect()
+        list.as_array()
+            .unwrap()
+            .iter()
+            .map(|item| item[name].as_str().unwrap().to_owned())
+            .collect()
     };
     assert_eq!(numbers(&all["orders"], "payment"), numbers(&payments["payments"], "number"));
 

@@ -6,7 +6,7 @@ use std::{
     thread,
 };
 
-use harness::{Cluster, http::Client, wait_for, wait_until};
+use harness::{Cluster, http::Client, wait_until};
 use serde_json::{Value, json};
 
 use super::{script::number, services::Service};
@@ -100,9 +100,9 @@ fn an_order_is_paid_while_the_bank_has_not_decided_about_many_others() {
         order(UNDECIDED);
     }
     let path = order(DECIDED);
-    wait_for("the last order to be paid", || {
+    wait_until("the last order to be paid", || {
         let order = shop.request_ok("GET", &path, &token, &Value::Null);
-        (order["state"] == "paid").then_some(())
+        order["state"] == "paid"
     });
     assert_eq!(shop.request_ok("GET", &confused, &token, &Value::Null)["state"], "held");
 }

@@ -181,7 +181,11 @@ impl Script {
         let token = u128::from_str_radix(token["card"].as_str().unwrap(), 16).unwrap();
         let books = self.services.books();
         let known = books.cards.iter().find(|card| card.id == token).unwrap();
-        let paid = books.payments.iter().filter(|it| it.card == token && it.is_paid).count();
+        let paid = books
+            .payments
+            .iter()
+            .filter(|payment| payment.card == token && payment.is_paid)
+            .count();
         assert!(books.orders.iter().all(|order| order.status != OrderStatus::Open));
         format!("{} of {}, payments: {paid}", known.balance, known.initial_balance)
     }

@@ -62,12 +62,12 @@ fn an_isolated_node_serves_what_each_consistency_level_allows() {
     assert_eq!((&missing.json()["onDisks"], &missing.json()["disks"]), (&json!(2), &json!(3)));
 
     network.heal();
-    wait_for("the node to be back", || {
+    wait_until("the node to be back", || {
         let response = get(&mut client, "session", &observed);
-        (response.status == 200 && response.json()["value"] != "old").then_some(())
+        response.status == 200 && response.json()["value"] != "old"
     });
-    wait_for("all disks", || {
+    wait_until("all disks", || {
         let response = put(&mut cluster.client(lonely), "a?ack=all", &json!("all"));
-        (response.status == 200).then_some(())
+        response.status == 200
     });
 }

@@ -66,7 +66,9 @@ fn writes_can_be_conditional_and_expire() {
 
     put(&mut client, "later?ttlSeconds=3600", &json!("here"));
     assert_eq!(put(&mut client, "soon?ttlSeconds=1", &json!("gone")).status, 200);
-    wait_for("the end of its time", || (client.get("/key/soon").ok()?.status == 404).then_some(()));
+    wait_until("the end of its time", || {
+        client.get("/key/soon").is_ok_and(|response| response.status == 404)
+    });
     assert_eq!(client.get("/key/later").unwrap().status, 200);
     for wrong in ["a?ttlSeconds=0", "a?ttlSeconds=x", "a?expect=1.5", "a?ack=most", "a?ttl=1"] {
         assert_eq!(put(&mut client, wrong, &json!(1)).status, 400, "{wrong}");

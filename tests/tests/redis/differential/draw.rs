@@ -452,7 +452,8 @@ pub(super) fn requests(seed: u64, count: usize) -> Vec<Request> {
         3 => "hash",
         _ => "",
     };
-    let patterns: Vec<&str> = PATTERNS.iter().copied().filter(|it| it.starts_with(home)).collect();
+    let patterns: Vec<&str> =
+        PATTERNS.iter().copied().filter(|pattern| pattern.starts_with(home)).collect();
     let draw = |number: usize| {
         let mut request = request(&mut random, &patterns);
         // The same time to live is greater only if a millisecond has passed in between.

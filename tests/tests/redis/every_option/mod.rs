@@ -32,18 +32,24 @@ type Differs = fn(&Request) -> bool;
 
 /// Requests whose replies differ on purpose, and what `docs/store.md` says of them.
 const DIFFERENCES: [(Differs, &str); 9] = [
-    (|it| it.iter().any(|arg| arg.starts_with("IDMP")), "`XADD IDMP`"),
+    (|args| args.iter().any(|arg| arg.starts_with("IDMP")), "`XADD IDMP`"),
     (
-        |it| it.iter().any(|arg| ["DIFF", "DIFF1", "ANDOR", "ONE"].contains(&&arg[..])),
+        |args| args.iter().any(|arg| ["DIFF", "DIFF1", "ANDOR", "ONE"].contains(&&arg[..])),
         "`BITOP DIFF`",
     ),
-    (|it| it.windows(2).any(|pair| pair == ["AGGREGATE", "COUNT"]), "`AGGREGATE COUNT`"),
-    (|it| it.get(1).is_some_and(|it| it.eq_ignore_ascii_case("help")), "`HELP` | describe Redis |"),
-    (|it| it[0] == "dump", "| `DUMP` |"),
-    (|it| it[0].ends_with("scan"), "| `SCAN` and similar commands |"),
-    (|it| it.iter().any(|arg| arg == "STOREDIST"), "| floats |"),
-    (|it| it[0] == "incrbyfloat", "| floats |"),
-    (|it| it[0].starts_with('x') && it.iter().any(|arg| arg == "~"), "| `MAXLEN ~`, `MINID ~` |"),
+    (|args| args.windows(2).any(|pair| pair == ["AGGREGATE", "COUNT"]), "`AGGREGATE COUNT`"),
+    (
+        |args| args.get(1).is_some_and(|arg| arg.eq_ignore_ascii_case("help")),
+        "`HELP` | describe Redis |",
+    ),
+    (|args| args[0] == "dump", "| `DUMP` |"),
+    (|args| args[0].ends_with("scan"), "| `SCAN` and similar commands |"),
+    (|args| args.iter().any(|arg| arg == "STOREDIST"), "| floats |"),
+    (|args| args[0] == "incrbyfloat", "| floats |"),
+    (
+        |args| args[0].starts_with('x') && args.iter().any(|arg| arg == "~"),
+        "| `MAXLEN ~`, `MINID ~` |",
+    ),
 ];
 
 /// Commands whose replies contain random items.
@@ -76,7 +82,7 @@ fn compare(ports: [u16; 2], database: usize, requests: &[Request]) -> String {
     let mut found = String::new();
     for request in requests {
         let begin = Instant::now();
-        let [redis, archipel] = connections.each_mut().map(|it| run(it, request));
+        let [redis, archipel] = connections.each_mut().map(|connection| run(connection, request));
         let is_random = RANDOM.contains(&&request[0][..]);
         let sent = [request].into_iter().chain(&reads);
         for ((asked, redis), archipel) in sent.zip(redis).zip(archipel) {

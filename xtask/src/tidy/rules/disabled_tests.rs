@@ -14,7 +14,9 @@ pub(super) fn check(repository: &Repository) -> Vec<Finding> {
         let text = file.text.as_deref().unwrap_or_default();
         let lines = [("test = false", unit_test(text)), ("doctest = false", doc_test(text))];
         for (setting, line) in lines {
-            if let Some(line) = line.filter(|_| manifest.lines().any(|line| line == setting)) {
+            if let Some(line) = line
+                && manifest.lines().any(|line| line == setting)
+            {
                 let message =
                     format!("this test does not run: remove `{setting}` from {folder}/Cargo.toml");
                 findings.push(Finding::new(&file.path, line + 1, message));

@@ -7,7 +7,10 @@ const INTENT_WORDS_MIN: usize = 5;
 
 /// The violation in one file, if there is one.
 pub(super) fn check(file: &File) -> Option<Finding> {
-    let text = file.text.as_ref().filter(|_| is_script(file))?;
+    if !is_script(file) {
+        return None;
+    }
+    let text = file.text.as_ref()?;
     let intent = text.lines().map_while(|line| line.strip_prefix('#'));
     let words: usize = intent.map(|line| line.split_whitespace().count()).sum();
     let message =

@@ -42,7 +42,10 @@ pub(super) fn check(file: &File) -> Vec<Finding> {
 }
 
 fn check_with(file: &File, allowed: &[(&str, usize)]) -> Vec<Finding> {
-    let Some(rust) = file.rust.as_ref().filter(|_| !file.path.starts_with(HARNESS)) else {
+    if file.path.starts_with(HARNESS) {
+        return Vec::new();
+    }
+    let Some(rust) = &file.rust else {
         return Vec::new();
     };
     let find = |pieces: &[&str], message: &str| -> Vec<Finding> {

@@ -59,7 +59,7 @@ impl Generator {
             _ => (4, TargetUnion::Lease(self.one_of(&[0, 1001, 1002]))),
         };
         // Without a target, the comparison uses zero or an empty value.
-        let target_union = Some(target_union).filter(|_| !self.ratio(1, 25));
+        let target_union = if self.ratio(1, 25) { None } else { Some(target_union) };
         Compare {
             result: self.one_of(&[0, 1, 2, 3]),
             target,
