@@ -171,7 +171,7 @@ fn a_replacement_waits_until_the_old_member_is_silent() {
     // The first node is asked first, and never takes itself for silent.
     let mut new = joiner(&cluster, "new", &["--system", "dynamo", "--replace", "node1"]);
     new.start();
-    wait_until("a refusal", || new.lines().contains("node1 responds"));
+    wait_until("a refusal", || new.lines().contains("node1 still responds"));
     cluster.nodes[0].kill();
     wait_for_ring(&mut cluster.client_without_retries(1), &["node2", "new"]);
 }

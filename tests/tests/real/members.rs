@@ -91,7 +91,8 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
         // The entry that gives it a vote may not be committed yet.
         wait_for("the removal", || {
             let removed = archipel(&["member", "remove", "node4", "--cluster", &addresses]);
-            let is_early = removed.stderr.replace('\n', " ").contains("when it is finished");
+            let is_early =
+                removed.stderr.replace('\n', " ").contains("when that change is complete");
             (!is_early).then(|| removed.success())
         });
     };
@@ -104,7 +105,7 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
     cluster.nodes[3].start();
     let lines = |cluster: &Cluster| cluster.nodes[3].lines();
     wait_until("the removed node to say so", || {
-        lines(&cluster).contains("node4 was removed from its cluster, and stays out")
+        lines(&cluster).contains("node4 was removed from its cluster, and will not rejoin it")
     });
     assert_eq!(member_role(&cluster, 0, "node4"), None);
 
@@ -117,7 +118,7 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
     remove(&cluster);
     cluster.nodes[3].kill();
     cluster.nodes[3].start();
-    wait_until("it to say so again", || lines(&cluster).matches("stays out").count() == 2);
+    wait_until("it to say so again", || lines(&cluster).matches("will not rejoin it").count() == 2);
     assert_eq!(member_role(&cluster, 0, "node4"), None);
 }
 

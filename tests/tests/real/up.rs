@@ -60,7 +60,7 @@ fn one_command_starts_a_cluster_watches_over_it_and_stops_it() {
     let setup = TestSetup::new("up");
     let port = setup.port.to_string();
     let mut up = setup.up(&["--port", &port]);
-    wait_for_text(&up, "leads, in term");
+    wait_for_text(&up, "is the leader in term");
     assert_eq!(setup.client(0).put("foo", "bar").unwrap().status, 200);
 
     let victim = wait_for("a process id", || process_id(&mut setup.client(1)));
@@ -140,7 +140,7 @@ fn invalid_starts_have_an_exit_code_and_a_message() {
     drop(taken);
     let next_port = (setup.port + 1).to_string();
     let mut up = setup.up(&["--port", &next_port]);
-    run(&here).expect(2, "Another `archipel up` runs");
+    run(&here).expect(2, "Another `archipel up` is running");
     let elsewhere = format!("{}-other", setup.dir);
     run(&["--dir", &elsewhere, "--port", &next_port]).expect(2, "cannot be used");
     assert_eq!(end(&mut up, Signal::INT), Some(0));

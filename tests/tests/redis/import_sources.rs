@@ -208,7 +208,7 @@ fn files_are_imported_plain_or_compressed_and_damaged_ones_change_nothing() {
             ([rest, &[!last]].concat(), "checksum"),
             ([&whole[..], b"*1\r\n$5\r\nmulti\r\n"].concat(), "append-only"),
             (gzip[..gzip.len() / 2].to_vec(), "cannot be decompressed"),
-            (b"<html>".to_vec(), "no RDB file"),
+            (b"<html>".to_vec(), "not an RDB file"),
         ] {
             fs::write(&path, bytes).unwrap();
             run(&mut import(&path)).expect(2, cause);
