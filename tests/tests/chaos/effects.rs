@@ -55,7 +55,8 @@ fn without_a_takeover_the_last_line_says_so_unless_the_file_expects_none() {
 
 #[test]
 fn a_time_that_ends_the_wait_for_a_takeover_is_no_pass() {
-    let result = Setup::new(CLUSTER).run(&["--scenario", "leader-cut-off,restart-all", "--time", "8s"]);
+    let result =
+        Setup::new(CLUSTER).run(&["--scenario", "leader-cut-off,restart-all", "--time", "8s"]);
     assert_says(&result, 4, "Time ran out");
     assert_says(&result, 4, "restart-all     skipped, time ran out");
 }

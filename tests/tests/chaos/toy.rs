@@ -27,8 +27,12 @@ fn payments() -> Setup {
 #[test]
 fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
     let setup = toy("PUT /", "PUT /moved/");
-    let result =
-        setup.run(&["--scenario", "no-fault,leader-cut-off,restart-all,random", "--junit", "report.xml"]);
+    let result = setup.run(&[
+        "--scenario",
+        "no-fault,leader-cut-off,restart-all,random",
+        "--junit",
+        "report.xml",
+    ]);
     assert_eq!(result.code, Some(1), "{result:?}");
     let mut rest = result.stdout.as_str();
     for text in [

@@ -18,7 +18,7 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::{is_running, process_state::descendants, signal};
-use crate::wait::{TIMEOUT, poll_until, wait_until};
+use crate::wait::{TIMEOUT, poll_until};
 
 /// It survives the signals that a process may send to its own group.
 const GUARD: &str = "trap '' HUP INT QUIT TERM; read -r _; kill -KILL 0";
