@@ -1,7 +1,8 @@
-//! Selects the events of a run's story by cause: from the turns that a violation cites, back to what led to them.
+//! Finds the causes of a violation in a run, by going back from the turns that the violation cites.
 //!
-//! A turn depends on its message, and so on the turn that sent it. It also depends on the node's memory and disk, which
-//! the lab cannot see into. For those, the story has the last messages that were late or new, and the last writes.
+//! A turn depends on the message that it handles, and so on the turn that sent this message. It also depends on the
+//! node's state, which the tester cannot inspect. The node's last late or new messages and its last writes stand in for
+//! that state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,11 +16,11 @@ use crate::{
 
 /// Only the last cited turns are followed, since each costs a pass over the trace.
 const CITED_STEPS_MAX: usize = 20;
-/// The most causes of each kind for one cited turn.
+/// For each cited turn: the maximum numbers of direct causes, of late messages, and of new messages.
 const CHAIN_MAX: usize = 3;
 const LATE_MAX: usize = 2;
 const NEWS_MAX: usize = 3;
-/// A message that takes longer is late, even if none overtakes it.
+/// A message that travels longer than this is late, even if no other message overtakes it.
 const SLOW_NS: u64 = SECOND_NS / 2;
 /// A late message counts as a cause of the turns that follow it within this time.
 const RECENT_NS: u64 = SECOND_NS;
@@ -31,7 +32,7 @@ pub(crate) struct Cause {
     pub(crate) step: usize,
     /// The number of the message.
     pub(crate) message: usize,
-    /// True if it was slow, or if a later message of its sender, or a copy of it, had arrived before it.
+    /// True if the message was slow, was overtaken by a later message of its sender, or is a duplicate.
     is_late: bool,
 }
 
@@ -55,53 +56,87 @@ impl Cause {
     }
 }
 
+/// A cause with its relevance. Rank 0 is the most relevant.
+struct RankedCause {
+    rank: usize,
+    cause: Cause,
+}
+
+/// Gives the causes consecutive ranks, beginning with `first`.
+fn rank_from(
+    first: usize,
+    causes: impl Iterator<Item = Cause>,
+) -> impl Iterator<Item = RankedCause> {
+    (first..).zip(causes).map(|(rank, cause)| RankedCause { rank, cause })
+}
+
 impl Trace {
-    /// What the turns with these steps depend on, the most telling causes first.
+    /// Returns the causes of the turns at these steps, the most relevant first.
     pub(crate) fn causes(&self, cited_steps: &BTreeSet<usize>) -> Vec<Cause> {
         let arrivals = self.arrivals();
-        let chain_from = |last: Option<usize>| {
-            let numbers = std::iter::successors(last, |number| self.messages[*number].cause);
-            numbers.filter_map(|number| arrivals.get(&number).copied()).take(CHAIN_MAX)
-        };
         let mut ranked = Vec::new();
         for &step in cited_steps.iter().rev().take(CITED_STEPS_MAX) {
             let Event::Turn(node, input) = self.steps[step].event else { continue };
-            ranked.extend(chain_from(input).enumerate());
+            ranked.extend(rank_from(0, self.chain_from(input, &arrivals)));
 
             let news = self.news(&self.received_before(step, &arrivals));
-            ranked.extend((1..).zip(news.into_iter().rev().take(NEWS_MAX)));
+            ranked.extend(rank_from(1, news.into_iter().rev().take(NEWS_MAX)));
+
+            ranked.extend(self.late_causes(step, &arrivals));
             // A late message may also have misled the sender of this turn's message.
-            for turn in [step].into_iter().chain(input.map(|input| self.step_that_sent(input))) {
-                let late =
-                    self.received_before(turn, &arrivals).into_iter().rev().filter(|cause| {
-                        cause.is_late
-                            && self.steps[cause.step].at_ns + RECENT_NS > self.steps[turn].at_ns
-                    });
-                for (rank, cause) in late.take(LATE_MAX).enumerate() {
-                    // A late reply is explained by the late request that it answers, perhaps after a flush.
-                    let request = chain_from(self.messages[cause.message].cause)
-                        .find(|earlier| earlier.is_late);
-                    ranked.push((rank, cause));
-                    ranked.extend(request.map(|request| (rank, request)));
-                }
+            if let Some(input) = input {
+                ranked.extend(self.late_causes(self.step_that_sent(input), &arrivals));
             }
+
             // The disk matters if the violation spans a restart.
             let start = self.last_start(node, step);
             if cited_steps.first().is_some_and(|first| *first < start) {
-                ranked.extend(self.last_writes(node, start).enumerate());
+                ranked.extend(rank_from(0, self.last_writes(node, start)));
             }
         }
-        ranked.sort_by_key(|(rank, _)| *rank);
+
+        // A message that was found several times keeps its best rank.
+        ranked.sort_by_key(|candidate| candidate.rank);
         let mut seen = BTreeSet::new();
-        let causes = ranked.into_iter().map(|(_, cause)| cause);
+        let causes = ranked.into_iter().map(|candidate| candidate.cause);
         causes.filter(|cause| seen.insert(cause.message)).collect()
     }
 
+    /// The message `last`, the message that has caused it, and so on.
+    fn chain_from(
+        &self,
+        last: Option<usize>,
+        arrivals: &BTreeMap<usize, Cause>,
+    ) -> impl Iterator<Item = Cause> {
+        let numbers = std::iter::successors(last, |number| self.messages[*number].cause);
+        numbers.filter_map(|number| arrivals.get(&number).copied()).take(CHAIN_MAX)
+    }
+
+    /// The late messages that have reached the node shortly before this turn.
+    fn late_causes(&self, turn: usize, arrivals: &BTreeMap<usize, Cause>) -> Vec<RankedCause> {
+        let is_recent =
+            |cause: &Cause| self.steps[cause.step].at_ns + RECENT_NS > self.steps[turn].at_ns;
+        let newest_first = self.received_before(turn, arrivals).into_iter().rev();
+        let late = newest_first.filter(|cause| cause.is_late && is_recent(cause));
+
+        let mut ranked = Vec::new();
+        for (rank, cause) in late.take(LATE_MAX).enumerate() {
+            ranked.push(RankedCause { rank, cause });
+            // A late reply is explained by the late request that it answers, perhaps after a flush.
+            let mut chain = self.chain_from(self.messages[cause.message].cause, arrivals);
+            if let Some(request) = chain.find(|earlier| earlier.is_late) {
+                ranked.push(RankedCause { rank, cause: request });
+            }
+        }
+        ranked
+    }
+
+    /// The step in which the node has last started before the step `before`.
     fn last_start(&self, node: usize, before: usize) -> usize {
         self.steps[..before].iter().rposition(|step| step.event == Event::Start(node)).unwrap_or(0)
     }
 
-    /// What the node of a turn has received from other nodes between its start and that turn.
+    /// The messages that the node of this turn has received from its peers since it last started.
     fn received_before(&self, turn: usize, arrivals: &BTreeMap<usize, Cause>) -> Vec<Cause> {
         let Event::Turn(node, _) = self.steps[turn].event else { return Vec::new() };
         let inputs = self.steps[self.last_start(node, turn)..turn]
@@ -114,13 +149,14 @@ impl Trace {
         of_peers.filter_map(|number| arrivals.get(&number).copied()).collect()
     }
 
-    /// The messages that nodes have handled, by their numbers.
+    /// All messages that nodes have handled, by message number.
     fn arrivals(&self) -> BTreeMap<usize, Cause> {
         let mut arrivals = BTreeMap::new();
         let mut newest: BTreeMap<(Party, Party), &SentMessage> = BTreeMap::new();
         for (step, event) in self.steps.iter().map(|step| &step.event).enumerate() {
             let Event::Turn(_, Some(number)) = *event else { continue };
             let message = &self.messages[number];
+            // Client 0 only sets the nodes up.
             if message.from == Party::Client(0) || arrivals.contains_key(&number) {
                 continue;
             }
@@ -139,7 +175,8 @@ impl Trace {
         arrivals
     }
 
-    /// Leaves out each message that is late, or only repeats the last one of its sender and type, as a heartbeat does.
+    /// Keeps the messages that are on time and differ from the previous one of their sender and type. This drops
+    /// heartbeats.
     fn news(&self, received: &[Cause]) -> Vec<Cause> {
         let mut last_bodies = BTreeMap::new();
         let is_new = |cause: &Cause| {
@@ -190,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_acknowledgement_is_told_although_heartbeats_and_a_timer_follow_it() {
+    fn a_late_acknowledgement_is_a_cause_even_if_many_heartbeats_follow_it() {
         let mut trace = Trace::default();
         let old = send(&mut trace, 1, Party::Node(0), json!({ "type": "ack" }));
         for round in 0..30 {
@@ -206,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn across_a_restart_the_disk_is_a_cause_and_the_memory_is_not() {
+    fn writes_before_a_restart_are_causes_but_messages_received_before_it_are_not() {
         let mut trace = Trace::default();
         send(&mut trace, 0, DISK, json!({ "type": "trim" }));
         let forgotten = send(&mut trace, 1, Party::Node(0), json!({ "type": "beat" }));

@@ -1,0 +1,341 @@
+//! [`Narrator`]: completes the selected sentences of a scene, so that the story does not mislead by omission.
+//!
+//! It adds the power cuts between the selected sentences, what became of each cited request, and the records that the
+//! node loaded after its last restart. Wherever events or time are left out, it adds a note in parentheses.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+use super::{format_body, format_time, records::list_records};
+use crate::{SECOND_NS, disk, language::Language, rulebook::Citations, scenes::Event, translate};
+
+/// A pause between two sentences gets a note if it lasts at least this long.
+const PAUSE_NS_MIN: u64 = 3 * SECOND_NS / 2;
+/// A shorter run of unselected sentences is told anyway, because a note would hardly be shorter.
+const GAP_MIN: usize = 3;
+/// The maximum number of messages that are told because one cited request has caused them.
+const EFFECTS_MAX: usize = 4;
+/// A note quotes an omitted message if the node has sent it at least this often.
+const RETRIES_MIN: usize = 3;
+
+/// A sentence that a story may include.
+#[derive(Debug)]
+pub struct Candidate {
+    /// The position in the transcript of the sentence, or of the message that it quotes.
+    pub position: usize,
+    /// The sentence.
+    pub text: String,
+    /// True if the story must include the sentence.
+    pub is_selected: bool,
+}
+
+/// The record of a scene. All positions are indexes of its transcript.
+#[derive(Debug)]
+pub struct Narrator<'a> {
+    /// All events, each with its time in nanoseconds.
+    pub transcript: &'a [(u64, Event)],
+    /// Maps a sentence to the message or the power cut that it describes.
+    pub subjects: &'a BTreeMap<usize, usize>,
+    /// Maps a message to the message that its sender was handling.
+    pub causes: &'a BTreeMap<usize, usize>,
+    /// The messages on which the violation relies.
+    pub citations: &'a Citations,
+    /// The language of the story.
+    pub language: Language,
+}
+
+impl Narrator<'_> {
+    /// Returns the story. The candidates must be in the order of the transcript.
+    #[must_use]
+    pub fn narrate(&self, mut candidates: Vec<Candidate>) -> Vec<String> {
+        if let Some(recovery) = self.describe_last_recovery() {
+            let index = candidates.partition_point(|other| other.position < recovery.position);
+            candidates.insert(index, recovery);
+        }
+        self.select_context(&mut candidates);
+
+        let mut story = Vec::new();
+        let mut previous = 0;
+        let mut omitted_count = 0;
+        for candidate in candidates {
+            if !candidate.is_selected {
+                omitted_count += 1;
+                continue;
+            }
+            story.extend(self.describe_gap(previous..candidate.position, omitted_count));
+            story.push(candidate.text);
+            previous = candidate.position;
+            omitted_count = 0;
+        }
+        story
+    }
+
+    /// Selects the sentences without which the selected sentences could be misread.
+    fn select_context(&self, candidates: &mut [Candidate]) {
+        let effects = self.effects_of_cited_requests();
+        let has_start_at =
+            |position: usize| matches!(self.transcript[position].1, Event::Started(_));
+        let mut has_begun = false;
+        let mut previous = 0;
+        for candidate in &mut *candidates {
+            candidate.is_selected |= match self.subjects.get(&candidate.position) {
+                Some(subject) => {
+                    effects.contains(subject)
+                        || matches!(self.transcript[*subject].1, Event::PowerCut(_))
+                }
+                // After starting the program as another node, a script says which node that is.
+                None => has_begun && (previous..candidate.position).any(has_start_at),
+            };
+            has_begun |= candidate.is_selected;
+            previous = candidate.position;
+        }
+
+        for run in candidates.chunk_by_mut(|one, other| one.is_selected == other.is_selected) {
+            if run.len() < GAP_MIN {
+                run.iter_mut().for_each(|candidate| candidate.is_selected = true);
+            }
+        }
+    }
+
+    /// The first messages that each cited request of a client has led to, such as a forwarded write and its reply.
+    fn effects_of_cited_requests(&self) -> BTreeSet<usize> {
+        let mut effects = BTreeSet::new();
+        for &cited in self.citations.keys() {
+            let event = self.transcript.get(cited);
+            if !matches!(event, Some((_, Event::Received(request))) if request.src.starts_with('c'))
+            {
+                continue;
+            }
+            let mut caused = BTreeSet::from([cited]);
+            let mut room = EFFECTS_MAX;
+            for (&position, cause) in self.causes.range(cited..) {
+                if !caused.contains(cause) {
+                    continue;
+                }
+                caused.insert(position);
+                room -= usize::from(is_network_message(&self.transcript[position].1));
+                if room == 0 {
+                    break;
+                }
+            }
+            effects.append(&mut caused);
+        }
+        effects
+    }
+
+    /// Lists the records that the node has loaded, if its last start followed a power cut.
+    fn describe_last_recovery(&self) -> Option<Candidate> {
+        let cut =
+            self.transcript.iter().rposition(|(_, event)| matches!(event, Event::PowerCut(_)))?;
+        let later = self.transcript.iter().map(|(_, event)| event).enumerate().skip(cut);
+        // A second start is that of another node, with a disk of its own.
+        if later.clone().filter(|(_, event)| matches!(event, Event::Started(_))).count() > 1 {
+            return None;
+        }
+        let (position, records) = later.clone().find_map(|(position, event)| match event {
+            Event::Received(reply) if reply.src == disk::NAME => {
+                Some((position, reply.body["records"].as_array()?))
+            }
+            _ => None,
+        })?;
+
+        // A record is relevant if the node has appended it while handling a cited message.
+        let mut relevant = Vec::new();
+        for (effect, cause) in self.causes {
+            if let Event::Sent(request) = &self.transcript[*effect].1
+                && self.citations.contains_key(cause)
+            {
+                relevant.extend(request.body.get("record"));
+            }
+        }
+        let list = list_records(records, &relevant, self.language);
+        let text = translate!(
+            self.language,
+            "After the restart, your disk returned:{list}",
+            "Après le redémarrage, votre disque a renvoyé :{list}"
+        );
+        Some(Candidate { position, text, is_selected: true })
+    }
+
+    /// Returns the note for the stretch between two sentences, if it needs one.
+    fn describe_gap(&self, gap: Range<usize>, omitted_count: usize) -> Option<String> {
+        let start_ns = self.transcript[gap.start].0;
+        let end_ns = self.transcript[gap.end].0;
+        if end_ns - start_ns < PAUSE_NS_MIN {
+            if omitted_count == 0 {
+                return None;
+            }
+            return Some(translate!(
+                self.language,
+                "({omitted_count} events are left out here.)",
+                "({omitted_count} événements sont omis ici.)"
+            ));
+        }
+
+        // The messages at either end of the gap may be the very ones that the two sentences describe.
+        let messages: Vec<&(u64, Event)> = self.transcript[gap]
+            .iter()
+            .filter(|(at_ns, event)| {
+                start_ns < *at_ns && *at_ns < end_ns && is_network_message(event)
+            })
+            .collect();
+        let start = format_time(start_ns);
+        let end = format_time(end_ns);
+        if messages.is_empty() && omitted_count == 0 {
+            return Some(translate!(
+                self.language,
+                "(No messages between {start} and {end}.)",
+                "(Aucun message entre {start} et {end}.)"
+            ));
+        }
+        let retries = self.describe_retries(&messages).unwrap_or_default();
+        Some(translate!(
+            self.language,
+            "(The events between {start} and {end} are left out here.{retries})",
+            "(Les événements entre {start} et {end} sont omis ici.{retries})"
+        ))
+    }
+
+    /// Describes a message that the node has sent repeatedly: a cited message if possible, else the most frequent one.
+    fn describe_retries(&self, messages: &[&(u64, Event)]) -> Option<String> {
+        let identify = |event: &Event| match event {
+            Event::Sent(sent) => Some((sent.dest.clone(), format_body(&sent.body))),
+            _ => None,
+        };
+        let cited: BTreeSet<_> = self
+            .citations
+            .keys()
+            .filter_map(|position| identify(&self.transcript.get(*position)?.1))
+            .collect();
+
+        let mut send_times: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+        for (at_ns, event) in messages {
+            if let Some(message) = identify(event) {
+                send_times.entry(message).or_default().push(*at_ns);
+            }
+        }
+        // Two bodies that were cut short may look alike although they differ.
+        send_times.retain(|(_, text), times| times.len() >= RETRIES_MIN && !text.ends_with('…'));
+
+        let ((dest, text), times) = send_times
+            .iter()
+            .max_by_key(|(message, times)| (cited.contains(*message), times.len()))?;
+        let count = times.len();
+        let last = format_time(*times.last()?);
+        Some(translate!(
+            self.language,
+            " In that time you sent {text} to {dest} {count} times, the last time at {last}.",
+            " Pendant ce temps, vous avez envoyé {count} fois {text} à {dest}, la dernière fois à {last}."
+        ))
+    }
+}
+
+/// True for a message between the node and a peer or a client, except the `init` exchange.
+fn is_network_message(event: &Event) -> bool {
+    let (Event::Sent(message) | Event::Received(message)) = event else { return false };
+    let is_local =
+        message.src == disk::NAME || message.dest == disk::NAME || message.src == message.dest;
+    !is_local && !matches!(message.kind(), "init" | "init_ok")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{BTreeMap, Candidate, Citations, Event, Language, Narrator, SECOND_NS};
+    use crate::message::Message;
+
+    #[derive(Default)]
+    struct Scene {
+        now_ns: u64,
+        transcript: Vec<(u64, Event)>,
+        subjects: BTreeMap<usize, usize>,
+        causes: BTreeMap<usize, usize>,
+        citations: Citations,
+        candidates: Vec<Candidate>,
+    }
+
+    impl Scene {
+        fn add(&mut self, event: Event) -> usize {
+            self.transcript.push((self.now_ns, event));
+            self.transcript.len() - 1
+        }
+
+        fn tell(&mut self, text: &str, is_selected: bool) -> usize {
+            let position = self.add(Event::Told(text.to_owned()));
+            self.candidates.push(Candidate { position, text: text.to_owned(), is_selected });
+            position
+        }
+
+        /// Adds an unselected sentence about an event, followed by three unrelated sentences.
+        fn tell_among_others(&mut self, subject: usize, text: &str) {
+            let position = self.tell(text, false);
+            self.subjects.insert(position, subject);
+            for _ in 0..3 {
+                self.tell("Unrelated.", false);
+            }
+        }
+
+        fn finish(mut self) -> Vec<String> {
+            self.tell("End.", true);
+            let narrator = Narrator {
+                transcript: &self.transcript,
+                subjects: &self.subjects,
+                causes: &self.causes,
+                citations: &self.citations,
+                language: Language::English,
+            };
+            narrator.narrate(self.candidates)
+        }
+    }
+
+    const GAP: &str = "(3 events are left out here.)";
+
+    fn message(src: &str, dest: &str, kind: &str) -> Message {
+        Message::new(src, dest, json!({ "type": kind }))
+    }
+
+    #[test]
+    fn omitted_retries_and_silent_pauses_get_a_note() {
+        let mut scene = Scene::default();
+        scene.tell("Start.", true);
+        for second in 1..=60 {
+            scene.now_ns = second * SECOND_NS;
+            scene.add(Event::Sent(message("n0", "n1", "pay")));
+        }
+        scene.now_ns = 65 * SECOND_NS;
+        scene.tell("Later.", true);
+        scene.now_ns = 70 * SECOND_NS;
+
+        let retries = "(The events between 0.000 s and 65.000 s are left out here. \
+                       In that time you sent pay to n1 60 times, the last time at 60.000 s.)";
+        let silence = "(No messages between 65.000 s and 70.000 s.)";
+        assert_eq!(scene.finish(), ["Start.", retries, "Later.", silence, "End."]);
+    }
+
+    #[test]
+    fn a_power_cut_and_the_loaded_records_are_always_told() {
+        let mut scene = Scene::default();
+        scene.tell("Start.", true);
+        let cut = scene.add(Event::PowerCut(0));
+        scene.tell_among_others(cut, "Cut.");
+        scene.add(Event::Received(Message::new("disk", "n0", json!({ "records": [7] }))));
+
+        let records = "After the restart, your disk returned:\n    record 1: 7";
+        assert_eq!(scene.finish(), ["Start.", "Cut.", GAP, records, "End."]);
+    }
+
+    #[test]
+    fn the_loss_of_a_forwarded_request_is_told_if_the_request_is_cited() {
+        let mut scene = Scene::default();
+        let request = scene.add(Event::Received(message("c1", "n0", "write")));
+        let forward = scene.add(Event::Sent(message("n0", "n1", "write")));
+        scene.citations.insert(request, None);
+        scene.causes.insert(forward, request);
+        scene.tell_among_others(forward, "Lost.");
+
+        assert_eq!(scene.finish(), ["Lost.", GAP, "End."]);
+    }
+}
