@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use node_tester::{
     SECOND_NS,
+    explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     translate, violation,
@@ -144,10 +145,22 @@ impl Replica {
         let state = state.describe(at.language);
         // Without a heartbeat since the power cut, only the disk can have given it another state.
         let last_ns = self.seen.last().map_or(*at_ns, |seen| seen.at_ns);
-        let rule = if at.power_cut_since(last_ns).is_some() { KEEP } else { FOLLOW };
+        if at.power_cut_since(last_ns).is_some() {
+            let violation = violation!(
+                at,
+                KEEP,
+                "But you should have had the state {state}{detail}. If your disk returned that state after the \
+                 restart, the mistake is in your recovery or in what follows it. Otherwise, the state was not saved \
+                 in time, or was deleted.",
+                "Or vous auriez dû avoir l'état {state}{detail}. Si votre disque a renvoyé cet état après le \
+                 redémarrage, l'erreur se trouve dans votre reprise ou dans ce qui la suit. Sinon, cet état n'a pas \
+                 été enregistré à temps, ou a été supprimé."
+            );
+            return violation.citing(*event);
+        }
         violation!(
             at,
-            rule,
+            FOLLOW,
             "But you should have had the state {state}{detail}.",
             "Or vous auriez dû avoir l'état {state}{detail}."
         )
@@ -277,6 +290,43 @@ impl Replica {
         });
         let events: Vec<usize> = forwards.map(|it| it.event).collect();
         (events.len() >= self.arrival_count(write).max(1)).then_some(events)
+    }
+
+    /// Adds to a violation what has become of a write, if the node has forwarded it.
+    fn with_forward(
+        &self,
+        at: &Moment,
+        request: &Request,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
+        if request.kind() != "write" {
+            return violation;
+        }
+        let is_of_request = |forward: &&Forward| {
+            forward.event > request.id && is_same_write(&forward.message.body, &request.body)
+        };
+        let forwards: Vec<&Forward> = self.forwards.iter().filter(is_of_request).collect();
+        // Equal writes cannot be told apart, so the story then only quotes all their forwards.
+        let ([forward], 1) = (&forwards[..], self.arrival_count(&request.body)) else {
+            return violation.citing(forwards.iter().map(|forward| forward.event));
+        };
+
+        let dest = &forward.message.dest;
+        violation.sentence += &if forward.reply.is_null() {
+            translate!(
+                at.language,
+                " You had forwarded this write to {dest}, and no reply had reached you.",
+                " Vous aviez transmis cette écriture à {dest}, et aucune réponse ne vous était parvenue."
+            )
+        } else {
+            let reply = format_body(&forward.reply);
+            translate!(
+                at.language,
+                " You had forwarded this write to {dest}, which had answered {reply}.",
+                " Vous aviez transmis cette écriture à {dest}, qui avait répondu {reply}."
+            )
+        };
+        violation.citing([forward.event])
     }
 
     /// A write goes to the leader, and not again if a leader may have applied it.
@@ -509,7 +559,9 @@ impl Model for Replica {
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let body = &message.body;
         if let Some(request) = self.requests.close(message) {
-            return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
+            return self.judge_reply(at, &request, body).map_err(|violation| {
+                self.with_forward(at, &request, request.blame(at, body, violation))
+            });
         }
         match message.kind() {
             "heartbeat" => {
@@ -530,7 +582,13 @@ impl Model for Replica {
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        self.requests.check_delays(at, SERVE, |_| true)?;
+        if let Err(violation) = self.requests.check_delays(at, SERVE, |_| true) {
+            let is_cited = |request: &&Request| violation.citations.contains_key(&request.id);
+            return Err(match self.requests.open.iter().find(is_cited) {
+                Some(late) => self.with_forward(at, late, violation),
+                None => violation,
+            });
+        }
         if !is_timed(at) {
             return Ok(());
         }

@@ -41,9 +41,10 @@ rules! {
         "A leader applies a write and adds 1 to `number`. A follower forwards it, and passes on the reply.",
         "Un leader applique l'écriture et ajoute 1 à `number`. Un suiveur la transmet, puis relaie la réponse.";
     KEEP = "keep":
-        "A node saves each new state within a second, and a leader does so before it confirms a write.",
+        "A node saves each new state within a second, and a leader does so before it confirms a write. After a \
+         restart, a node recovers the last state that it saved.",
         "Un nœud enregistre chaque nouvel état en moins d'une seconde, et un leader le fait avant de confirmer une \
-         écriture.";
+         écriture. Après un redémarrage, un nœud recharge le dernier état enregistré.";
     DISAGREE = "nodes-disagree":
         "Ten seconds after the last fault, all running nodes have the same leader and the same values.",
         "Dix secondes après la dernière panne, tous les nœuds en marche ont le même leader et les mêmes valeurs.";

@@ -150,17 +150,23 @@ fn same_epoch(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Cuts the power. The story then quotes the node's messages again, because they show what it has recovered.
+fn cut_power(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.peers.0.clear();
+    cluster.cut_power().map(drop)
+}
+
 fn saved_state(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.ask(write(KEY, "19:00"))?;
-    cluster.cut_power()?;
+    cut_power(cluster)?;
     ask_for_state(cluster)?;
     let next = planned().taken_over_by("n1");
     announce(cluster, &next)?;
     repeat(cluster, &next)?;
-    cluster.cut_power()?;
+    cut_power(cluster)?;
     ask_for_state(cluster)?;
     crash(cluster, "n1")?;
     cluster.run_for(TIMEOUT_MS)?;
-    cluster.cut_power()?;
+    cut_power(cluster)?;
     ask_for_state(cluster)
 }

@@ -29,6 +29,8 @@ pub(super) struct Room {
     texts: BTreeMap<String, Text>,
     /// By the id as JSON: the number in the first reply, with the events of the request and of that reply.
     confirmed: BTreeMap<String, (u64, [usize; 2])>,
+    /// By the id as JSON: the event in which a post has last reached a node.
+    last_arrivals: BTreeMap<String, usize>,
     /// By their clients.
     readers: BTreeMap<String, Reader>,
     /// By the name as JSON: the event of a user's last `join` or `leave`.
@@ -71,10 +73,18 @@ impl Room {
         self.readers.values().find(|it| it.node == node && it.is_staying && it.next <= last)
     }
 
-    /// The event in which the text of this message has last arrived in a `post`.
+    /// The event in which the post with this number has last arrived, if it is certain which post that is.
     fn last_post_of(&self, number: u64) -> Option<usize> {
-        let text = self.messages.get(&number)?.text.to_string();
-        self.texts.get(&text)?.arrivals.last().copied()
+        if let Some((id, _)) =
+            self.confirmed.iter().find(|(_, (confirmed, _))| *confirmed == number)
+        {
+            return self.last_arrivals.get(id).copied();
+        }
+        let posts = self.texts.get(&self.messages.get(&number)?.text.to_string())?;
+        if posts.ids.len() > 1 {
+            return None;
+        }
+        posts.arrivals.last().copied()
     }
 
     /// A node tells somebody that a number stands for a text.
@@ -103,6 +113,19 @@ impl Room {
                 "Vous avez envoyé le message {number} avec le texte {found}, que personne n'avait publié."
             ));
         };
+        // If several posts have this text, nothing shows which of them has got a second number.
+        if ids.len() > 1 && numbers.len() >= ids.len() {
+            let count = ids.len();
+            let violation = violation!(
+                at,
+                ONE_NUMBER,
+                "You gave the text {found} the number {number}. Only {count} different posts had this text, and it \
+                 already had the numbers {numbers:?}. So a post has two numbers, or a wrong text.",
+                "Vous avez donné le numéro {number} au texte {found}. Seuls {count} messages différents avaient ce \
+                 texte, qui portait déjà les numéros {numbers:?}. Un message a donc deux numéros, ou un texte erroné."
+            );
+            return Err(violation.citing(arrivals.iter().copied()));
+        }
         if let Some(other) = numbers.last()
             && numbers.len() >= ids.len()
         {
@@ -168,7 +191,12 @@ impl Room {
         let client = &message.dest;
         let body = &message.body;
         let number = show(&message.body["number"]);
-        let post = body["number"].as_u64().and_then(|number| self.last_post_of(number));
+        let is_repeated =
+            |number: &u64| self.readers.get(client).is_some_and(|reader| *number < reader.next);
+        let post = body["number"]
+            .as_u64()
+            .filter(is_repeated)
+            .and_then(|number| self.last_post_of(number));
         let Some(reader) = self.readers.get_mut(client) else {
             // The client of a run may have given up its request, so nothing says in which order they were handled.
             if !at.is_scene() {
@@ -279,6 +307,7 @@ impl Model for Room {
             let text = self.texts.entry(body["text"].to_string()).or_default();
             text.ids.extend(is_from_lab.then(|| body["id"].to_string()));
             text.arrivals.push(at.event);
+            self.last_arrivals.insert(body["id"].to_string(), at.event);
         }
         if !is_from_lab {
             return;

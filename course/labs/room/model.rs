@@ -58,6 +58,9 @@ pub(super) struct Node {
 }
 
 struct Post {
+    text: Value,
+    /// When the last copy of the post has arrived, if any has.
+    repeated_ns: Option<u64>,
     /// The events in which it has arrived first and last.
     arrivals: [usize; 2],
     /// The records on the disk when it first arrived. Only a later one can contain it.
@@ -89,11 +92,20 @@ fn names(list: &[Value]) -> Names {
 }
 
 impl Node {
-    /// n0 tells somebody a number.
-    fn judge_number(&mut self, at: &Moment, number: &Value) -> Result<(), RuleViolation> {
-        let Some(number) = number.as_u64().filter(|it| !(1..=self.announced).contains(it)) else {
+    /// Judges a `number` that n0 announces, with or without its `text`.
+    fn judge_number(&mut self, at: &Moment, numbered: &Value) -> Result<(), RuleViolation> {
+        let Some(number) =
+            numbered["number"].as_u64().filter(|it| !(1..=self.announced).contains(it))
+        else {
             return Ok(());
         };
+        // Several posts may have the same text, so a story cites every post that the number may stand for.
+        let has_text = |post: &&Post| numbered.get("text").is_none_or(|text| *text == post.text);
+        let was_just_repeated =
+            |post: &&Post| post.repeated_ns.is_some_and(|ns| at.now_ns <= ns + SECOND_NS);
+        let repeated = self.posts.values().filter(has_text).filter(was_just_repeated);
+        let repetitions: Vec<usize> = repeated.flat_map(|post| post.arrivals).collect();
+
         let count = self.posts.len();
         if !(1..=count as u64).contains(&number) {
             let violation = violation!(
@@ -104,12 +116,31 @@ impl Node {
                 "Vous avez annoncé le numéro {number}, alors que les messages reçus ne demandent que les numéros 1 à \
                  {count} : seul l'id indique si un message est nouveau."
             );
-            let last = self.posts.values().max_by_key(|post| post.arrivals[1]);
-            return Err(violation.citing(last.into_iter().flat_map(|post| post.arrivals)));
+            let last = self.posts.values().filter(has_text).max_by_key(|post| post.arrivals[1]);
+            return Err(violation
+                .citing(repetitions)
+                .citing(last.into_iter().flat_map(|post| post.arrivals)));
         }
         let unflushed: Vec<_> =
             self.posts.values().filter(|it| it.records_before >= at.durable).collect();
-        if number > (count - unflushed.len()) as u64 {
+        let flushed_count = count - unflushed.len();
+        if number > flushed_count as u64 && !repetitions.is_empty() {
+            let violation = violation!(
+                at,
+                ONE_NUMBER,
+                "You announced the number {number}, but at most {flushed_count} different posts were on your disk. \
+                 Either you gave a repeated post a new number, or you announced message {number} before it was \
+                 flushed.",
+                "Vous avez annoncé le numéro {number}, alors que votre disque contenait au plus {flushed_count} \
+                 messages différents. Soit vous avez donné un nouveau numéro à un message répété, soit vous avez \
+                 annoncé le message {number} avant son `flush`."
+            );
+            let candidates = unflushed.into_iter().filter(has_text);
+            return Err(violation
+                .citing(repetitions)
+                .citing(candidates.flat_map(|post| post.arrivals)));
+        }
+        if number > flushed_count as u64 {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
@@ -274,8 +305,17 @@ impl Model for Node {
         let Message { src, body, .. } = message;
         let kind = message.kind();
         if kind == "post" && at.name == SEQUENCER {
-            let post = Post { arrivals: [at.event; 2], records_before: at.appended };
-            self.posts.entry(body["id"].to_string()).or_insert(post).arrivals[1] = at.event;
+            let post = Post {
+                text: body["text"].clone(),
+                repeated_ns: None,
+                arrivals: [at.event; 2],
+                records_before: at.appended,
+            };
+            let note_copy = |known: &mut Post| {
+                known.arrivals[1] = at.event;
+                known.repeated_ns = Some(at.now_ns);
+            };
+            self.posts.entry(body["id"].to_string()).and_modify(note_copy).or_insert(post);
         }
         if !at.is_scene() || *src == at.name {
             return;
@@ -323,12 +363,10 @@ impl Model for Node {
         match message.kind() {
             _ if message.dest == at.name => return Ok(()),
             "message" | "post_ok" if at.name == SEQUENCER => {
-                self.judge_number(at, &body["number"])?;
+                self.judge_number(at, body)?;
             }
             "publish" | "fetch_ok" if at.name == SEQUENCER => {
-                items(&body["messages"])
-                    .iter()
-                    .try_for_each(|it| self.judge_number(at, &it["number"]))?;
+                items(&body["messages"]).iter().try_for_each(|it| self.judge_number(at, it))?;
             }
             "fetch" if at.is_scene() && message.dest == SEQUENCER => {
                 self.fetches.push((body["msg_id"].clone(), at.now_ns));

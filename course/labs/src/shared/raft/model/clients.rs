@@ -107,6 +107,30 @@ impl Ledger {
         })
     }
 
+    /// The events that have shown entries of other terms at the index of this entry. The node may have kept one.
+    pub(super) fn events_of_rivals(&self, entry: LogEnd) -> impl Iterator<Item = usize> {
+        let rivals = self
+            .ops
+            .iter()
+            .filter(move |(place, _)| place.index == entry.index && place.term != entry.term);
+        rivals.map(|(_, (_, event))| *event)
+    }
+
+    /// The event of the latest entry that is not in the log, but that would have set this key to this value.
+    pub(super) fn event_of_stale_write(
+        &self,
+        log: &Log,
+        key: &Value,
+        value: &Value,
+    ) -> Option<usize> {
+        self.ops.iter().rev().find_map(|(place, (op, event))| {
+            let request = &op.as_ref()?.request;
+            let written = request.get("value").or_else(|| request.get("to"))?;
+            let is_stale = log.at(place.index) != Some(*place);
+            (is_stale && request["key"] == *key && written == value).then_some(*event)
+        })
+    }
+
     pub(super) fn add_forwarded(&mut self, op: Op) {
         self.forwarded.entry(id_of(&op)).or_default().push(op);
     }

@@ -12,6 +12,7 @@ use node_tester::{
 use super::{
     Level,
     clients::Ledger,
+    log::Log,
     state::{ANSWER_NS, FLUSHES_NS, TIMEOUT_MAX_NS},
 };
 use crate::shared::raft::{
@@ -171,6 +172,30 @@ impl Facts {
             return violation.citing([promise.event]);
         }
         self.power_cuts.explain((promise, rules::DURABLE_LOG), violation, self.language)
+    }
+
+    /// The node has shown an entry that it should not have. The story shows where that entry came from.
+    pub(super) fn with_stale_entry(
+        &self,
+        stale: LogEnd,
+        log: &Log,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
+        let Some(origin) = self.ledger.event_of(stale) else { return violation };
+        if log.may_have(stale) {
+            return violation;
+        }
+        let LogEnd { term, index } = stale;
+        violation.sentence += &translate!(
+            self.language,
+            " Entry {index} of term {term} was in an earlier `append`, but it does not belong in your log now.",
+            " L'entrée {index} du mandat {term} figurait dans un `append` antérieur, mais elle n'a pas sa place dans \
+             votre journal actuel."
+        );
+
+        // The first entry that has arrived since then is where the two logs diverge.
+        let mut events = log.through(index).filter_map(|entry| self.ledger.event_of(entry));
+        violation.citing([origin]).citing(events.find(|event| *event > origin))
     }
 
     /// These acknowledgements had reached the leader of the term.

@@ -89,6 +89,7 @@ impl State {
             "Dans votre `request_vote` suivant, votre journal finissait à l'index {index} avec le mandat {term}, et \
              non à l'index {own_index} avec le mandat {own_term}."
         );
+        let violation = facts.with_stale_entry(LogEnd { term, index }, &self.log, violation);
         facts.with_entry(own, violation.citing(facts.last_append_event))
     }
 
@@ -293,6 +294,8 @@ impl State {
                      {previous} et `prev_term` {previous_term}. "
                 );
                 violation.sentence += &describe_mismatch(own, previous, facts);
+                let claimed = LogEnd { term: previous_term, index: previous };
+                let violation = violation.citing(facts.ledger.event_of(claimed));
                 facts.with_entry(own, violation.citing([event]))
             }
             (_, Some((highest, event))) => violation!(
@@ -365,6 +368,7 @@ impl State {
                  donc figurer dans votre journal."
             )
         };
+        let violation = violation.citing(facts.ledger.events_of_rivals(previous));
         Err(Some(facts.with_entry(previous, violation.citing([event]))))
     }
 
@@ -423,6 +427,7 @@ impl State {
                      entrées."
                 );
                 let own = self.log.at(index).unwrap_or_else(|| self.log.shown_end());
+                let violation = facts.with_stale_entry(entry, &self.log, violation);
                 return Err(Some(facts.with_entry(own, violation)));
             }
             self.log.confirm(entry);

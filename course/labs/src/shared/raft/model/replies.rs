@@ -249,6 +249,11 @@ impl State {
         if applies_copies {
             return Err(self.with_copy(request, indexes[indexes.len() - 1], violation, facts));
         }
+        // The value that the node has read or compared may come from an entry that it should have dropped.
+        let found = reply.get("value").or_else(|| request.get("from"));
+        let stale =
+            found.and_then(|value| ledger.event_of_stale_write(&self.log, &request["key"], value));
+        let violation = violation.citing(stale);
         Err(self.with_unconfirmed((request, reply), first, violation, facts))
     }
 

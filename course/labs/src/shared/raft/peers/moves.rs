@@ -1,6 +1,7 @@
 //! The steps of a generated scene.
 
 use node_tester::{
+    explain::format_body,
     fail,
     scenes::{Peers, Play, Stop},
     tell, translate,
@@ -384,10 +385,11 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 break;
             }
             let peer = NAMES[from];
+            let text = format_body(&body);
             let sentence = translate!(
                 play.language(),
-                "90 ms later, a copy of that message of {peer} arrived.",
-                "90 ms plus tard, une copie de ce message de {peer} est arrivée."
+                "90 ms later, a copy of a message from {peer} arrived: {text}.",
+                "90 ms plus tard, une copie d'un message de {peer} est arrivée : {text}."
             );
             play.stage.send_told(peer, body.clone(), sentence);
         }
