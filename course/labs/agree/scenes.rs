@@ -33,10 +33,12 @@ fn cluster_of_one(stage: &mut Stage<'_>) -> Result<(), Stop> {
     propose(stage, "lunch", "soup")?;
     propose(stage, "lunch", "salad")?;
     propose(stage, "dessert", "")?;
+    propose(stage, "", "bread")?;
     propose(stage, "dinner", "pizza")?;
     stage.cut_power()?;
     propose(stage, "dinner", "sushi")?;
     propose(stage, "dessert", "cake")?;
+    propose(stage, "", "rice")?;
     interrupt_attempts(stage)
 }
 

@@ -35,6 +35,8 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
 const REQUESTS_PER_TOPIC: u64 = 4;
 /// How many topics each node is asked about in the end.
 const FINAL_TOPICS: usize = 5;
+/// One proposal in this many has the empty value, which a careless test mistakes for a missing vote.
+const EMPTY_VALUE_PERIOD: u64 = 13;
 const DISHES: [&str; 4] = ["pizza", "sushi", "curry", "tacos"];
 
 struct Agree {
@@ -120,7 +122,9 @@ impl Workload for Agree {
             format!("dinner-{}", (number / REQUESTS_PER_TOPIC).saturating_sub(age))
         };
         let dish = DISHES[(number % DISHES.len() as u64) as usize];
-        json!({ "type": "propose", "topic": topic, "value": format!("{dish}-{number}") })
+        let is_empty = (number + 1).is_multiple_of(EMPTY_VALUE_PERIOD);
+        let value = if is_empty { String::new() } else { format!("{dish}-{number}") };
+        json!({ "type": "propose", "topic": topic, "value": value })
     }
 
     fn follow_up(&mut self, operation: &Operation) -> Option<Value> {

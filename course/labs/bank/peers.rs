@@ -42,8 +42,7 @@ impl Merchants {
     fn begin_order(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let is_used = |name: &str| self.payments.iter().any(|it| it["order"] == name);
         let order = new_name(play, "o", self.payments.len(), is_used);
-        let card =
-            play.pick(&["ada", "ada", "ada", "bob", "bob", "bob", "eve", "eve", "Ada", "zoe"]);
+        let card = play.pick(&["ada", "ada", "ada", "bob", "bob", "bob", "eve", "eve", "Ada", ""]);
         let balance = play.model::<Bank>().balance(card).unwrap_or(0);
         let amount = play.pick(&[
             1,

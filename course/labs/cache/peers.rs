@@ -317,6 +317,20 @@ impl Cluster {
         self.settle(play)
     }
 
+    /// The empty key gets each empty value in turn, while a cache holds a lease on the previous value.
+    fn write_empty_values(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        for value in [json!(""), json!([]), Value::Null, json!({})] {
+            self.parties.write(play.stage, "", value);
+            self.settle(play)?;
+            self.parties.read(play.stage, "");
+            if play.stage.name() == STORE {
+                self.parties.send(play.stage, "n1", request("fetch", ""));
+            }
+            self.settle(play)?;
+        }
+        Ok(())
+    }
+
     /// Nothing but reads arrive for longer than a lease, so that one comes right after its end.
     fn keep_reading(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         for _ in 0..16 {
@@ -452,6 +466,7 @@ impl Peers for Cluster {
             self.keys.iter().for_each(|key| self.parties.read(play.stage, key));
             self.settle(play)?;
         }
+        self.write_empty_values(play)?;
         match play.stage.name() {
             STORE if play.is_long => self.crowd_store(play),
             STORE => Ok(()),

@@ -65,7 +65,10 @@ impl Thread {
             1 | 2 => self.shown.iter().max().copied(),
             _ => play.rng.pick(&self.shown).copied(),
         };
-        let id = format!("{}{number}", play.pick(&ID_PREFIXES));
+        let prefix = play.pick(&ID_PREFIXES);
+        // In half of the scenes the first question has the empty id, which a careless test mistakes for `null`.
+        let has_empty_id = number == 0 && play.stage.names().len() == 3;
+        let id = if has_empty_id { String::new() } else { format!("{prefix}{number}") };
         let text = play.pick(&TEXTS);
         self.post(play.stage, (&id, text), question).map(drop)
     }

@@ -15,6 +15,8 @@ use super::{
 
 /// More values than a program is likely to put into one message, if it has a limit.
 const CROWD: usize = 310;
+/// The last and the first position, in clockwise order.
+const EDGES: [u64; 2] = [RING_SIZE - 1, 0];
 /// More handovers than it is likely to remember.
 const NEWCOMER_CROWD: u64 = 38;
 /// Newcomers ask again after so much time, unless the node has so many turns before.
@@ -209,10 +211,19 @@ impl Peers for RandomRing {
         let mut ring = Ring::default();
         let any = play.rng.below(RING_SIZE);
         ring.position = [any, 0, any / 8, RING_SIZE - 1, any][turn % 5];
-        for _ in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
-            let position = play.draw_below(RING_SIZE);
+        for member in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
+            let drawn = play.draw_below(RING_SIZE);
+            // In some scenes, a neighbour is at the first or the last position.
+            let position = match (member, turn % 5) {
+                (0, 4) => 0,
+                (0, 2) => RING_SIZE - 1,
+                _ => drawn,
+            };
             ring.add_member(play.stage, position);
             ring.values.extend((0..4).map(|_| (play.draw_below(RING_SIZE), play.draw_value())));
+        }
+        if !ring.values.is_empty() {
+            ring.values.extend(EDGES.map(|key| (key, json!(0))));
         }
         if play.rng.ratio(1, 4) {
             ring.mishaps.push(("find", play.pick(&[Mishap::Refusal, Mishap::Timeout])));
@@ -318,6 +329,20 @@ impl Peers for RandomRing {
         for key in std::mem::take(&mut self.written_keys) {
             self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": key }));
             self.wait(play, 3)?;
+        }
+        // Newcomers join at the edges of the ring, and repeat their requests.
+        for position in EDGES {
+            self.ask_for_keys(play, position);
+            self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle())?;
+            if let Some(name) = self.newcomers.get(&position) {
+                self.ring.send(
+                    play.stage,
+                    name,
+                    json!({ "type": "handover", "position": position }),
+                );
+            }
+            self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": position }));
+            self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle())?;
         }
         // The last newcomer gets all that the node still has.
         self.ask_for_keys(play, before(self.ring.position, 1));

@@ -153,7 +153,16 @@ impl Cluster {
         reached: &[String],
     ) -> Value {
         let (key, value) = self.written.last().cloned().unwrap_or_default();
-        let text = format!("{initial}{}", 1000 + self.written.len());
+        // One write of each key has the lowest possible string, which a key that was never written has too.
+        let is_empty_used = self
+            .history
+            .iter()
+            .any(|(known, item)| *known == key && item.version[0] != 0 && item.version[1] == "");
+        let text = if initial == "0" && !is_empty_used {
+            String::new()
+        } else {
+            format!("{initial}{}", 1000 + self.written.len())
+        };
         let item = Item { version: json!([number, text]), value };
         for peer in reached {
             self.store(peer, &key, &item);

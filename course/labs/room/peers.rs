@@ -198,7 +198,10 @@ impl Visitors {
     /// A new post, or new messages of n0.
     fn write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_sequencer(play) {
-            let id = self.posts.len().to_string();
+            let id = match self.posts.len() {
+                1 => String::new(),
+                count => count.to_string(),
+            };
             let text = play.pick(&TEXTS);
             self.posts.push(json!({ "type": "post", "id": id, "text": text }));
             self.send_post(play, self.posts.len() - 1);

@@ -45,7 +45,7 @@ impl World {
     ) -> Result<(), Stop> {
         let is_used = |name: &str| self.orders.iter().any(|it| it["order"] == name);
         let order = new_name(play, "o", self.orders.len(), is_used);
-        let card = play.pick(&["ada", "bob", "eve", "zoe"]);
+        let card = play.pick(&["ada", "bob", "eve", ""]);
         let request = json!({ "type": "order", "order": order, "animals": animals, "card": card });
         self.orders.push(request.clone());
         self.begin_with_copy(play, request)
@@ -55,6 +55,10 @@ impl World {
     fn order(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let animals = (0..play.pick(&[1, 1, 2, 3])).map(|_| {
             let number = self.orders.len() / 2 + play.pick(&[0, 1, 2, 3, 4]);
+            // The empty string is a name too. Several of the first orders compete for this animal.
+            if number == 4 {
+                return String::new();
+            }
             format!("{}{}", ANIMALS[number % ANIMALS.len()], number / ANIMALS.len() + 1)
         });
         let animals = animals.collect();

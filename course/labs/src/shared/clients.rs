@@ -212,5 +212,10 @@ pub(crate) fn new_name(
         format!("{long}{count}"),
     ];
     let name = play.pick(&odd);
-    if play.rng.ratio(1, 3) && !is_used(&name) { name } else { plain }
+    let is_odd = play.rng.ratio(1, 3) && !is_used(&name);
+    // Every scene uses the empty name early, so that it meets many faults. A short story still has ordinary names.
+    if count == 2 && !is_used("") {
+        return String::new();
+    }
+    if is_odd { name } else { plain }
 }
