@@ -126,8 +126,12 @@ impl Decisions {
         let name = request.body["topic"].as_str().unwrap_or_default();
         let topic = self.topics.entry(name.to_owned()).or_default();
         let value = &reply["decided"];
-        let proposal = topic.proposals.iter().find(|(proposed, _)| proposed == value);
-        let Some((_, proposal)) = proposal.filter(|_| reply["type"] == "propose_ok") else {
+        let proposal = if reply["type"] == "propose_ok" {
+            topic.proposals.iter().find(|(proposed, _)| proposed == value)
+        } else {
+            None
+        };
+        let Some((_, proposal)) = proposal else {
             let expected = show(&topic.proposals[0].0);
             let violation = violation!(
                 at,
@@ -230,7 +234,8 @@ impl Model for Decisions {
         let (name, call) = match call {
             Some((topic, call)) => (Some(topic.clone()), Some(call.clone())),
             // The request of a node to itself is told where it is sent.
-            None => (self.topic_in(&message.body).filter(|_| message.src != at.name), None),
+            None if message.src == at.name => (None, None),
+            None => (self.topic_in(&message.body), None),
         };
         if let Some(topic) = name.and_then(|name| self.topics.get_mut(&name)) {
             topic.heard.entry(at.name.clone()).or_default().push((at.event, call));

@@ -146,7 +146,10 @@ impl Workload for Agree {
 
     fn final_request(&mut self, client: usize) -> Option<Value> {
         let count = self.final_counts.entry(client).or_default();
-        let topic = self.final_topics.get(*count).filter(|_| client < self.options.node_count)?;
+        if client >= self.options.node_count {
+            return None;
+        }
+        let topic = self.final_topics.get(*count)?;
         *count += 1;
         Some(json!({ "type": "propose", "topic": topic, "value": format!("soup-{client}") }))
     }

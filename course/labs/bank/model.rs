@@ -92,13 +92,15 @@ impl Bank {
     fn reported_debits(&self, card: &str) -> impl Iterator<Item = &Order> {
         self.orders
             .values()
-            .filter(move |it| it.card == card && matches!(it.reported, Some(("paid", _))))
+            .filter(move |order| order.card == card && matches!(order.reported, Some(("paid", _))))
     }
 
     /// The balance of a card after the payments that the bank has reported.
     pub(super) fn balance(&self, card: &str) -> Option<i64> {
         let (_, first) = CARDS.into_iter().find(|(name, _)| *name == card)?;
-        Some(self.reported_debits(card).fold(first, |rest, it| rest.saturating_sub(it.amount)))
+        Some(
+            self.reported_debits(card).fold(first, |rest, debit| rest.saturating_sub(debit.amount)),
+        )
     }
 
     fn judge_decision(
@@ -110,8 +112,10 @@ impl Bank {
         request.expect_ok(at, reply, REPLY)?;
         self.answered_ns = at.now_ns;
         let number = order_of(&request.body);
-        let is_new = self.orders[number].reported.is_none();
-        let Some(status) = parse_decision(reply).filter(|_| is_new) else { return Ok(()) };
+        if self.orders[number].reported.is_some() {
+            return Ok(());
+        }
+        let Some(status) = parse_decision(reply) else { return Ok(()) };
         if let Err(possible) = self.books.end(request.id, &status) {
             return Err(self.explain_decision(at, request, &Vec::from_iter(possible)));
         }
@@ -128,7 +132,8 @@ impl Bank {
         let order = &self.orders[order_of(&request.body)];
         let status = possible.join(at.language.choose(["\" or \"", "\" ou \""]));
         // A cancellation that a crash may have erased is possible too, but explains nothing.
-        let decisions = Vec::from_iter(possible.iter().copied().filter(|it| *it != "cancelled"));
+        let decisions =
+            Vec::from_iter(possible.iter().copied().filter(|decision| *decision != "cancelled"));
         let is_reason = |balance: &i64| {
             decisions == [if order.amount <= *balance { "paid" } else { "declined" }]
         };
@@ -166,11 +171,12 @@ impl Bank {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let field = |name| {
-            let field = request.field(at, (reply, name), REPLY, Value::as_object);
+            let field = request.field(at, reply, name, REPLY, Value::as_object);
             field.map_err(|violation| request.blame(at, reply, violation))
         };
-        let (_, payments) = (field("balances")?, field("payments")?);
-        if let Some(number) = payments.keys().find(|it| !self.orders.contains_key(*it)) {
+        field("balances")?;
+        let payments = field("payments")?;
+        if let Some(number) = payments.keys().find(|number| !self.orders.contains_key(*number)) {
             let number = show(&json!(number));
             return Err(violation!(
                 at,
@@ -179,18 +185,22 @@ impl Bank {
                 "Votre audit citait la commande {number}, pour laquelle vous n'aviez reçu aucune requête."
             ));
         }
-        let is_alone = self.requests.open.iter().all(|it| it.kind() == "audit")
+        let is_alone = self.requests.open.iter().all(|open| open.kind() == "audit")
             && request.follows(Some(self.answered_ns));
-        let mut cards = CARDS.into_iter().filter(|_| is_alone || at.setting == Setting::FinalPhase);
-        cards
-            .try_for_each(|card| self.judge_balance(at, card, &reply["balances"][card.0], payments))
+        if is_alone || at.setting == Setting::FinalPhase {
+            for (card, first) in CARDS {
+                self.judge_balance(at, card, first, &reply["balances"][card], payments)?;
+            }
+        }
+        Ok(())
     }
 
     /// A balance follows from the orders that the same audit lists as paid.
     fn judge_balance(
         &self,
         at: &Moment,
-        (card, first): (&str, i64),
+        card: &str,
+        first: i64,
         balance: &Value,
         payments: &Map<String, Value>,
     ) -> Result<(), RuleViolation> {
@@ -215,7 +225,7 @@ impl Bank {
         let excess = integer(balance).map_or(0, |balance| expected.saturating_sub(balance));
         let mut copied = paid.iter().filter(|(_, order)| order.payments.len() > 1);
         let Some((number, order)) =
-            copied.find(|(_, it)| excess > 0 && excess.checked_rem(it.amount) == Some(0))
+            copied.find(|(_, order)| excess > 0 && excess.checked_rem(order.amount) == Some(0))
         else {
             return Err(violation);
         };
@@ -258,7 +268,8 @@ impl Model for Bank {
         if request.kind() == "audit" {
             return self.judge_audit(at, &request, reply);
         }
-        self.judge_decision(at, &request, reply).map_err(|it| request.blame(at, reply, it))
+        self.judge_decision(at, &request, reply)
+            .map_err(|violation| request.blame(at, reply, violation))
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {

@@ -40,7 +40,7 @@ impl Merchants {
 
     /// Begins an order with a payment or a cancellation. Either may follow during the flush.
     fn begin_order(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let is_used = |name: &str| self.payments.iter().any(|it| it["order"] == name);
+        let is_used = |name: &str| self.payments.iter().any(|payment| payment["order"] == name);
         let order = new_name(play, "o", self.payments.len(), is_used);
         let card = play.pick(&["ada", "ada", "ada", "bob", "bob", "bob", "eve", "eve", "Ada", ""]);
         let balance = play.model::<Bank>().balance(card).unwrap_or(0);

@@ -115,8 +115,11 @@ impl<'s, 'a> Cluster<'s, 'a> {
     fn wait_for_reply(&mut self) -> Result<&mut Self, Stop> {
         let deadline_ns = self.stage.after_ms(REPLY_MS);
         while let Some(message) = self.stage.receive(deadline_ns)? {
+            if message.dest != PEER {
+                continue;
+            }
             let index = self.open.iter().position(|id| message.in_reply_to() == Some(*id));
-            let Some(index) = index.filter(|_| message.dest == PEER) else { continue };
+            let Some(index) = index else { continue };
             self.open.remove(index);
             if let Some(status) = message.body.get("status") {
                 tell!(self.stage, "You answered {status}.", "Vous avez répondu {status}.");

@@ -133,7 +133,10 @@ impl Gossip {
     pub(super) fn check_period(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         let node = self.node(at);
         node.alive_ns = at.now_ns;
-        let Some(changed_ns) = node.changed_ns.filter(|_| at.is_scene()) else { return Ok(()) };
+        if !at.is_scene() {
+            return Ok(());
+        }
+        let Some(changed_ns) = node.changed_ns else { return Ok(()) };
         let is_left_out = |peer: &&String| {
             let last = node.sent.get(*peer).and_then(|sent| sent.last());
             **peer != at.name

@@ -126,7 +126,9 @@ impl Baskets {
         self.items.values().any(|Item { additions, removals }| {
             let mut own = removals.iter().filter(|removal| removal.view.node == node);
             own.any(|removal| {
-                additions.iter().any(|it| it.view.node != node && removal.view.has_seen(it))
+                additions
+                    .iter()
+                    .any(|addition| addition.view.node != node && removal.view.has_seen(addition))
             })
         })
     }
@@ -135,9 +137,9 @@ impl Baskets {
         let Item { additions, removals } = self.items.entry(request.text("item")).or_default();
         let is_its = |change: &Change| change.view.event == request.id;
         let has_effect = additions.iter().any(is_its)
-            || removals
-                .iter()
-                .any(|it| is_its(it) && additions.iter().any(|added| it.view.has_seen(added)));
+            || removals.iter().any(|removal| {
+                is_its(removal) && additions.iter().any(|added| removal.view.has_seen(added))
+            });
         let changes = if request.kind() == "add" { additions } else { removals };
         if error_code(reply).is_some_and(code::is_definite) {
             changes.retain(|change| !is_its(change));
@@ -201,7 +203,8 @@ impl Baskets {
     /// The events of a change, and of its arrival at a node.
     fn trace(&self, change: &Change, node: &str) -> impl Iterator<Item = usize> + use<> {
         let View { node: origin, event, .. } = &change.view;
-        let arrival = self.gossip.find_arrival(node, origin, *event).filter(|_| origin != node);
+        let arrival =
+            if origin == node { None } else { self.gossip.find_arrival(node, origin, *event) };
         arrival.into_iter().chain([*event])
     }
 
@@ -235,7 +238,8 @@ impl Baskets {
     ) -> RuleViolation {
         let origin = addition.locate(at);
         let certainty = Self::describe_certainty(at, reader, addition);
-        let removals = || self.items[name].removals.iter().filter(|it| reader.may_have_seen(it));
+        let removals =
+            || self.items[name].removals.iter().filter(|removal| reader.may_have_seen(removal));
         let is_own = self.is_last_input(reader, addition);
         let causes = at.language.choose(match removals().next_back() {
             _ if !reader.is_final && !reader.may_have_seen(addition) => [
@@ -279,8 +283,9 @@ impl Baskets {
     fn describe_return(&self, at: &Moment, reader: &View, name: &str) -> RuleViolation {
         let item = &self.items[name];
         let sources = item.additions.iter().filter(|addition| reader.may_have_seen(addition));
-        let pairs: Vec<_> =
-            sources.filter_map(|it| Some((it, item.find_removal(reader, it)?))).collect();
+        let pairs: Vec<_> = sources
+            .filter_map(|addition| Some((addition, item.find_removal(reader, addition)?)))
+            .collect();
         let last =
             pairs.iter().map(|(_, removal)| *removal).max_by_key(|removal| removal.view.event);
         let last = last.expect("an item that returns has a cancelled addition");
@@ -312,7 +317,7 @@ impl Baskets {
         );
         pairs.iter().fold(violation, |violation, (addition, removal)| {
             let changes =
-                [addition, removal].into_iter().flat_map(|it| self.trace(it, &reader.node));
+                [addition, removal].into_iter().flat_map(|change| self.trace(change, &reader.node));
             violation.citing(changes).citing(self.trace(addition, &removal.view.node))
         })
     }
@@ -336,7 +341,7 @@ impl Baskets {
             return Ok(());
         };
         let reader = View { clock: Some(self.gossip.clock(at)), ..reader };
-        match request.field(at, (reply, "items"), FORMAT, Value::as_array) {
+        match request.field(at, reply, "items", FORMAT, Value::as_array) {
             Ok(listed) => self.judge_read(at, &reader, listed),
             Err(violation) if at.is_scene() => Err(violation),
             Err(_) => Ok(()),

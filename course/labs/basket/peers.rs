@@ -121,9 +121,10 @@ impl Shoppers {
         }
         // The counters of one item gain a digit.
         let busy = format!("gift for {}", play.stage.name());
-        for kind in ["add", "add", "remove", "add"].into_iter().filter(|_| self.numbered_count == 0)
-        {
-            send_change(&mut Cluster::new(play.stage), kind, &busy)?;
+        if self.numbered_count == 0 {
+            for kind in ["add", "add", "remove", "add"] {
+                send_change(&mut Cluster::new(play.stage), kind, &busy)?;
+            }
         }
         read(&mut Cluster::new(play.stage))?;
         if play.rng.ratio(2, 3) {
@@ -150,7 +151,8 @@ impl Shoppers {
     }
 
     fn receive(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let earlier = self.recordings.iter().filter(|it| it.sender != play.stage.name());
+        let earlier =
+            self.recordings.iter().filter(|recording| recording.sender != play.stage.name());
         let earlier: Vec<&Recording> = earlier.collect();
         let Some(recording) = play.rng.pick(&earlier) else { return play.skip() };
         deliver(&mut Cluster::new(play.stage), recording)
@@ -199,7 +201,7 @@ impl Shoppers {
             .recordings
             .iter()
             .enumerate()
-            .filter(|(index, it)| Some(index) < self.received.get(&it.sender));
+            .filter(|(index, recording)| Some(index) < self.received.get(&recording.sender));
         old.rev().try_for_each(|(_, recording)| deliver(&mut cluster, recording))
     }
 }

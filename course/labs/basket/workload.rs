@@ -52,10 +52,11 @@ impl Basket {
     fn find_refusal(&self, history: &[Operation]) -> Option<Violation> {
         let options = &self.options;
         let stops_node = |kind| matches!(kind, ActionKind::Node(..));
-        if may_stop_nodes(options) || options.actions.iter().any(|it| stops_node(it.kind)) {
+        if may_stop_nodes(options) || options.actions.iter().any(|action| stops_node(action.kind)) {
             return None;
         }
-        let index = history.iter().position(|it| reply(options.workload, it).is_none())?;
+        let index =
+            history.iter().position(|operation| reply(options.workload, operation).is_none())?;
         let node = history[index].node;
         let summary = translate!(
             options.language,
@@ -72,8 +73,8 @@ impl Basket {
             Some((index, listed.iter().map(show).collect::<BTreeSet<_>>()))
         });
         let (first, listed) = reads.next()?;
-        let (other, item) = reads.find_map(|(index, it)| {
-            Some((index, listed.symmetric_difference(&it).next()?.clone()))
+        let (other, item) = reads.find_map(|(index, read)| {
+            Some((index, listed.symmetric_difference(&read).next()?.clone()))
         })?;
         let (with, without) = if listed.contains(&item) { (first, other) } else { (other, first) };
         let one = history[with].node;

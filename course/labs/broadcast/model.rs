@@ -83,7 +83,8 @@ impl Node {
 
     /// A value may have waited in the node's queue until now, so the time for the first attempt begins again.
     fn confirm(&mut self, at: &Moment, value: &str) {
-        let Some(known) = self.values.get_mut(value).filter(|it| it.confirmation.is_none()) else {
+        let Some(known) = self.values.get_mut(value).filter(|known| known.confirmation.is_none())
+        else {
             return;
         };
         known.confirmation = Some(at.event);
@@ -96,7 +97,7 @@ impl Node {
     fn known_values(&self, at: &Moment, body: &Value) -> Result<BTreeSet<String>, RuleViolation> {
         let kind = body["type"].as_str().unwrap_or_default();
         let values = values_of(body);
-        let Some(value) = values.iter().find(|it| !self.values.contains_key(*it)) else {
+        let Some(value) = values.iter().find(|value| !self.values.contains_key(*value)) else {
             return Ok(values);
         };
         Err(violation!(
@@ -165,8 +166,9 @@ impl Node {
         let peer = &message.src;
         for value in values_of(&message.body) {
             let Some(known) = self.values.get_mut(&value) else { continue };
-            let is_prompt = |it: &Attempt| {
-                at.now_ns <= it.sent_ns + PROMPT_NS && message.body["in_reply_to"] == it.msg_id
+            let is_prompt = |attempt: &Attempt| {
+                at.now_ns <= attempt.sent_ns + PROMPT_NS
+                    && message.body["in_reply_to"] == attempt.msg_id
             };
             if known.attempts.get(peer).is_some_and(is_prompt) {
                 known.attempts.remove(peer);
@@ -190,7 +192,7 @@ impl Node {
         if request.kind() != "read" {
             return Ok(());
         }
-        list_in(at, request, (reply, "messages"))?;
+        list_in(at, request, reply, "messages")?;
         let values = self.known_values(at, reply)?;
         let is_lost = |(value, known): &(&String, &Known)| {
             known.confirmation.is_some_and(|event| event < request.id) && !values.contains(*value)
@@ -229,7 +231,10 @@ impl Node {
         }
         let oldest = self.owed.iter().min_by_key(|(_, since_ns)| **since_ns);
         self.next_check_ns = oldest.map_or(at.now_ns, |(_, since_ns)| *since_ns) + RETRY_NS_MAX;
-        let Some(((value, peer), _)) = oldest.filter(|_| at.now_ns > self.next_check_ns) else {
+        if at.now_ns <= self.next_check_ns {
+            return Ok(());
+        }
+        let Some(((value, peer), _)) = oldest else {
             return Ok(());
         };
         let known = &self.values[value];
@@ -305,7 +310,8 @@ impl Model for Node {
                 let Some(request) = close_request(&mut self.requests, at, message)? else {
                     return Ok(());
                 };
-                self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it))
+                self.judge_reply(at, &request, body)
+                    .map_err(|violation| request.blame(at, body, violation))
             }
         }
     }

@@ -32,8 +32,10 @@ impl Cluster {
     }
 
     fn draw_value(&mut self, play: &mut Play<'_, '_>) -> i64 {
-        let known = pick_recent(play, &self.values).filter(|_| play.rng.ratio(1, 2));
-        known.unwrap_or_else(|| self.new_value(play))
+        match pick_recent(play, &self.values) {
+            Some(known) if play.rng.ratio(1, 2) => known,
+            _ => self.new_value(play),
+        }
     }
 
     fn broadcast(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -114,7 +116,7 @@ impl Peers for Cluster {
         // Every node but the first has one that only its last neighbour reaches.
         let far = if name == "n0" { None } else { Some(neighbours.remove(0)) };
         let mut topology: Map<String, Value> =
-            neighbours.iter().map(|it| (it.clone(), json!([name]))).collect();
+            neighbours.iter().map(|neighbour| (neighbour.clone(), json!([name]))).collect();
         if let Some((far, last)) = far.zip(neighbours.last()) {
             topology.insert(last.clone(), json!([name, far]));
             topology.insert(far, json!([last]));

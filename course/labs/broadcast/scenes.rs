@@ -47,10 +47,10 @@ fn wait_for_gossip(
     peer: &str,
     value: u64,
 ) -> Result<Option<Message>, Stop> {
-    let carries = |it: &Message| {
-        it.dest == peer
-            && it.kind() == "gossip"
-            && items(&it.body["messages"]).contains(&json!(value))
+    let carries = |message: &Message| {
+        message.dest == peer
+            && message.kind() == "gossip"
+            && items(&message.body["messages"]).contains(&json!(value))
     };
     match cluster.sent.iter().find(|message| carries(message)) {
         Some(message) => Ok(Some(message.clone())),

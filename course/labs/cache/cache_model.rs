@@ -116,12 +116,14 @@ impl Cache {
     ) -> Result<(), RuleViolation> {
         request.expect_ok(at, &reply.body, SERVE)?;
         if request.kind() == "read" {
-            let value = request.field(at, (&reply.body, "value"), FORMAT, Some)?;
+            let value = request.field(at, &reply.body, "value", FORMAT, Some)?;
             return self.check_read(at, request, &text(value));
         }
         let key = request.text("key");
         let arrived = self.first_arrivals[&request.text("msg_id")];
-        for fetch in self.fetches.iter_mut().filter(|it| it.key == key && it.event < arrived) {
+        for fetch in
+            self.fetches.iter_mut().filter(|fetch| fetch.key == key && fetch.event < arrived)
+        {
             fetch.invalidation.get_or_insert([arrived, at.event]);
         }
         self.invalidated.insert(key, at.event);
@@ -130,7 +132,8 @@ impl Cache {
 
     /// Judges the timeout, by a key about which the store has never said anything.
     fn check_retry(&self, at: &Moment, key: &str) -> Result<(), RuleViolation> {
-        let attempts = || self.fetches.iter().rev().filter(|it| it.key == key).take(ATTEMPTS_MAX);
+        let attempts =
+            || self.fetches.iter().rev().filter(|fetch| fetch.key == key).take(ATTEMPTS_MAX);
         if !at.is_scene()
             || at.is_real_time
             || self.invalidated.contains_key(key)
@@ -138,7 +141,8 @@ impl Cache {
         {
             return Ok(());
         }
-        let ages_ms: Vec<u64> = attempts().map(|it| elapsed_ms(it.sent_ns, at.now_ns)).collect();
+        let ages_ms: Vec<u64> =
+            attempts().map(|fetch| elapsed_ms(fetch.sent_ns, at.now_ns)).collect();
         let violation = match ages_ms[..] {
             [ms, ..] if ms > SILENCE_MS_MAX => violation!(
                 at,
@@ -154,17 +158,19 @@ impl Cache {
             ),
             _ => return Ok(()),
         };
-        Err(violation.citing(attempts().map(|it| it.event)))
+        Err(violation.citing(attempts().map(|fetch| fetch.event)))
     }
 
     /// Judges whether the store should be asked for this key once more.
     fn check_load(&self, at: &Moment, key: &str) -> Result<(), RuleViolation> {
         let age_ms = |fetch: &Fetch| elapsed_ms(fetch.sent_ns, at.now_ns);
         let is_recent =
-            |it: &&Fetch| age_ms(it) < 1000 && Some(&it.event) > self.invalidated.get(key);
-        let recent = || self.fetches.iter().rev().take_while(is_recent).filter(|it| it.key == key);
-        let open: Vec<_> =
-            recent().filter(|it| it.replies.is_empty() && age_ms(it) < PROMPT_MS).collect();
+            |fetch: &&Fetch| age_ms(fetch) < 1000 && Some(&fetch.event) > self.invalidated.get(key);
+        let recent =
+            || self.fetches.iter().rev().take_while(is_recent).filter(|fetch| fetch.key == key);
+        let open: Vec<_> = recent()
+            .filter(|fetch| fetch.replies.is_empty() && age_ms(fetch) < PROMPT_MS)
+            .collect();
         if open.len() >= OPEN_FETCHES_MAX {
             let count = open.len() + 1;
             let span_ms = age_ms(open[open.len() - 1]).max(1);
@@ -174,9 +180,9 @@ impl Cache {
                 "Within {span_ms} ms, you sent {count} fetches of {key}, without waiting for the reply to the first.",
                 "En {span_ms} ms, vous avez envoyé {count} `fetch` de {key}, sans attendre la réponse au premier."
             );
-            return Err(violation.citing(open.iter().map(|it| it.event)));
+            return Err(violation.citing(open.iter().map(|fetch| fetch.event)));
         }
-        let answered: Vec<_> = recent().filter(|it| it.is_prompt).collect();
+        let answered: Vec<_> = recent().filter(|fetch| fetch.is_prompt).collect();
         let count = answered.len();
         if count < FETCHES_MAX {
             return Ok(());
@@ -189,7 +195,7 @@ impl Cache {
             "Vous avez redemandé {key}, alors que la base vous avait envoyé cette clé {count} fois en une seconde, \
              sans qu'aucune invalidation n'arrive depuis."
         );
-        Err(violation.citing(answered.iter().flat_map(|it| [it.event, it.replies[0].0])))
+        Err(violation.citing(answered.iter().flat_map(|fetch| [fetch.event, fetch.replies[0].0])))
     }
 }
 
@@ -212,7 +218,7 @@ impl Model for Cache {
             // If a fetch was repeated with the same `msg_id`, this may be the reply to the first attempt.
             "fetch_ok" => {
                 let msg_id = message.in_reply_to();
-                if let Some(fetch) = self.fetches.iter_mut().find(|it| it.msg_id == msg_id) {
+                if let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.msg_id == msg_id) {
                     fetch.replies.push((at.event, text(&message.body["value"])));
                     self.filled.insert(fetch.key.clone());
                     fetch.is_prompt |= elapsed_ms(fetch.sent_ns, at.now_ns) < PROMPT_MS;
@@ -226,7 +232,7 @@ impl Model for Cache {
         if let Some(request) = self.requests.close(message) {
             return self
                 .check_reply(at, &request, message)
-                .map_err(|it| request.blame(at, &message.body, it));
+                .map_err(|violation| request.blame(at, &message.body, violation));
         }
         let Some(key) = key_of_call(at, message, "fetch")? else { return Ok(()) };
         self.check_load(at, &key)?;
@@ -244,9 +250,13 @@ impl Model for Cache {
     }
 
     fn restart(&mut self, at: &Moment) {
-        let fetches = self.fetches.iter().filter(|_| at.is_scene());
-        let replies =
-            fetches.flat_map(|it| it.replies.iter().map(|(_, value)| (it.msg_id, value.clone())));
+        if !at.is_scene() {
+            *self = Self::default();
+            return;
+        }
+        let fetches = self.fetches.iter();
+        let replies = fetches
+            .flat_map(|fetch| fetch.replies.iter().map(|(_, value)| (fetch.msg_id, value.clone())));
         *self = Self { old_replies: replies.collect(), ..Self::default() };
     }
 }

@@ -65,7 +65,8 @@ impl Parties {
 
     /// A request that arrives late needs its reply too.
     pub(super) fn deliver_late(&mut self, stage: &mut Stage<'_>, message: Message) {
-        if let Some(index) = self.undelivered.iter().position(|it| *it == message) {
+        if let Some(index) = self.undelivered.iter().position(|undelivered| *undelivered == message)
+        {
             self.open.push((stage.now_ns(), self.undelivered.remove(index)));
         }
         stage.send_late(message);
@@ -73,14 +74,17 @@ impl Parties {
 
     /// Delivers all that is held back.
     pub(super) fn release_all(&mut self, stage: &mut Stage<'_>) {
-        let released = self.undelivered.extract_if(.., |it| stage.held().contains(it));
+        let released = self.undelivered.extract_if(.., |message| stage.held().contains(message));
         self.open.extend(released.map(|request| (stage.now_ns(), request)));
         stage.release_all();
     }
 
     fn note_fetch(&mut self, stage: &Stage<'_>, message: &Message) {
-        let key = message.body["key"].as_str().filter(|_| message.kind() == "fetch");
-        self.fetches.extend(key.map(|key| (stage.now_ns(), key.to_owned())));
+        if message.kind() == "fetch"
+            && let Some(key) = message.body["key"].as_str()
+        {
+            self.fetches.push((stage.now_ns(), key.to_owned()));
+        }
     }
 
     fn next_client(&self, stage: &mut Stage<'_>) -> String {
@@ -137,7 +141,7 @@ impl Parties {
         let dest = &message.dest;
         let text = format_body(&message.body);
         if let Some(index) =
-            self.open.iter().position(|(_, it)| answers(message, &it.src, &it.body))
+            self.open.iter().position(|(_, request)| answers(message, &request.src, &request.body))
         {
             let kind = self.open.remove(index).1.kind().to_owned();
             return tell!(

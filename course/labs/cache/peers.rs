@@ -198,7 +198,9 @@ impl Cluster {
         self.parties.release_all(play.stage);
         self.settle(play)?;
         self.sleep_through_outage(play)?;
-        [0, LEASE_CROWD - 1].into_iter().for_each(|it| self.parties.read(play.stage, &item(it)));
+        [0, LEASE_CROWD - 1]
+            .into_iter()
+            .for_each(|number| self.parties.read(play.stage, &item(number)));
         self.settle(play)
     }
 
@@ -292,15 +294,15 @@ impl Cluster {
         self.pass_time(play, RECOVERY_MS)?;
         let key = self.keys[0];
         let caches = play.stage.peers();
-        caches.iter().for_each(|it| self.parties.send(play.stage, it, request("fetch", key)));
+        caches.iter().for_each(|cache| self.parties.send(play.stage, cache, request("fetch", key)));
         self.settle(play)?;
         let silent_count = play.pick(&[0, 1, caches.len()]);
-        caches[..silent_count].iter().for_each(|it| play.stage.set_link(it, Link::Cut));
+        caches[..silent_count].iter().for_each(|cache| play.stage.set_link(cache, Link::Cut));
         let value = play.draw_value();
         self.parties.write(play.stage, key, value);
         self.refetches_left = 20;
         let is_confirmed = |cluster: &Self, _: &Play<'_, '_>| {
-            cluster.parties.open.iter().all(|it| it.1.kind() != "write")
+            cluster.parties.open.iter().all(|open| open.1.kind() != "write")
         };
         let due_ns = play.stage.after_ms(RECOVERY_MS) + SLACK_NS;
         let is_one_way = play.rng.ratio(1, 2);

@@ -63,8 +63,10 @@ impl Store {
         value: &str,
     ) -> Result<(), RuleViolation> {
         let writes = self.writes.entry(request.text("key")).or_default();
-        let version =
-            writes.iter().rfind(|it| it.request.text("value") == value).map(|it| it.request.id);
+        let version = writes
+            .iter()
+            .rfind(|write| write.request.text("value") == value)
+            .map(|write| write.request.id);
         if version.is_none() && value != "null" {
             return Err(violation!(
                 at,
@@ -76,7 +78,7 @@ impl Store {
         let lease = self.leases.iter_mut().rfind(|lease| lease.fetch.id == request.id);
         // Under a lease, the value also serves reads that have not begun yet.
         let due = if lease.is_some() { at.event } else { request.id };
-        let latest = writes.iter().rfind(|it| it.confirmed.is_some_and(|event| event < due));
+        let latest = writes.iter().rfind(|write| write.confirmed.is_some_and(|event| event < due));
         if let Some(write) = latest.filter(|write| Some(write.request.id) > version) {
             let newer = write.request.text("value");
             let violation = violation!(
@@ -101,8 +103,8 @@ impl Store {
         // A copy stays right if this write, or a later one, has the same value.
         let writes = self.writes.get(&key).into_iter().flatten().rev();
         let fresh: Vec<String> = writes
-            .take_while(|it| it.request.id >= write.id)
-            .map(|it| it.request.text("value"))
+            .take_while(|noted| noted.request.id >= write.id)
+            .map(|noted| noted.request.text("value"))
             .collect();
         let is_older = |lease: &&Lease| {
             lease.key == key
@@ -112,8 +114,10 @@ impl Store {
             return Err(self.explain_running_lease(at, lease));
         }
         let mut writes = self.writes.entry(key).or_default().iter_mut();
-        writes.rfind(|it| it.request.id == write.id).expect("each write is noted").confirmed =
-            Some(at.event);
+        writes
+            .rfind(|noted| noted.request.id == write.id)
+            .expect("each write is noted")
+            .confirmed = Some(at.event);
         Ok(())
     }
 
@@ -124,12 +128,16 @@ impl Store {
     ) -> RuleViolation {
         let cache = &fetch.src;
         let age_ms = elapsed_ms(fetch.arrived_ns, at.now_ns);
-        let sent =
-            self.invalidations.iter().filter(|((dest, _), it)| dest == cache && it.key == *key);
-        let overlapping =
-            sent.map(|(_, it)| it).filter(|it| it.acknowledged.unwrap_or(it.sent) > fetch.id);
-        let last = overlapping.max_by_key(|it| (it.acknowledged, it.sent));
-        let reason = at.language.choose(match last.map(|it| it.acknowledged) {
+        let sent = self
+            .invalidations
+            .iter()
+            .filter(|((dest, _), invalidation)| dest == cache && invalidation.key == *key);
+        let overlapping = sent.map(|(_, invalidation)| invalidation).filter(|invalidation| {
+            invalidation.acknowledged.unwrap_or(invalidation.sent) > fetch.id
+        });
+        let last =
+            overlapping.max_by_key(|invalidation| (invalidation.acknowledged, invalidation.sent));
+        let reason = at.language.choose(match last.map(|invalidation| invalidation.acknowledged) {
             None => [
                 "You have sent it no `invalidate` for this key since.",
                 "Vous ne lui avez envoyé aucun `invalidate` pour cette clé depuis.",
@@ -151,7 +159,8 @@ impl Store {
         )
         .citing([fetch.id])
         .citing(reply.as_ref().map(|(event, _)| *event))
-        .citing(last.into_iter().flat_map(|it| [it.sent].into_iter().chain(it.acknowledged)))
+        .citing(last.map(|invalidation| invalidation.sent))
+        .citing(last.and_then(|invalidation| invalidation.acknowledged))
     }
 
     fn check_reply(
@@ -161,13 +170,14 @@ impl Store {
         reply: &Message,
     ) -> Result<(), RuleViolation> {
         request.expect_ok(at, &reply.body, SERVE)?;
-        let has_ended =
-            |it: &Lease| elapsed_ms(it.fetch.arrived_ns, at.now_ns) + tolerance_ms(at) >= LEASE_MS;
+        let has_ended = |lease: &Lease| {
+            elapsed_ms(lease.fetch.arrived_ns, at.now_ns) + tolerance_ms(at) >= LEASE_MS
+        };
         self.leases.drain(..self.leases.partition_point(has_ended));
         if request.kind() == "write" {
             return self.check_confirmation(at, request);
         }
-        let value = request.field(at, (&reply.body, "value"), FORMAT, Some)?;
+        let value = request.field(at, &reply.body, "value", FORMAT, Some)?;
         self.check_value(at, request, &text(value))
     }
 }
@@ -213,7 +223,7 @@ impl Model for Store {
         if let Some(request) = self.requests.close(message) {
             return self
                 .check_reply(at, &request, message)
-                .map_err(|it| request.blame(at, &message.body, it));
+                .map_err(|violation| request.blame(at, &message.body, violation));
         }
         if let Some(key) = key_of_call(at, message, "invalidate")? {
             if self.writes.get(&key).is_none_or(Vec::is_empty) {

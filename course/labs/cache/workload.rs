@@ -59,13 +59,17 @@ impl CachedStore {
         let read = &history[index];
         let Options { workload, language, .. } = &self.options;
         let value = &reply(*workload, read)?["value"];
-        let begun = &writes[..writes.partition_point(|it| history[*it].start < read.end)];
+        let begun = &writes[..writes.partition_point(|write| history[*write].start < read.end)];
         let of_key = || {
-            begun.iter().copied().filter(|it| history[*it].request["key"] == read.request["key"])
+            begun
+                .iter()
+                .copied()
+                .filter(|write| history[*write].request["key"] == read.request["key"])
         };
-        let source = of_key().rfind(|it| text(&history[*it].request["value"]) == text(value));
-        let confirmed = of_key()
-            .rfind(|it| history[*it].end < read.start && reply(*workload, &history[*it]).is_some());
+        let source = of_key().rfind(|write| text(&history[*write].request["value"]) == text(value));
+        let confirmed = of_key().rfind(|write| {
+            history[*write].end < read.start && reply(*workload, &history[*write]).is_some()
+        });
         let node = read.node;
         let shown = show(value);
         let summary = if source.is_none() && !value.is_null() {
@@ -109,7 +113,7 @@ impl Workload for CachedStore {
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
         let (writes, reads): (Vec<_>, Vec<_>) =
-            (0..history.len()).partition(|it| history[*it].kind() == "write");
+            (0..history.len()).partition(|index| history[*index].kind() == "write");
         let stale = reads.into_iter().find_map(|index| self.check_read(history, &writes, index));
         let violation = stale.or_else(|| check_final_requests(&self.options, history));
         Verdict { violation, ..Verdict::default() }

@@ -46,7 +46,8 @@ impl Reads {
                 );
                 return Err(violation.citing(known.map(|(_, post)| post.id)));
             };
-            if let Some(question) = post.body["reply_to"].as_str().filter(|it| !above.contains(it))
+            if let Some(question) =
+                post.body["reply_to"].as_str().filter(|question| !above.contains(question))
             {
                 let violation = if list.iter().any(|other| other["id"] == question) {
                     violation!(
@@ -73,7 +74,7 @@ impl Reads {
                 };
                 return Err(violation
                     .citing([post.id])
-                    .citing(self.posts.get(question).map(|it| it.id)));
+                    .citing(self.posts.get(question).map(|asked| asked.id)));
             }
             if !above.insert(id.as_str()) {
                 let violation = violation!(
@@ -109,10 +110,7 @@ impl Model for Reads {
         if at.is_scene() {
             let blame = |violation| request.blame(at, reply, violation);
             request.expect_ok(at, reply, FORMAT).map_err(blame)?;
-            is_read
-                .then(|| list_in(at, &request, (reply, "messages")))
-                .transpose()
-                .map_err(blame)?;
+            is_read.then(|| list_in(at, &request, reply, "messages")).transpose().map_err(blame)?;
         }
         if is_read { self.judge_read(at, items(&reply["messages"])) } else { Ok(()) }
     }

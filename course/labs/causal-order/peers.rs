@@ -70,7 +70,7 @@ impl Thread {
         let has_empty_id = number == 0 && play.stage.names().len() == 3;
         let id = if has_empty_id { String::new() } else { format!("{prefix}{number}") };
         let text = play.pick(&TEXTS);
-        self.post(play.stage, (&id, text), question).map(drop)
+        self.post(play.stage, &id, text, question).map(drop)
     }
 
     fn pick_foreign(&self, play: &mut Play<'_, '_>) -> Option<usize> {
@@ -86,7 +86,8 @@ impl Thread {
     fn receive_part(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some(number) = self.pick_foreign(play) else { return play.skip() };
         let messages = self.posts[number].messages.iter();
-        let addressed: Vec<_> = messages.filter(|it| it.dest == play.stage.name()).collect();
+        let addressed: Vec<_> =
+            messages.filter(|message| message.dest == play.stage.name()).collect();
         let Some(message) = play.rng.pick(&addressed).copied().cloned() else { return play.skip() };
         self.deliver(play.stage, number, Some(message))?;
         self.check_read(play.stage, RELEASE_MS)
@@ -94,7 +95,8 @@ impl Thread {
 
     /// Delivers all that the node still lacks, the latest post first.
     fn catch_up(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let lacking: Vec<_> = (0..self.first_own).filter(|it| !self.certain.contains(it)).collect();
+        let lacking: Vec<_> =
+            (0..self.first_own).filter(|number| !self.certain.contains(number)).collect();
         if lacking.is_empty() {
             return play.skip();
         }

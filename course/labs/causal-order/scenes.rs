@@ -57,6 +57,6 @@ impl<'s, 'a> Cluster<'s, 'a> {
     }
 
     fn post(&mut self, id: &str, question: Option<usize>) -> Result<usize, Stop> {
-        self.thread.post(self.stage, (id, id), question)
+        self.thread.post(self.stage, id, id, question)
     }
 }

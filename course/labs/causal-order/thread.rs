@@ -80,7 +80,8 @@ impl Thread {
 
     /// Starts the program as a node that has no posts.
     pub(super) fn move_to(&mut self, stage: &mut Stage<'_>, position: usize) -> Result<(), Stop> {
-        (self.first_own, self.move_count) = (self.posts.len(), self.move_count + 1);
+        self.first_own = self.posts.len();
+        self.move_count = self.move_count + 1;
         (self.certain, self.possible, self.shown, self.sent, self.contents) = Default::default();
         stage.continue_as(position)?;
         tell!(
@@ -95,7 +96,8 @@ impl Thread {
     pub(super) fn post(
         &mut self,
         stage: &mut Stage<'_>,
-        (id, text): (&str, &str),
+        id: &str,
+        text: &str,
         question: Option<usize>,
     ) -> Result<usize, Stop> {
         let reply_to = question.map(|question| &self.posts[question].id);
@@ -146,7 +148,9 @@ impl Thread {
         self.certain.extend(only.is_none().then_some(number));
         let messages: Vec<Message> = match only {
             Some(message) => vec![message],
-            None => messages.iter().filter(|it| it.dest == stage.name()).cloned().collect(),
+            None => {
+                messages.iter().filter(|message| message.dest == stage.name()).cloned().collect()
+            }
         };
         match &messages[..] {
             [] => tell!(

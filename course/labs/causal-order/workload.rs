@@ -51,10 +51,10 @@ impl CausalOrder {
         let Options { language, workload, .. } = self.options;
         let shown = items(&reply(workload, &history[read])?["messages"]);
         let shown: BTreeSet<_> = shown.iter().map(|item| item["id"].as_str()).collect();
-        let post = history.iter().position(|it| {
-            it.kind() == "post"
-                && reply(workload, it).is_some()
-                && !shown.contains(&it.request["id"].as_str())
+        let post = history.iter().position(|candidate| {
+            candidate.kind() == "post"
+                && reply(workload, candidate).is_some()
+                && !shown.contains(&candidate.request["id"].as_str())
         })?;
         let node = history[read].node;
         let id = &history[post].request["id"];

@@ -129,7 +129,7 @@ fn probe(cluster: &mut Cluster<'_, '_>, count: usize) -> Result<Vec<usize>, Stop
     }
     let next_hop = |owner| {
         let name = cluster.ring.next_hops.get(&key_of(owner, count));
-        cluster.stage.names().iter().position(|it| Some(it) == name).unwrap_or_default()
+        cluster.stage.names().iter().position(|other| Some(other) == name).unwrap_or_default()
     };
     Ok((0..count).map(next_hop).collect())
 }

@@ -136,7 +136,7 @@ impl Ring {
     /// The arc that the node has, or would get now.
     pub(super) fn arc(&self) -> RingArc {
         RingArc {
-            start: self.predecessor().map_or(self.position, |it| it.position),
+            start: self.predecessor().map_or(self.position, |contact| contact.position),
             end: self.position,
         }
     }
@@ -146,7 +146,7 @@ impl Ring {
     }
 
     pub(super) fn begin_join(&mut self, stage: &mut Stage<'_>) {
-        let via = self.owner(0).map(|it| it.to_json());
+        let via = self.owner(0).map(|contact| contact.to_json());
         if via.is_none() {
             self.members.insert(self.position, stage.name().to_owned());
         }
@@ -255,8 +255,9 @@ impl Ring {
 
     fn should_tell(&mut self, stage: &mut Stage<'_>, request: &Message, key: u64) -> bool {
         if self.has_joined {
-            let mut told = self.open.values().filter(|it| it.is_told).map(|it| &it.request);
-            return told.any(|it| it.kind() == request.kind() && subject(&it.body) == Some(key));
+            let mut told = self.open.values().filter(|open| open.is_told).map(|open| &open.request);
+            return told
+                .any(|other| other.kind() == request.kind() && subject(&other.body) == Some(key));
         }
         // Faults cause attempts that the story needs. A `find` after the handover is in vain, and one shows that.
         let is_in_vain = self.grant.is_some() && request.kind() == "find";
@@ -296,7 +297,8 @@ impl Ring {
         }
         let is_ready =
             mishap != Some(Mishap::Refusal) && self.members.values().any(|name| name == dest);
-        let reply = match self.owner(key).filter(|_| is_ready) {
+        let owner = if is_ready { self.owner(key) } else { None };
+        let reply = match owner {
             None => request.error(code::TEMPORARILY_UNAVAILABLE, "this node has not joined yet"),
             Some(owner) if request.kind() == "handover" => self.hand_over(request, &owner),
             Some(owner) if owner.position == self.position => {
@@ -343,7 +345,7 @@ impl Ring {
                 .error(code::PRECONDITION_FAILED, "this position belongs to another node");
         }
         let arc = self.arc();
-        let predecessor = self.predecessor().map(|it| it.to_json());
+        let predecessor = self.predecessor().map(|contact| contact.to_json());
         let items: Vec<_> = self.values.iter().filter(|(key, _)| arc.contains(**key)).collect();
         let reply = request
             .reply(json!({ "type": "handover_ok", "predecessor": predecessor, "items": items }));

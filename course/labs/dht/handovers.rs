@@ -81,7 +81,7 @@ impl Handover {
         for key in values.keys().chain(self.items.keys().copied()).filter(|key| arc.contains(*key))
         {
             let found = self.items.get(&key);
-            values.check(at, HANDOVER, (key, found), at.event).map_err(|mut violation| {
+            values.check(at, HANDOVER, key, found, at.event).map_err(|mut violation| {
                 if found.is_none() {
                     violation.sentence += &translate!(
                         at.language,
@@ -142,12 +142,14 @@ impl Place {
     pub(super) fn judge_reply(
         &mut self,
         at: &Moment,
-        (request, position): (&Request, u64),
+        request: &Request,
+        position: u64,
         reply: &Value,
         values: &Values,
     ) -> Result<(), RuleViolation> {
         let newcomer = Contact::new(&request.src, position);
-        if let Some(earlier) = self.handovers.iter().find(|it| it.newcomer == newcomer) {
+        if let Some(earlier) = self.handovers.iter().find(|handover| handover.newcomer == newcomer)
+        {
             return earlier.check_repetition(at, reply);
         }
         let is_own = self.arc().contains(position);
@@ -157,8 +159,8 @@ impl Place {
         if !is_own || reply["type"] == "error" {
             return Err(self.blame_arc(at, HANDOVER, position));
         }
-        let predecessor = request.field(at, (reply, "predecessor"), FORMAT, Contact::parse)?;
-        let items = request.field(at, (reply, "items"), FORMAT, parse_items)?;
+        let predecessor = request.field(at, reply, "predecessor", FORMAT, Contact::parse)?;
+        let items = request.field(at, reply, "items", FORMAT, parse_items)?;
         if predecessor != self.predecessor {
             let expected = self.predecessor.to_json();
             return Err(violation!(

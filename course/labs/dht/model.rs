@@ -68,7 +68,7 @@ fn blame_haste(at: &Moment, rule: Rule) -> RuleViolation {
 
 impl RingNode {
     fn add_contact(&mut self, value: &Value) {
-        self.contacts.extend(Contact::parse(value).map(|it| (it.name, it.position)));
+        self.contacts.extend(Contact::parse(value).map(|contact| (contact.name, contact.position)));
     }
 
     fn receive_reply(&mut self, at: &Moment, message: &Message) {
@@ -195,7 +195,7 @@ impl RingNode {
             return Ok(());
         }
         if request.kind() != "handover" {
-            return self.judge_result(at, (request, key), reply);
+            return self.judge_result(at, request, key, reply);
         }
         let is_taken =
             self.pending_handovers().any(|(name, arc)| name != request.src && arc.contains(key));
@@ -203,7 +203,7 @@ impl RingNode {
             return Ok(());
         }
         let place = self.place.as_mut().ok_or_else(|| blame_haste(at, OWNER))?;
-        place.judge_reply(at, (request, key), reply, &self.values)?;
+        place.judge_reply(at, request, key, reply, &self.values)?;
         if reply["type"] == "handover_ok" {
             self.contacts.insert(request.src.clone(), key);
         }
@@ -214,7 +214,8 @@ impl RingNode {
     fn judge_result(
         &mut self,
         at: &Moment,
-        (request, key): (&Request, u64),
+        request: &Request,
+        key: u64,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let relay =
@@ -224,10 +225,13 @@ impl RingNode {
         }
         let place = self.place.as_ref().ok_or_else(|| blame_haste(at, OWNER))?;
         let handover = place.handover_of(key);
-        if !place.arc().contains(key) && handover.is_none_or(|it| it.event < request.id) {
+        if !place.arc().contains(key) && handover.is_none_or(|handover| handover.event < request.id)
+        {
             return relay.unwrap_or_else(|| {
-                Err(handover
-                    .map_or_else(|| place.blame_arc(at, OWNER, key), |it| it.blame_old_owner(at)))
+                Err(handover.map_or_else(
+                    || place.blame_arc(at, OWNER, key),
+                    |handover| handover.blame_old_owner(at),
+                ))
             });
         }
         if is_failure(reply) {
@@ -241,7 +245,7 @@ impl RingNode {
         match request.kind() {
             "find" => {
                 let own = Contact::new(&at.name, place.position);
-                if request.field(at, (reply, "owner"), FORMAT, Contact::parse)? == own {
+                if request.field(at, reply, "owner", FORMAT, Contact::parse)? == own {
                     return Ok(());
                 }
                 let own = own.to_json();
@@ -253,19 +257,18 @@ impl RingNode {
                 ))
             }
             "read" if reply["type"] == "error" => {
-                self.values.check(at, LATEST_VALUE, (key, None), request.id)
+                self.values.check(at, LATEST_VALUE, key, None, request.id)
             }
             "read" => {
-                let value = request.field(at, (reply, "value"), FORMAT, Some)?;
-                self.values.check(at, LATEST_VALUE, (key, Some(value)), request.id)
+                let value = request.field(at, reply, "value", FORMAT, Some)?;
+                self.values.check(at, LATEST_VALUE, key, Some(value), request.id)
             }
             _ => {
                 request.expect_ok(at, reply, FORMAT)?;
                 self.values.confirm_write(key, request.id, at.event);
                 // A write that is confirmed after a handover must have been carried out before it.
                 let Some(handover) = handover else { return Ok(()) };
-                let result =
-                    self.values.check(at, OWNER, (key, handover.items.get(&key)), at.event);
+                let result = self.values.check(at, OWNER, key, handover.items.get(&key), at.event);
                 result.map_err(|_| handover.blame_old_owner(at))
             }
         }
@@ -288,7 +291,7 @@ impl Model for RingNode {
             .requests
             .open
             .iter()
-            .find(|it| it.src == message.src && it.body == *body)
+            .find(|open| open.src == message.src && open.body == *body)
             .cloned()
         {
             Some(original) => self.requests.open.push(original),
@@ -310,12 +313,14 @@ impl Model for RingNode {
         self.end_turn(at)?;
         let Message { dest, body, .. } = message;
         if let Some(request) = self.requests.close(message) {
-            return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
+            return self
+                .judge_reply(at, &request, body)
+                .map_err(|violation| request.blame(at, body, violation));
         }
         if is_reply(message) || *dest == at.name || !at.names.contains(dest) {
             return Ok(());
         }
-        self.judge_call(at, message).map_err(|it| it.about_sent(at, message))
+        self.judge_call(at, message).map_err(|violation| violation.about_sent(at, message))
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {

@@ -34,7 +34,7 @@ pub(super) struct RandomRing {
 
 /// Each scene gives the node another name, and with it another beginning. So every check has each of them.
 fn beginning(play: &Play<'_, '_>) -> usize {
-    play.stage.names().iter().position(|it| it == play.stage.name()).unwrap_or_default()
+    play.stage.names().iter().position(|name| name == play.stage.name()).unwrap_or_default()
 }
 
 impl RandomRing {
@@ -68,7 +68,10 @@ impl RandomRing {
         });
         let peers: Vec<String> = peers.map(|(_, name)| name.clone()).collect();
         let is_known = self.ring.has_joined || self.ring.grant.is_some();
-        let peer = play.rng.pick(&peers).filter(|_| is_known && play.rng.ratio(2, 5));
+        let peer = match play.rng.pick(&peers) {
+            Some(peer) if is_known && play.rng.ratio(2, 5) => Some(peer),
+            _ => None,
+        };
         let client = play.pick(&[CLIENT, CLIENT, "c2", "c3"]);
         self.ring.send(play.stage, peer.map_or(client, String::as_str), body);
     }
@@ -119,8 +122,9 @@ impl RandomRing {
     fn newcomer(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         // The farther of two positions leaves the node an arc for the next ones.
         let positions = [self.draw_key(play), self.draw_key(play)];
-        let position = positions
-            [usize::from(positions.is_sorted_by_key(|it| distance(*it, self.ring.position)))];
+        let position = positions[usize::from(
+            positions.is_sorted_by_key(|position| distance(*position, self.ring.position)),
+        )];
         // The long scene saves its arc for the crowd.
         if play.is_long || !self.ring.has_joined || !self.is_free(position) {
             return play.skip();

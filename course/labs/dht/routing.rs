@@ -158,7 +158,7 @@ impl Calls {
         };
         Err(violation
             .citing(calls.last().map(|call| call.event))
-            .citing(replies().next_back().map(|it| it.0)))
+            .citing(replies().next_back().map(|received| received.0)))
     }
 }
 

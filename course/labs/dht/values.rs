@@ -59,14 +59,17 @@ impl Values {
         &self,
         at: &Moment,
         rule: Rule,
-        (key, found): (u64, Option<&Value>),
+        key: u64,
+        found: Option<&Value>,
         since: usize,
     ) -> Result<(), RuleViolation> {
         let writes = || self.writes.get(&key).into_iter().flatten();
-        let precedes = |write: &Write, event: usize| write.confirmed.is_some_and(|it| it <= event);
+        let precedes = |write: &Write, event: usize| {
+            write.confirmed.is_some_and(|confirmed| confirmed <= event)
+        };
         let latest = writes().rfind(|write| precedes(write, since));
         let mut current =
-            writes().filter(|write| latest.is_none_or(|it| !precedes(write, it.arrived)));
+            writes().filter(|write| latest.is_none_or(|latest| !precedes(write, latest.arrived)));
         let inherited = self.inherited.0.get(&key);
         if current.any(|write| Some(&write.value) == found)
             || (latest.is_none() && inherited == found)

@@ -67,7 +67,7 @@ impl Dht {
     fn join(&mut self, node: usize, rng: &mut Rng) -> Value {
         // A quarter of the nodes stand exactly on a key.
         let mut position = rng.below(4 * KEY_COUNT) * KEY_SPACING / 4;
-        while self.contacts.values().any(|it| it.position == position) {
+        while self.contacts.values().any(|contact| contact.position == position) {
             position = (position + 1) % RING_SIZE;
         }
         let via = rng.pick(&self.members).map(|member| self.contacts[member].to_json());
@@ -85,7 +85,7 @@ impl Workload for Dht {
         let value = number * (FOLLOW_UPS + 1);
         self.planned.insert(
             client,
-            (1..=FOLLOW_UPS).rev().map(|it| draw_request(value + it, rng)).collect(),
+            (1..=FOLLOW_UPS).rev().map(|offset| draw_request(value + offset, rng)).collect(),
         );
         if self.contacts.contains_key(&node) {
             draw_request(value, rng)

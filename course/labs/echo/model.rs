@@ -24,7 +24,7 @@ pub(super) struct Echo {
 }
 
 fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViolation> {
-    let returned = request.field(at, (&reply.body, "echo"), REPLY, Some)?;
+    let returned = request.field(at, &reply.body, "echo", REPLY, Some)?;
     if *returned != request.body["echo"] {
         let returned = show(returned);
         let sent = show(&request.body["echo"]);
@@ -95,7 +95,9 @@ impl Senders {
         let value = play.pick(items(&values));
         let mut body = json!({ "type": "echo", "echo": value });
         let msg_id = play.pick(&[0_u64, 1 << 40]);
-        if play.rng.ratio(1, 4) && self.clients.open.iter().all(|it| it.body["msg_id"] != msg_id) {
+        if play.rng.ratio(1, 4)
+            && self.clients.open.iter().all(|open| open.body["msg_id"] != msg_id)
+        {
             body["msg_id"] = json!(msg_id);
         }
         self.begin(play, body)

@@ -170,7 +170,7 @@ impl Replica {
     /// True if `state` has the data of `base`, after at most one of the open writes.
     fn has_data_of(&self, state: &State, base: &State) -> bool {
         base.has_same_data(state)
-            || self.requests.of_kind("write").any(|it| base.leads_to(&it.body, state))
+            || self.requests.of_kind("write").any(|write| base.leads_to(&write.body, state))
     }
 
     fn judge_heartbeat(&self, at: &Moment, state: &State) -> Result<(), RuleViolation> {
@@ -279,16 +279,16 @@ impl Replica {
     }
 
     fn arrival_count(&self, write: &Value) -> usize {
-        self.writes.iter().filter(|it| is_same_write(it, write)).count()
+        self.writes.iter().filter(|other| is_same_write(other, write)).count()
     }
 
     /// The events in which this write was forwarded and not refused, unless it has arrived more often than that.
     fn forwards_in_effect(&self, write: &Value) -> Option<Vec<usize>> {
-        let forwards = self.forwards.iter().filter(|it| {
-            is_same_write(&it.message.body, write)
-                && !error_code(&it.reply).is_some_and(code::is_definite)
+        let forwards = self.forwards.iter().filter(|forward| {
+            is_same_write(&forward.message.body, write)
+                && !error_code(&forward.reply).is_some_and(code::is_definite)
         });
-        let events: Vec<usize> = forwards.map(|it| it.event).collect();
+        let events: Vec<usize> = forwards.map(|forward| forward.event).collect();
         (events.len() >= self.arrival_count(write).max(1)).then_some(events)
     }
 
@@ -339,9 +339,9 @@ impl Replica {
                  et annuler ainsi une écriture faite entre-temps.").citing(earlier));
         }
         let request =
-            self.requests.of_kind("write").find(|it| is_same_write(&it.body, &message.body));
-        match request.map(|it| self.arrivals[&it.id].reached) {
-            Some(bound) if self.states_from(bound).all(|it| it.leader != message.dest) => {
+            self.requests.of_kind("write").find(|open| is_same_write(&open.body, &message.body));
+        match request.map(|request| self.arrivals[&request.id].reached) {
+            Some(bound) if self.states_from(bound).all(|state| state.leader != message.dest) => {
                 let Seen { state: State { leader, .. }, event, .. } = &self.seen[bound];
                 Err(violation!(
                     at,
@@ -365,7 +365,7 @@ impl Replica {
         };
         let causes: Vec<&Request> = self.requests.of_kind("write").filter(is_cause).collect();
         let forwards: Option<Vec<_>> =
-            causes.iter().map(|it| self.forwards_in_effect(&it.body)).collect();
+            causes.iter().map(|write| self.forwards_in_effect(&write.body)).collect();
         if let Some(forwards) = forwards {
             return Err(violation!(at, WRITE,
                 "That applies a write which you had forwarded, and which had not been refused. So it may take effect \
@@ -375,19 +375,21 @@ impl Replica {
         }
         // A write that has reached a follower may come back from its leader after later ones.
         let may_be_late = |write: &&Request| {
-            self.states_from(self.arrivals[&write.id].reached).any(|it| it.leader != at.name)
+            self.states_from(self.arrivals[&write.id].reached).any(|state| state.leader != at.name)
         };
         if causes.iter().any(may_be_late) {
             return Ok(());
         }
-        let Some(next) = causes.iter().find(|it| Some(it.id) > self.last_applied) else {
+        let Some(next) = causes.iter().find(|write| Some(write.id) > self.last_applied) else {
             let violation = violation!(
                 at,
                 SERVE,
                 "But you had already applied that write, or one that had arrived after it.",
                 "Or vous aviez déjà appliqué cette écriture, ou une autre arrivée après elle."
             );
-            return Err(violation.citing(causes.iter().map(|it| it.id)).citing(self.last_applied));
+            return Err(violation
+                .citing(causes.iter().map(|write| write.id))
+                .citing(self.last_applied));
         };
         self.last_applied = Some(next.id);
         Ok(())
@@ -486,7 +488,7 @@ impl Replica {
     ) -> Result<(), RuleViolation> {
         let found = match error_code(reply) {
             Some(code::KEY_DOES_NOT_EXIST) => None,
-            _ => Some(request.field(at, (reply, "value"), FORMAT, Some)?),
+            _ => Some(request.field(at, reply, "value", FORMAT, Some)?),
         };
         if self.states_from(bound).any(|state| state.value_for(&request.body) == found) {
             return Ok(());
@@ -516,10 +518,11 @@ impl Replica {
             "write" => self.judge_write(at, request, reply, arrival),
             "read" => self.judge_read(at, request, reply, bound),
             _ => {
-                let epoch = request.field(at, (reply, "epoch"), FORMAT, integer)?;
-                let leader = request.field(at, (reply, "leader"), FORMAT, Value::as_str)?;
-                let is_right =
-                    self.states_from(bound).any(|it| it.epoch == epoch && it.leader == leader);
+                let epoch = request.field(at, reply, "epoch", FORMAT, integer)?;
+                let leader = request.field(at, reply, "leader", FORMAT, Value::as_str)?;
+                let is_right = self
+                    .states_from(bound)
+                    .any(|state| state.epoch == epoch && state.leader == leader);
                 if is_right { Ok(()) } else { Err(self.lacks(at, bound, "")) }
             }
         }
@@ -531,8 +534,10 @@ impl Model for Replica {
         match message.kind() {
             "heartbeat" => {
                 // A leader may send its heartbeats to itself too.
-                let Some(state) = State::parse(&message.body).filter(|_| message.src != at.name)
-                else {
+                if message.src == at.name {
+                    return;
+                }
+                let Some(state) = State::parse(&message.body) else {
                     return;
                 };
                 if !state.is_behind(self.state(self.reached)) {
@@ -548,7 +553,7 @@ impl Model for Replica {
             _ => {
                 let mut forwards = self.forwards.iter_mut();
                 if let Some(forward) =
-                    forwards.rfind(|it| answers(message, &at.name, &it.message.body))
+                    forwards.rfind(|forward| answers(message, &at.name, &forward.message.body))
                 {
                     forward.reply = message.body.clone();
                 }
@@ -566,10 +571,12 @@ impl Model for Replica {
         match message.kind() {
             "heartbeat" => {
                 self.check_timers(at)?;
-                self.send_heartbeat(at, message).map_err(|it| it.about_sent(at, message))
+                self.send_heartbeat(at, message)
+                    .map_err(|violation| violation.about_sent(at, message))
             }
             "write" => {
-                self.judge_forward(at, message).map_err(|it| it.about_sent(at, message))?;
+                self.judge_forward(at, message)
+                    .map_err(|violation| violation.about_sent(at, message))?;
                 self.forwards.push(Forward {
                     event: at.event,
                     message: message.clone(),
@@ -592,7 +599,8 @@ impl Model for Replica {
         if !is_timed(at) {
             return Ok(());
         }
-        while self.seen.get(self.aged_count).is_some_and(|it| it.at_ns + SECOND_NS < at.now_ns) {
+        while self.seen.get(self.aged_count).is_some_and(|seen| seen.at_ns + SECOND_NS < at.now_ns)
+        {
             self.saved = self.raise(self.saved, self.aged_count);
             self.aged_count += 1;
         }
@@ -601,7 +609,8 @@ impl Model for Replica {
     }
 
     fn restart(&mut self, at: &Moment) {
-        (self.reached, self.aged_count) = (self.saved, self.seen.len());
+        self.reached = self.saved;
+        self.aged_count = self.seen.len();
         self.requests.open.clear();
         self.arrivals.clear();
         self.forwards.clear();

@@ -142,7 +142,7 @@ impl Cluster {
     fn endure(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let latest = play.model::<Replica>().highest().clone();
         let name =
-            play.stage.peers().into_iter().find(|it| *it != latest.leader).unwrap_or_default();
+            play.stage.peers().into_iter().find(|peer| *peer != latest.leader).unwrap_or_default();
         let mut state = latest.taken_over_by(&name);
         let turns_max = play.stage.turn_count() + 2_000;
         for number in 0..CROWD {
@@ -364,7 +364,10 @@ impl Peers for Cluster {
             self.depose(play, &message.dest);
         }
         let peer = self.peers.iter_mut().find(|(name, _)| *name == message.dest);
-        let Some((name, own)) = peer.filter(|_| play.stage.passes(message)) else { return Ok(()) };
+        let Some((name, own)) = peer else { return Ok(()) };
+        if !play.stage.passes(message) {
+            return Ok(());
+        }
         let reply = match (message.kind(), State::parse(&message.body)) {
             ("heartbeat", Some(state)) if own.is_behind(&state) => {
                 *own = state;

@@ -61,9 +61,11 @@ impl Timers {
     /// The node sends a heartbeat.
     pub(super) fn send(&mut self, at: &Moment, dest: &str, was_leader: bool, is_change: bool) {
         for (name, owed_ns) in at.names.iter().zip(&mut self.owed_ns) {
-            let since_ns =
-                owed_ns.filter(|_| was_leader).or_else(|| is_change.then_some(at.now_ns));
-            *owed_ns = since_ns.filter(|_| name != dest && *name != at.name);
+            if name == dest || *name == at.name {
+                *owed_ns = None;
+            } else if !was_leader || owed_ns.is_none() {
+                *owed_ns = is_change.then_some(at.now_ns);
+            }
         }
         self.earliest_start_ns = at.now_ns;
         self.latest_start_ns = at.now_ns;

@@ -44,7 +44,7 @@ fn stays_down(options: &Options, node: usize) -> bool {
     let own = options
         .actions
         .iter()
-        .filter(|it| matches!(it.kind, ActionKind::Node(_, target) if target == node));
+        .filter(|action| matches!(action.kind, ActionKind::Node(_, target) if target == node));
     own.max_by_key(|action| action.at_ns).is_some_and(|last| {
         matches!(last.kind, ActionKind::Node(NodeAction::PowerCut | NodeAction::Pause, _))
     })
@@ -66,10 +66,10 @@ impl Failover {
     }
 
     fn find_disagreement(&self, history: &[Operation]) -> Option<Violation> {
-        let finals = || history.iter().enumerate().filter(|(_, it)| it.is_final);
+        let finals = || history.iter().enumerate().filter(|(_, operation)| operation.is_final);
         let answer = |operation| {
             reply(self.options.workload, operation)
-                .map(|it| [&it["epoch"], &it["leader"], &it["value"]])
+                .map(|body| [&body["epoch"], &body["leader"], &body["value"]])
         };
         finals().find_map(|(index, one)| {
             let (other_index, other) =
@@ -88,13 +88,14 @@ impl Failover {
 
     /// The node that all name as their leader must read its own last write. A follower may lag behind.
     fn find_missing_leader(&self, history: &[Operation]) -> Option<Violation> {
-        let finals = || history.iter().enumerate().filter(|(_, it)| it.is_final);
+        let finals = || history.iter().enumerate().filter(|(_, operation)| operation.is_final);
         let answer = |operation| reply(self.options.workload, operation);
-        let (asked, question) = finals().find(|(_, it)| it.request["type"] == "who_leads")?;
-        let leader = answer(question).and_then(|it| it["leader"].as_str());
-        let last = finals().rfind(|(_, it)| leader == Some(&format!("n{}", it.node)));
+        let (asked, question) =
+            finals().find(|(_, operation)| operation.request["type"] == "who_leads")?;
+        let leader = answer(question).and_then(|body| body["leader"].as_str());
+        let last = finals().rfind(|(_, operation)| leader == Some(&format!("n{}", operation.node)));
         let summary = match last {
-            Some((_, read)) if answer(read).is_some_and(|it| it["value"] == read.node) => {
+            Some((_, read)) if answer(read).is_some_and(|body| body["value"] == read.node) => {
                 return None;
             }
             Some(_) => [

@@ -39,7 +39,7 @@ impl Answer {
         match error_code(reply) {
             Some(code) => Ok(Self::Error(code)),
             None if request.kind() == "read" => {
-                request.field(at, (reply, "value"), FORMAT, |value| Some(Self::Value(text(value))))
+                request.field(at, reply, "value", FORMAT, |value| Some(Self::Value(text(value))))
             }
             None => request.expect_ok(at, reply, FORMAT).map(|()| Self::Done),
         }
@@ -106,7 +106,7 @@ impl Key {
         let find = |value: &Register| self.register.states().find(|state| *state == value);
         // A confirmed change may have been overwritten already, by one that a read has shown.
         let confirmed = written.as_ref().and_then(find);
-        let shown = self.register.states().next().filter(|_| find(&self.value).is_none());
+        let shown = if find(&self.value).is_none() { self.register.states().next() } else { None };
         if let Some(value) = confirmed.or(shown) {
             self.value = value.clone();
             self.is_unconfirmed = confirmed.is_none() && is_changing;
@@ -133,7 +133,8 @@ impl Key {
             _ if request.kind() == "cas" => CAS,
             _ => LATEST,
         };
-        let Some(promise) = self.promise.as_ref().filter(|_| rule != SERVE) else {
+        let broken_promise = if rule == SERVE { None } else { self.promise.as_ref() };
+        let Some(promise) = broken_promise else {
             return violation!(
                 at,
                 rule,
@@ -158,8 +159,11 @@ impl Key {
             );
             return promise.explain(at, violation);
         }
-        let lookalike =
-            self.value.0.as_ref().filter(|it| **it != from && loosely(it) == loosely(&from));
+        let lookalike = self
+            .value
+            .0
+            .as_ref()
+            .filter(|value| **value != from && loosely(value) == loosely(&from));
         if let Some(value) = lookalike
             && rule == CAS
             && *answer == Answer::Done
@@ -200,7 +204,7 @@ impl Store {
     }
 
     fn is_changing(&self, key: &str) -> bool {
-        self.requests.open.iter().any(|it| it.kind() != "read" && it.text("key") == key)
+        self.requests.open.iter().any(|open| open.kind() != "read" && open.text("key") == key)
     }
 
     /// Judges the reply to a request that is no longer open.

@@ -20,8 +20,10 @@ pub(crate) struct Changes(Vec<(Value, Value)>);
 impl Changes {
     /// A random `read`, `write` or `cas`, mostly of a key that has just changed.
     pub(crate) fn draw_request(&mut self, play: &mut Play<'_, '_>, keys: &[Value]) -> Value {
-        let recent = pick_recent(play, &self.0).filter(|_| play.rng.ratio(5, 6));
-        let key = recent.map_or_else(|| play.pick(keys), |(key, _)| key);
+        let key = match pick_recent(play, &self.0) {
+            Some((recent, _)) if play.rng.ratio(5, 6) => recent,
+            _ => play.pick(keys),
+        };
         let values = json!([
             0,
             0,
@@ -43,7 +45,7 @@ impl Changes {
         let mut earlier = self.0.iter().rev().filter(|(changed, _)| *changed == key);
         let from = earlier
             .nth(play.pick(&[0, 0, 0, 1, 2, usize::MAX]))
-            .map_or(other, |(_, it)| it.clone());
+            .map_or(other, |(_, value)| value.clone());
         let from = if play.rng.ratio(1, 5) { resemble(&from) } else { from };
         let request = match play.rng.below(3) {
             0 => return json!({ "type": "read", "key": key }),
@@ -79,7 +81,7 @@ fn resemble(value: &Value) -> Value {
 /// True if this reply is the first that can show a change: one of its key is under way.
 pub(crate) fn may_show_change(clients: &Clients, reply: &Message) -> bool {
     clients.request_of(reply).is_some_and(|request| {
-        clients.open.iter().any(|it| it.kind() != "read" && it.body["key"] == request["key"])
+        clients.open.iter().any(|open| open.kind() != "read" && open.body["key"] == request["key"])
     })
 }
 

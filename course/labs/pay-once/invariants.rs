@@ -160,7 +160,10 @@ impl Account {
 
 impl Model for Account {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        let amount = integer(&message.body["amount"]).filter(|_| is_from_client(message));
+        if !is_from_client(message) {
+            return;
+        }
+        let amount = integer(&message.body["amount"]);
         let Some(amount) = amount.map(i128::from) else { return };
         let request = self.requests.receive(at, message);
         self.payments.entry(request.text("payment")).or_insert_with(|| {

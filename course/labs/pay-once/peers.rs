@@ -26,7 +26,7 @@ fn payment(name: &str, amount: i64) -> Value {
 
 impl Payers {
     fn pay(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let is_used = |name: &str| self.payments.iter().any(|it| it["payment"] == name);
+        let is_used = |name: &str| self.payments.iter().any(|request| request["payment"] == name);
         let name = new_name(play, "p", self.payments.len(), is_used);
         let large = if self.balance < 0 { 1 << 33 } else { self.balance.max(1) };
         let amount = play.pick(&[1, 5, 30, 30, 30, 125, large]);

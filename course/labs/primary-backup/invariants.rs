@@ -39,8 +39,10 @@ impl Model for Writes {
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         let reply = &message.body;
         let is_write = request.kind() == "write";
-        let write = match reply.get("value").filter(|_| message.kind() == "read_ok") {
-            Some(value) if !is_write => (request.text("key"), text(value)),
+        let write = match reply.get("value") {
+            Some(value) if !is_write && message.kind() == "read_ok" => {
+                (request.text("key"), text(value))
+            }
             _ if is_write && error_code(reply).is_some_and(code::is_definite) => {
                 write_of(&request.body)
             }

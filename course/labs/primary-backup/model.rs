@@ -224,7 +224,13 @@ impl Replica {
         let is_its =
             |(number, copy): &(&u64, &Write)| **copy == write && !self.answered.contains(number);
         let number = self.copies.iter().find(is_its).map_or(u64::MAX, |(number, _)| *number);
-        (number, self.backups.iter().find(|(_, it)| it.acknowledged < number).map(|(name, _)| name))
+        (
+            number,
+            self.backups
+                .iter()
+                .find(|(_, backup)| backup.acknowledged < number)
+                .map(|(name, _)| name),
+        )
     }
 
     /// The last acknowledgement of each backup.
@@ -243,7 +249,7 @@ impl Replica {
         if self.requests.of_kind("write").next().is_some() {
             self.delayed_ns = Some(at.now_ns);
         }
-        if may_give_up && error_code(reply).is_some_and(|it| !code::is_definite(it)) {
+        if may_give_up && error_code(reply).is_some_and(|error| !code::is_definite(error)) {
             return Ok(());
         }
         request.expect_ok(at, reply, SERVE)?;
@@ -280,7 +286,7 @@ impl Replica {
         let floor = floors.filter(|(_, ns, _)| request.follows(Some(*ns))).max().copied();
         let found = match error_code(reply) {
             Some(code::KEY_DOES_NOT_EXIST) => None,
-            _ => Some((key, request.field(at, (reply, "value"), FORMAT, |it| Some(text(it)))?)),
+            _ => Some((key, request.field(at, reply, "value", FORMAT, |value| Some(text(value)))?)),
         };
         let is_found = |(_, copy): &(&u64, &Write)| Some(*copy) == found.as_ref();
         let lowest = floor.map_or(0, |(number, ..)| number);
@@ -291,7 +297,10 @@ impl Replica {
             return Ok(());
         }
         let is_unnumbered = self.unnumbered.iter().any(|(write, _)| Some(write) == found.as_ref());
-        let Some((newer, _, event)) = floor.filter(|_| !is_unnumbered) else { return Ok(()) };
+        if is_unnumbered {
+            return Ok(());
+        }
+        let Some((newer, _, event)) = floor else { return Ok(()) };
         let older = self.copies.iter().filter(is_found).map(|(number, _)| *number);
         let older = older.max_by_key(|number| self.arrivals_of(*number).last());
         let is_late = |older| self.arrivals_of(older).last() > self.arrivals_of(newer).next();
@@ -327,7 +336,7 @@ impl Replica {
     fn check_resending(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         let highest = self.copies.keys().next_back().copied().unwrap_or(0);
         let is_next_due = !self.unnumbered.is_empty()
-            && self.backups.values().all(|it| it.acknowledged >= highest);
+            && self.backups.values().all(|backup| backup.acknowledged >= highest);
         for (name, backup) in &mut self.backups {
             let waits = is_next_due || backup.acknowledged < highest;
             backup.waits_since_ns = waits.then(|| backup.waits_since_ns.unwrap_or(at.now_ns));
@@ -459,8 +468,9 @@ impl Model for Replica {
             );
             return Err(violation.citing(self.arrivals_of(*number)));
         }
-        self.requests
-            .check_delays(at, SERVE, |it| it.kind() != "write" || self.role == Role::Promoted)?;
+        self.requests.check_delays(at, SERVE, |request| {
+            request.kind() != "write" || self.role == Role::Promoted
+        })?;
         self.check_resending(at)?;
         self.check_confirmation(at)
     }

@@ -44,9 +44,10 @@ fn is_primary(play: &Play<'_, '_>) -> bool {
 
 impl Cluster {
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> Value {
-        let recent = pick_recent(play, &self.keys).filter(|_| play.rng.ratio(2, 3));
-        let key = recent
-            .unwrap_or_else(|| play.pick(items(&json!(["a", "b", "", 0, 1, "1", null, "null"]))));
+        let key = match pick_recent(play, &self.keys) {
+            Some(recent) if play.rng.ratio(2, 3) => recent,
+            _ => play.pick(items(&json!(["a", "b", "", 0, 1, "1", null, "null"]))),
+        };
         self.keys.push(key.clone());
         let value = play.draw_value();
         json!({ "type": "write", "key": key, "value": value })
@@ -100,7 +101,10 @@ impl Cluster {
             1 => play.rng.pick(&missing).cloned(),
             _ => pick_recent(play, &self.copies),
         };
-        let Some(copy) = copy.filter(|_| !self.is_promoted) else { return play.skip() };
+        if self.is_promoted {
+            return play.skip();
+        }
+        let Some(copy) = copy else { return play.skip() };
         self.send_copy(play, copy);
         Ok(())
     }
@@ -112,7 +116,7 @@ impl Cluster {
         }
         let write = self.draw_write(play);
         let other = json!({ "key": write["key"], "value": play.draw_value() });
-        let [first, second, third] = [&write, &other, &write].map(|it| self.add_copy(it));
+        let [first, second, third] = [&write, &other, &write].map(|write| self.add_copy(write));
         for copy in [first, third, second] {
             self.send_copy(play, copy);
         }
@@ -174,7 +178,7 @@ impl Cluster {
         play.stage.set_links(Link::Cut);
         self.clients.send(play, json!({ "type": "write", "key": "busy", "value": "last" }));
         self.wait(play, 20)?;
-        for other in play.stage.peers().iter().filter(|it| **it != backup) {
+        for other in play.stage.peers().iter().filter(|peer| **peer != backup) {
             play.stage.set_link(other, Link::Works);
         }
         self.sleep_until(play, play.stage.after_ms(1500))?;
@@ -260,7 +264,7 @@ impl Peers for Cluster {
             let backup = self.backups.entry(message.dest.clone()).or_default();
             backup.early.insert(number, message.clone());
             while let Some(entry) =
-                backup.early.first_entry().filter(|it| *it.key() <= backup.applied + 1)
+                backup.early.first_entry().filter(|entry| *entry.key() <= backup.applied + 1)
             {
                 let (number, copy) = entry.remove_entry();
                 backup.applied = backup.applied.max(number);

@@ -95,7 +95,9 @@ fn two_writes(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 /// Sends a copy to the backup under test, and waits for its acknowledgement for at most so many milliseconds.
 fn send_copy(
     cluster: &mut Cluster<'_, '_>,
-    (number, key, value): (u64, &str, &str),
+    number: u64,
+    key: &str,
+    value: &str,
     milliseconds: u64,
 ) -> Result<(), Stop> {
     cluster.peers.acknowledged.remove(&number);
@@ -111,31 +113,31 @@ fn send_copy(
 
 fn overtaken_copy(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.become_node(1)?;
-    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
-    send_copy(cluster, (3, KEY, "Bob"), 50)?;
-    send_copy(cluster, (2, KEY, "Ada"), TIMEOUT_MS)?;
+    send_copy(cluster, 1, KEY, "free", TIMEOUT_MS)?;
+    send_copy(cluster, 3, KEY, "Bob", 50)?;
+    send_copy(cluster, 2, KEY, "Ada", TIMEOUT_MS)?;
     cluster.run_for(50)?;
     if !cluster.peers.acknowledged.contains(&3) {
-        send_copy(cluster, (3, KEY, "Bob"), TIMEOUT_MS)?;
+        send_copy(cluster, 3, KEY, "Bob", TIMEOUT_MS)?;
     }
     cluster.ask(read(KEY))?;
     // A backup that skips every copy below its highest number loses the writes of other keys.
-    send_copy(cluster, (5, KEY, "Cleo"), 50)?;
-    send_copy(cluster, (4, "terrace", "Dan"), TIMEOUT_MS)?;
+    send_copy(cluster, 5, KEY, "Cleo", 50)?;
+    send_copy(cluster, 4, "terrace", "Dan", TIMEOUT_MS)?;
     cluster.ask(read("terrace"))
 }
 
 fn repeated_copy(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.become_node(1)?;
-    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
-    send_copy(cluster, (2, KEY, "Ada"), TIMEOUT_MS)?;
+    send_copy(cluster, 1, KEY, "free", TIMEOUT_MS)?;
+    send_copy(cluster, 2, KEY, "Ada", TIMEOUT_MS)?;
     tell!(
         cluster,
         "The network lost both of your acknowledgements.",
         "Le réseau a perdu vos deux acquittements."
     );
-    send_copy(cluster, (2, KEY, "Ada"), TIMEOUT_MS)?;
-    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
+    send_copy(cluster, 2, KEY, "Ada", TIMEOUT_MS)?;
+    send_copy(cluster, 1, KEY, "free", TIMEOUT_MS)?;
     cluster.ask(read(KEY))
 }
 
@@ -171,9 +173,9 @@ fn slow_backup(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn promotion(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.become_node(1)?;
-    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
+    send_copy(cluster, 1, KEY, "free", TIMEOUT_MS)?;
     tell!(cluster, "The network lost copy 2.", "Le réseau a perdu la copie 2.");
-    send_copy(cluster, (3, "terrace", "Bob"), 300)?;
+    send_copy(cluster, 3, "terrace", "Bob", 300)?;
     tell!(
         cluster,
         "Then the primary failed for good.",

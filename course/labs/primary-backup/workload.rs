@@ -72,8 +72,11 @@ impl PrimaryBackup {
     }
 
     fn final_reads<'a>(&self, history: &'a [Operation]) -> Vec<Read<'a>> {
-        let is_read =
-            |it: &Operation| it.is_final && it.kind() == "read" && is_answered(&self.options, it);
+        let is_read = |operation: &Operation| {
+            operation.is_final
+                && operation.kind() == "read"
+                && is_answered(&self.options, operation)
+        };
         let reads = history.iter().enumerate().filter(|(_, operation)| is_read(operation));
         let found = |read| reply(self.options.workload, read).map(|body| &body["value"]);
         reads.map(|(index, read)| (index, found(read))).collect()
@@ -168,7 +171,7 @@ impl PrimaryBackup {
                 }
                 ("read", _) if is_answered(&self.options, operation) => {
                     let found =
-                        reply(self.options.workload, operation).map(|it| bytes(&it["value"]));
+                        reply(self.options.workload, operation).map(|body| bytes(&body["value"]));
                     (OpInput::Read, EventKind::Ok(OpOutput::Found(found)))
                 }
                 _ => continue,

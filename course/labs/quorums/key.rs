@@ -105,10 +105,12 @@ impl Key {
         &mut self,
         at: &Moment,
         rank: Rank,
-        (request, older_records): (&Request, usize),
+        request: &Request,
+        older_records: usize,
         reply: &Value,
     ) {
-        let is_implied = self.replica.promise.as_ref().is_some_and(|it| it.request.kind() != "set");
+        let is_implied =
+            self.replica.promise.as_ref().is_some_and(|promise| promise.request.kind() != "set");
         if rank > self.replica.promised
             || rank == self.replica.promised && is_implied && request.kind() == "set"
         {
@@ -120,7 +122,10 @@ impl Key {
     }
 
     fn describe(&self, rank: &Rank) -> String {
-        self.versions.get(rank).map_or_else(Item::default, |it| it.item.clone()).to_string()
+        self.versions
+            .get(rank)
+            .map_or_else(Item::default, |version| version.item.clone())
+            .to_string()
     }
 
     /// Takes the version and the value of a message that the node receives.
@@ -128,7 +133,9 @@ impl Key {
     /// # Errors
     /// If the node has given this version to another value.
     pub(super) fn learn(&mut self, at: &Moment, body: &Value) -> Result<(), RuleViolation> {
-        let Some(rank) = rank_of(body).filter(|it| *it != Rank::default()) else { return Ok(()) };
+        let Some(rank) = rank_of(body).filter(|rank| *rank != Rank::default()) else {
+            return Ok(());
+        };
         let known =
             self.versions.entry(rank).or_insert_with(|| Version::new(at, Item::of(body), false));
         known.last_set = (body["type"] == "set").then_some(at.event).or(known.last_set);
@@ -180,12 +187,12 @@ impl Key {
                 "But you had not received this value with this version, and no client was writing it.",
                 "Or vous n'aviez pas reçu cette valeur avec cette version, et aucun client ne l'écrivait."
             )
-            .citing(self.versions_of(&value).last().map(|(_, it)| it.event))),
+            .citing(self.versions_of(&value).last().map(|(_, version)| version.event))),
         }
     }
 
     fn versions_of<'a>(&'a self, value: &'a str) -> impl Iterator<Item = (&'a Rank, &'a Version)> {
-        self.versions.iter().filter(move |(_, it)| text(&it.item.value) == value)
+        self.versions.iter().filter(move |(_, version)| text(&version.item.value) == value)
     }
 
     /// Judges a `get_ok`. `own` is the replica as the `get` has found it.
@@ -228,7 +235,8 @@ impl Key {
     ) -> RuleViolation {
         let newer = self.describe(&own.promised);
         let kind = promise.request.kind();
-        let late_set = older.and_then(|it| it.last_set).filter(|event| *event > promise.request.id);
+        let late_set =
+            older.and_then(|version| version.last_set).filter(|event| *event > promise.request.id);
         let is_lost = promise.may_be_erased() || promise.precedes_power_cut() && late_set.is_none();
         let rule_of_replica = if is_lost { DURABLE_SET } else { KEEP_NEWEST };
         if kind == "set" {
@@ -282,8 +290,8 @@ impl Key {
 
     /// The replies to the `get` messages that were sent after a request had arrived, the latest first.
     fn reports_for(&self, request: &Request) -> impl Iterator<Item = &Report> {
-        let recent = self.reports.iter().rev().take_while(|it| it.event > request.id);
-        recent.filter(|it| it.asked > request.id)
+        let recent = self.reports.iter().rev().take_while(|report| report.event > request.id);
+        recent.filter(|report| report.asked > request.id)
     }
 
     fn finish_write(&mut self, value: &str) {
@@ -300,7 +308,7 @@ impl Key {
     ) -> Result<(), RuleViolation> {
         let value = request.text("value");
         if request.kind() == "write" && code::is_definite(error) {
-            if let Some((_, sent)) = self.versions_of(&value).find(|(_, it)| it.is_own) {
+            if let Some((_, sent)) = self.versions_of(&value).find(|(_, version)| version.is_own) {
                 let violation = violation!(
                     at,
                     UNKNOWN_OUTCOME,
@@ -329,7 +337,8 @@ impl Key {
     pub(super) fn judge_client(
         &mut self,
         at: &Moment,
-        (request, own): (&Request, &Replica),
+        request: &Request,
+        own: &Replica,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let is_write = request.kind() == "write";
@@ -342,7 +351,7 @@ impl Key {
                 self.finish_write(&request.text("value"));
                 Some(request.text("value"))
             }
-            None => Some(text(request.field(at, (reply, "value"), FORMAT, Some)?)),
+            None => Some(text(request.field(at, reply, "value", FORMAT, Some)?)),
         };
         // A value can have several versions. The lowest has the most holders.
         let ranks: Vec<Rank> = value.map_or_else(
@@ -352,26 +361,32 @@ impl Key {
         let find = |own: &Rank| {
             ranks.iter().find(|rank| {
                 let fits = |other: &Rank| if is_write { other < rank } else { other <= rank };
-                let peers =
-                    self.reports_for(request).filter(|it| fits(&it.rank)).map(|it| &it.peer);
+                let peers = self
+                    .reports_for(request)
+                    .filter(|report| fits(&report.rank))
+                    .map(|report| &report.peer);
                 peers.collect::<BTreeSet<_>>().len() + usize::from(fits(own)) >= majority
             })
         };
         let Some(rank) = find(&own.promised) else {
             // The coordinator may have asked its own replica, unless that is known to have the version.
-            let doubted =
-                own.promise.as_ref().filter(|it| !own.has_had_promised || it.precedes_power_cut());
+            let doubted = own
+                .promise
+                .as_ref()
+                .filter(|promise| !own.has_had_promised || promise.precedes_power_cut());
             let mut chosen = ranks.iter().filter_map(|rank| self.versions.get(rank));
-            let chosen = chosen.rfind(|it| is_write && it.event > request.id);
-            return Err(match doubted.filter(|_| find(&Rank::default()).is_some()) {
-                Some(promise) => self.describe_broken_promise(at, promise, own, None),
-                None if is_write && chosen.is_none() => violation!(
+            let chosen = chosen.rfind(|version| is_write && version.event > request.id);
+            return Err(match doubted {
+                Some(promise) if find(&Rank::default()).is_some() => {
+                    self.describe_broken_promise(at, promise, own, None)
+                }
+                _ if is_write && chosen.is_none() => violation!(
                     at,
                     WRITE_QUORUM,
                     "But you had sent no `set` with a new version for this write.",
                     "Or vous n'aviez envoyé aucun `set` avec une nouvelle version pour cette écriture."
                 ),
-                None => self.describe_first_round(at, request, own, chosen),
+                _ => self.describe_first_round(at, request, own, chosen),
             });
         };
         let holders = self.holders(rank);
@@ -385,7 +400,7 @@ impl Key {
         }
         // A read may find a version that the replica has stored before.
         let older_records = if is_write { own.records } else { self.versions[rank].older_records };
-        self.promise(at, rank.clone(), (request, older_records), reply);
+        self.promise(at, rank.clone(), request, older_records, reply);
         Ok(())
     }
 
@@ -399,12 +414,13 @@ impl Key {
     ) -> RuleViolation {
         let majority = at.names.len() / 2 + 1;
         let total = at.names.len();
-        let reports =
-            self.reports_for(request).filter(|it| chosen.is_none_or(|sent| it.event < sent.event));
-        let reports: BTreeMap<_, _> = reports.map(|it| (&it.peer, it)).collect();
+        let reports = self
+            .reports_for(request)
+            .filter(|report| chosen.is_none_or(|sent| report.event < sent.event));
+        let reports: BTreeMap<_, _> = reports.map(|report| (&report.peer, report)).collect();
         let mut heard: Vec<String> = reports
             .iter()
-            .map(|(peer, it)| format!("{peer} {}", self.describe(&it.rank)))
+            .map(|(peer, report)| format!("{peer} {}", self.describe(&report.rank)))
             .collect();
         let promised = self.describe(&own.promised);
         heard.push(translate!(
@@ -448,8 +464,10 @@ impl Key {
                  répondu pour cette lecture : {heard}."
             ),
         };
-        let violation = violation.citing(own.promise.as_ref().map(|it| it.request.id));
-        violation.citing(reports.values().map(|it| it.event)).citing(chosen.map(|it| it.event))
+        let violation = violation.citing(own.promise.as_ref().map(|promise| promise.request.id));
+        violation
+            .citing(reports.values().map(|report| report.event))
+            .citing(chosen.map(|version| version.event))
     }
 }
 

@@ -49,13 +49,13 @@ impl Node {
         let own = self.arrivals.remove(&request.id).unwrap_or_default();
         let key = self.keys.entry(request.text("key")).or_default();
         if matches!(request.kind(), "read" | "write") {
-            return key.judge_client(at, (request, &own), reply);
+            return key.judge_client(at, request, &own, reply);
         }
         request.expect_ok(at, reply, REPLICA_ANSWERS)?;
         if request.kind() == "get" {
             return key.judge_report(at, &own, reply);
         }
-        key.promise(at, rank_of(&request.body).unwrap_or_default(), (request, own.records), reply);
+        key.promise(at, rank_of(&request.body).unwrap_or_default(), request, own.records, reply);
         Ok(())
     }
 
@@ -66,7 +66,9 @@ impl Node {
         let mut rank = Rank::default();
         if kind == "set" {
             let state = self.keys.entry(key.clone()).or_default();
-            rank = state.judge_item(at, body).map_err(|it| it.about_sent(at, message))?;
+            rank = state
+                .judge_item(at, body)
+                .map_err(|violation| violation.about_sent(at, message))?;
         }
         let id = (dest.clone(), format!("{kind}_ok"), text(&body["msg_id"]));
         self.calls.insert(id, Call { key, rank, event: at.event });
@@ -82,7 +84,10 @@ impl Node {
         let peer = &message.src;
         let body = &message.body;
         let id = (peer.clone(), message.kind().to_owned(), text(&body["in_reply_to"]));
-        let Some(call) = self.calls.get(&id).filter(|_| *peer != at.name) else { return };
+        if *peer == at.name {
+            return;
+        }
+        let Some(call) = self.calls.get(&id) else { return };
         let key = self.keys.entry(call.key.clone()).or_default();
         let mut rank = call.rank.clone();
         if let Some(reported) = rank_of(body)
@@ -136,8 +141,8 @@ impl Model for Node {
         {
             return Err(violation);
         }
-        self.requests.check_delays(at, REPLICA_ANSWERS, |it| {
-            matches!(it.kind(), "get" | "set") && it.src != at.name
+        self.requests.check_delays(at, REPLICA_ANSWERS, |request| {
+            matches!(request.kind(), "get" | "set") && request.src != at.name
         })
     }
 

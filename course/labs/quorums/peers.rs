@@ -35,8 +35,10 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     fn draw_key(&self, play: &mut Play<'_, '_>) -> Value {
-        let recent = pick_recent(play, &self.written).filter(|_| play.rng.ratio(7, 8));
-        recent.map_or_else(|| play.pick(items(&json!(["a", "0", "", 0, null]))), |(key, _)| key)
+        match pick_recent(play, &self.written) {
+            Some((recent, _)) if play.rng.ratio(7, 8) => recent,
+            _ => play.pick(items(&json!(["a", "0", "", 0, null]))),
+        }
     }
 
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> (Value, Value) {
@@ -70,7 +72,7 @@ impl Cluster {
 
     fn store(&mut self, peer: &str, key: &Value, item: &Item) {
         self.replicas.entry((peer.to_owned(), key.to_string())).or_default().merge(item);
-        if !self.history.iter().any(|(known, it)| known == key && it == item) {
+        if !self.history.iter().any(|(known, stored)| known == key && stored == item) {
             self.history.push((key.clone(), item.clone()));
         }
     }
@@ -149,7 +151,8 @@ impl Cluster {
     fn store_elsewhere(
         &mut self,
         play: &mut Play<'_, '_>,
-        (number, initial): (u64, &str),
+        number: u64,
+        initial: &str,
         reached: &[String],
     ) -> Value {
         let (key, value) = self.written.last().cloned().unwrap_or_default();
@@ -184,7 +187,7 @@ impl Cluster {
         let coordinator = play.pick(&reached);
         let initial = play.pick(&["0", "d", "z"]);
         reached.retain(|peer| *peer == coordinator || play.rng.ratio(1, 2));
-        let set = self.store_elsewhere(play, (number, initial), &reached);
+        let set = self.store_elsewhere(play, number, initial, &reached);
         for _ in 0..play.pick(&[0, 1, 2]) {
             self.clients.send_from(play, &coordinator, set.clone());
         }
@@ -203,13 +206,13 @@ impl Cluster {
         let (key, older) = self.draw_write(play);
         let number = self.number_above(&key, 1);
         let peers = play.stage.peers();
-        let set = self.store_elsewhere(play, (number, "d"), &peers);
+        let set = self.store_elsewhere(play, number, "d", &peers);
         self.clients.send_from(play, &holder, set);
         self.wait(play, 12)?;
         let newer = play.pick(items(&json!([null, null, 0, "", older, "newest"])));
         self.written.push((key.clone(), newer));
         let number = if play.rng.ratio(1, 2) { number } else { self.number_above(&key, 1) };
-        self.store_elsewhere(play, (number, "z"), std::slice::from_ref(&holder));
+        self.store_elsewhere(play, number, "z", std::slice::from_ref(&holder));
         self.clients.tell_repetitions_once();
         self.ask(play, json!({ "type": "read", "key": key }))?;
         self.clients.send_from(play, &holder, json!({ "type": "get", "key": key }));

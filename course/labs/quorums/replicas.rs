@@ -157,7 +157,7 @@ pub(crate) fn require_result(
     request: &Value,
     reply: &Value,
 ) -> Result<(), Stop> {
-    if !reply.is_null() && error_code(reply).is_none_or(|it| it == code::KEY_DOES_NOT_EXIST) {
+    if !reply.is_null() && error_code(reply).is_none_or(|error| error == code::KEY_DOES_NOT_EXIST) {
         return Ok(());
     }
     let request = format_body(request);

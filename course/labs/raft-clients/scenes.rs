@@ -63,7 +63,7 @@ fn forward(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Vous l'avez transmise. n1 vous a envoyé les deux entrées, puis les a validées."
     );
     if !cluster.has_replied(&client) {
-        follow_until(cluster, &leader.heartbeat(), |dest, _| (dest == client).then_some(()))?;
+        follow_until(cluster, &leader.heartbeat(), |dest, sent| (dest == client).then_some(sent))?;
     }
     Ok(())
 }
@@ -102,13 +102,11 @@ fn replaced_leader(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Après cela, le client {client} vous a envoyé une lecture."
     );
     cluster.wait(10)?;
-    let (late, sentence) = (
-        appended(term, true, cluster.peer("n2").log.len()),
-        [
-            "Then a late copy of an `appended` arrived, which n2 had sent before the election.",
-            "Puis est arrivée la copie tardive d'un `appended` que n2 avait envoyé avant l'élection.",
-        ],
-    );
+    let late = appended(term, true, cluster.peer("n2").log.len());
+    let sentence = [
+        "Then a late copy of an `appended` arrived, which n2 had sent before the election.",
+        "Puis est arrivée la copie tardive d'un `appended` que n2 avait envoyé avant l'élection.",
+    ];
     cluster.stage.send_told("n2", late, cluster.language().choose(sentence).into());
     cluster.wait(LONG_WAIT_MS)
 }

@@ -67,7 +67,9 @@ impl SnapshotInvariants {
             )
         })?;
         store.check(&Store::after(log), at, dest, index)?;
-        self.raft.send(at, &as_append(message, end, &[])).map_err(|it| with_note(it, at))
+        self.raft
+            .send(at, &as_append(message, end, &[]))
+            .map_err(|violation| with_note(violation, at))
     }
 }
 

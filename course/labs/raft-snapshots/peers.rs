@@ -28,7 +28,8 @@ pub(crate) fn model<'p>(play: &'p Play<'_, '_>) -> &'p Raft {
 
 /// Reads a message of the node. A snapshot becomes an `append` of all the entries that it replaces.
 pub(crate) fn parse(stage: &Stage<'_>, message: &Message) -> Result<Sent, String> {
-    let restated = stage.model::<SnapshotInvariants>().and_then(|it| it.as_whole_log(message));
+    let restated =
+        stage.model::<SnapshotInvariants>().and_then(|model| model.as_whole_log(message));
     Sent::parse(restated.as_ref().unwrap_or(message), stage.language())
 }
 
@@ -70,7 +71,10 @@ pub(crate) fn describe_received(language: Language, peer: &str, body: &Value) ->
 pub(crate) fn describe_sent(stage: &Stage<'_>, message: &Message) -> Option<String> {
     let language = stage.language();
     let peer = &message.dest;
-    let snapshot = describe(language, &message.body).filter(|_| are_used(stage))?;
+    if !are_used(stage) {
+        return None;
+    }
+    let snapshot = describe(language, &message.body)?;
     Some(translate!(
         language,
         "You sent {peer} {snapshot}.",

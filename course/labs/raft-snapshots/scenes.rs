@@ -273,7 +273,8 @@ fn compact_before_later_term(
     mut leader: Leader,
 ) -> Result<(), Stop> {
     let previous = add_long_writes(&mut leader, MANY_WRITES);
-    (leader.term, leader.commit) = (cluster.new_term(), leader.log.len());
+    leader.term = cluster.new_term();
+    leader.commit = leader.log.len();
     add_long_writes(&mut leader, 1);
     cluster.offer("n1", &leader.append_after(previous))?;
     await_small_disk(cluster, Some(&leader), leader.commit)?;

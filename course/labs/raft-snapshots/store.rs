@@ -80,21 +80,24 @@ impl Store {
         let show = |part: Option<&Value>| {
             part.map_or_else(
                 || at.language.choose(["nothing", "rien"]).to_owned(),
-                |it| abbreviate(it, 80),
+                |value| abbreviate(value, 80),
             )
         };
         let mut keys = self.values.keys().chain(due.values.keys());
         let key = keys.find(|key| self.values.get(*key) != due.values.get(*key));
         let mut clients = due.sessions.keys().chain(self.sessions.keys());
-        let client =
-            clients.find(|it| !is_same_session(self.sessions.get(*it), due.sessions.get(*it)));
+        let client = clients
+            .find(|client| !is_same_session(self.sessions.get(*client), due.sessions.get(*client)));
         let (rule, field, name, [sent, due]) = match (key, client) {
             (Some(key), _) => {
-                (SNAPSHOT, "values", key, [self, due].map(|it| show(it.values.get(key))))
+                (SNAPSHOT, "values", key, [self, due].map(|store| show(store.values.get(key))))
             }
-            (_, Some(client)) => {
-                (SESSIONS, "sessions", client, [self, due].map(|it| show(it.sessions.get(client))))
-            }
+            (_, Some(client)) => (
+                SESSIONS,
+                "sessions",
+                client,
+                [self, due].map(|store| show(store.sessions.get(client))),
+            ),
             _ => return Ok(()),
         };
         Err(violation!(

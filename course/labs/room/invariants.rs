@@ -70,7 +70,9 @@ pub(super) struct Reader {
 impl Room {
     /// A user of this node who lacks a message up to `last`.
     pub(super) fn lagging_reader(&self, node: &str, last: u64) -> Option<&Reader> {
-        self.readers.values().find(|it| it.node == node && it.is_staying && it.next <= last)
+        self.readers
+            .values()
+            .find(|reader| reader.node == node && reader.is_staying && reader.next <= last)
     }
 
     /// The event in which the post with this number has last arrived, if it is certain which post that is.
@@ -104,7 +106,7 @@ impl Room {
             );
             return Err(violation.citing([first.event]));
         }
-        let posted = self.texts.get_mut(&text.to_string()).filter(|it| !it.ids.is_empty());
+        let posted = self.texts.get_mut(&text.to_string()).filter(|posts| !posts.ids.is_empty());
         let Some(Text { ids, arrivals, numbers }) = posted else {
             return Err(violation!(
                 at,
@@ -164,7 +166,7 @@ impl Room {
     ) -> Result<(), RuleViolation> {
         let (id, Some(number)) = (post.text("id"), reply["number"].as_u64()) else { return Ok(()) };
         let mut confirmed = self.confirmed.iter();
-        let violation = match confirmed.find(|(other, it)| (**other == id) != (it.0 == number)) {
+        let violation = match confirmed.find(|(other, first)| (**other == id) != (first.0 == number)) {
             Some((other, (first, events))) if *other == id => violation!(
                 at,
                 ONE_NUMBER,
@@ -214,7 +216,7 @@ impl Room {
         let user = &reader.user;
         let next = reader.next;
         let known = self.messages.get(&reader.next);
-        let is_other_text = known.map_or_else(|| at.is_scene(), |it| it.text != body["text"]);
+        let is_other_text = known.map_or_else(|| at.is_scene(), |known| known.text != body["text"]);
         let violation = match body["number"].as_u64() {
             Some(found) if found < next => violation!(
                 at,
@@ -230,7 +232,7 @@ impl Room {
                 "Vous avez envoyé à {user} le message {number}, en sautant le message {next}."
             ),
             Some(_) if at.name == SEQUENCER || !is_other_text => {
-                (reader.next, reader.events[1]) = (next + 1, at.event);
+reader.next = next + 1; reader.events[1] = at.event;
                 return self.announce(at, &body["number"], &body["text"]);
             }
             _ => {
@@ -243,7 +245,7 @@ impl Room {
                 )
             }
         };
-        Err(violation.citing(reader.events).citing(known.map(|it| it.event)))
+        Err(violation.citing(reader.events).citing(known.map(|known| known.event)))
     }
 
     /// The reply has all messages that were announced before the `fetch` arrived.
@@ -255,9 +257,9 @@ impl Room {
     ) -> Result<(), RuleViolation> {
         let after = fetch.body["after"].as_u64().unwrap_or_default();
         let sent = items(&reply["messages"]);
-        let earlier = self.messages.iter().rfind(|(_, it)| it.event < fetch.id);
+        let earlier = self.messages.iter().rfind(|(_, known)| known.event < fetch.id);
         let last = earlier.map_or(0, |(number, _)| *number);
-        let is_gapless = sent.iter().zip(after + 1..).all(|(it, due)| it["number"] == due);
+        let is_gapless = sent.iter().zip(after + 1..).all(|(item, due)| item["number"] == due);
         if is_gapless && after + sent.len() as u64 >= last {
             return Ok(());
         }
@@ -268,15 +270,15 @@ impl Room {
             "Il fallait exactement les messages qui suivent {after}, dans l'ordre. Vous en aviez annoncé jusqu'à \
              {last}."
         );
-        Err(fetch.blame(at, reply, violation).citing(earlier.map(|(_, it)| it.event)))
+        Err(fetch.blame(at, reply, violation).citing(earlier.map(|(_, known)| known.event)))
     }
 
     /// At the end of a run, every node lists the users of all nodes.
     fn judge_final_who(&self, at: &Moment, reply: &Value) -> Result<(), RuleViolation> {
         let listed: Vec<String> = items(&reply["users"]).iter().map(Value::to_string).collect();
-        let mut staying = self.readers.values().filter(|it| it.is_staying);
+        let mut staying = self.readers.values().filter(|reader| reader.is_staying);
         if let Some(Reader { user, node, events, .. }) =
-            staying.find(|it| !listed.contains(&it.user))
+            staying.find(|reader| !listed.contains(&reader.user))
         {
             let violation = violation!(
                 at,
@@ -286,7 +288,7 @@ impl Room {
             );
             return Err(violation.citing([events[0]]));
         }
-        let is_gone = |user: &&String| self.readers.values().all(|it| it.user != **user);
+        let is_gone = |user: &&String| self.readers.values().all(|reader| reader.user != **user);
         let Some(user) = listed.iter().find(is_gone) else { return Ok(()) };
         let violation = violation!(
             at,
@@ -313,7 +315,10 @@ impl Model for Room {
             return;
         }
         let user = body["user"].to_string();
-        self.readers.values_mut().filter(|it| it.user == user).for_each(|it| it.is_staying = false);
+        self.readers
+            .values_mut()
+            .filter(|reader| reader.user == user)
+            .for_each(|reader| reader.is_staying = false);
         self.last_requests.insert(user.clone(), at.event);
         match message.kind() {
             "join" => {
@@ -327,8 +332,9 @@ impl Model for Room {
             _ => {
                 let numbered = items(&body["messages"])
                     .iter()
-                    .filter_map(|it| Some((it["number"].as_u64()?, it)));
-                return numbered.for_each(|(number, it)| self.add_message(at, number, &it["text"]));
+                    .filter_map(|item| Some((item["number"].as_u64()?, item)));
+                return numbered
+                    .for_each(|(number, item)| self.add_message(at, number, &item["text"]));
             }
         }
         self.requests.receive(at, message);
@@ -342,7 +348,7 @@ impl Model for Room {
             "message" if !at.names.contains(client) => return self.judge_push(at, message),
             "publish" | "fetch_ok" if at.name == SEQUENCER => {
                 let mut messages = items(&body["messages"]).iter();
-                messages.try_for_each(|it| self.announce(at, &it["number"], &it["text"]))?;
+                messages.try_for_each(|item| self.announce(at, &item["number"], &item["text"]))?;
             }
             _ => {}
         }
@@ -350,22 +356,24 @@ impl Model for Room {
         let user = request.body["user"].to_string();
         match (request.kind(), message.kind()) {
             ("post", "post_ok") => {
-                self.confirm_post(at, &request, body).map_err(|it| it.citing([request.id]))?;
+                self.confirm_post(at, &request, body)
+                    .map_err(|violation| violation.citing([request.id]))?;
             }
             ("fetch", "fetch_ok") => self.judge_fetch(at, &request, body)?,
             ("who", "who_ok") if at.setting == Setting::FinalPhase => {
                 self.judge_final_who(at, body)?;
             }
             ("join", "join_ok") | ("leave", "leave_ok") => {
-                self.readers.retain(|_, it| it.user != user || it.events[0] >= request.id);
+                self.readers
+                    .retain(|_, reader| reader.user != user || reader.events[0] >= request.id);
                 let is_last = self
                     .requests
                     .open
                     .iter()
-                    .all(|it| it.id < request.id || it.text("user") != user);
-                self.readers
-                    .entry(client.clone())
-                    .and_modify(|it| it.is_staying = is_last && it.events[0] == request.id);
+                    .all(|open| open.id < request.id || open.text("user") != user);
+                self.readers.entry(client.clone()).and_modify(|reader| {
+                    reader.is_staying = is_last && reader.events[0] == request.id
+                });
             }
             _ => {}
         }
@@ -373,9 +381,11 @@ impl Model for Room {
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        let mut messages =
-            self.messages.iter().rev().take_while(|_| at.setting == Setting::FinalPhase);
-        let settled = messages.find(|(_, it)| it.announced_ns + SETTLING_NS <= at.now_ns);
+        if at.setting != Setting::FinalPhase {
+            return Ok(());
+        }
+        let mut messages = self.messages.iter().rev();
+        let settled = messages.find(|(_, known)| known.announced_ns + SETTLING_NS <= at.now_ns);
         let lagging = settled.and_then(|(last, _)| self.lagging_reader(&at.name, *last));
         let Some(Reader { user, next, events, .. }) = lagging else { return Ok(()) };
         let violation = violation!(
@@ -384,7 +394,7 @@ impl Model for Room {
             "After ten seconds without faults, your user {user} still lacked message {next}.",
             "Après dix secondes sans panne, il manquait encore le message {next} à votre utilisateur {user}."
         );
-        Err(violation.citing(*events).citing(self.messages.get(next).map(|it| it.event)))
+        Err(violation.citing(*events).citing(self.messages.get(next).map(|known| known.event)))
     }
 
     fn restart(&mut self, at: &Moment) {

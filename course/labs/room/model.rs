@@ -95,7 +95,7 @@ impl Node {
     /// Judges a `number` that n0 announces, with or without its `text`.
     fn judge_number(&mut self, at: &Moment, numbered: &Value) -> Result<(), RuleViolation> {
         let Some(number) =
-            numbered["number"].as_u64().filter(|it| !(1..=self.announced).contains(it))
+            numbered["number"].as_u64().filter(|number| !(1..=self.announced).contains(number))
         else {
             return Ok(());
         };
@@ -122,7 +122,7 @@ impl Node {
                 .citing(last.into_iter().flat_map(|post| post.arrivals)));
         }
         let unflushed: Vec<_> =
-            self.posts.values().filter(|it| it.records_before >= at.durable).collect();
+            self.posts.values().filter(|post| post.records_before >= at.durable).collect();
         let flushed_count = count - unflushed.len();
         if number > flushed_count as u64 && !repetitions.is_empty() {
             let violation = violation!(
@@ -194,12 +194,12 @@ impl Node {
                 return Err(violation.citing([*event]));
             }
         }
-        let may_count = |it: &Report| {
-            asked_ns < it.arrived_ns + REPORT_NS_MAX
-                && it.replaced_ns.is_none_or(|ns| asked_ns < ns + SLACK_NS)
+        let may_count = |report: &Report| {
+            asked_ns < report.arrived_ns + REPORT_NS_MAX
+                && report.replaced_ns.is_none_or(|ns| asked_ns < ns + SLACK_NS)
         };
         let reports_of = |user: &String| {
-            Vec::from_iter(self.reports.iter().filter(|it| it.users.contains(user)))
+            Vec::from_iter(self.reports.iter().filter(|report| report.users.contains(user)))
         };
         let is_gone = |user: &&String| {
             !self.was_user(user, asked_ns) && !reports_of(user).into_iter().any(may_count)
@@ -214,7 +214,8 @@ impl Node {
              annonce d'aucun pair qui date de cinq secondes au plus."
         );
         let last = reports_of(user).pop();
-        let newest = last.and_then(|last| self.reports.iter().rfind(|it| it.peer == last.peer));
+        let newest =
+            last.and_then(|last| self.reports.iter().rfind(|report| report.peer == last.peer));
         let reports = last.into_iter().chain(newest).map(|report| report.event);
         Err(violation.citing(reports).citing(self.users.get(user).map(|stay| stay.event)))
     }
@@ -231,9 +232,9 @@ impl Node {
         request.expect_ok(at, reply, FORMAT)?;
         let stay = self.users.get_mut(&request.body["user"].to_string());
         match (request.kind(), stay) {
-            ("post", _) => _ = request.field(at, (reply, "number"), FORMAT, Value::as_u64)?,
+            ("post", _) => _ = request.field(at, reply, "number", FORMAT, Value::as_u64)?,
             ("who", _) => {
-                let listed = names(list_in(at, request, (reply, "users"))?);
+                let listed = names(list_in(at, request, reply, "users")?);
                 self.judge_who(at, request.arrived_ns, &listed)?;
             }
             ("join", Some(stay)) => _ = stay.since_ns.get_or_insert(at.now_ns),
@@ -266,7 +267,11 @@ impl Node {
             "You sent a `present` with {user:.60}, who is not one of your own users.",
             "Vous avez envoyé un `present` avec {user:.60}, qui n'est pas l'un de vos propres utilisateurs."
         );
-        let report = self.reports.iter().rfind(|it| it.users.contains(user)).map(|it| it.event);
+        let report = self
+            .reports
+            .iter()
+            .rfind(|report| report.users.contains(user))
+            .map(|report| report.event);
         Err(violation.citing(report).citing(self.users.get(user).map(|stay| stay.event)))
     }
 
@@ -334,10 +339,13 @@ impl Model for Node {
                 stay.left_ns = None;
             }
             "leave" => {
-                _ = self.users.entry(user).and_modify(|it| (it.event, it.since_ns) = (event, None));
+                if let Some(stay) = self.users.get_mut(&user) {
+                    stay.event = event;
+                    stay.since_ns = None;
+                }
             }
             "present" => {
-                if let Some(last) = self.reports.iter_mut().rfind(|it| it.peer == *src) {
+                if let Some(last) = self.reports.iter_mut().rfind(|report| report.peer == *src) {
                     last.replaced_ns = Some(at.now_ns);
                 }
                 let peer = src.clone();
@@ -366,7 +374,7 @@ impl Model for Node {
                 self.judge_number(at, body)?;
             }
             "publish" | "fetch_ok" if at.name == SEQUENCER => {
-                items(&body["messages"]).iter().try_for_each(|it| self.judge_number(at, it))?;
+                items(&body["messages"]).iter().try_for_each(|item| self.judge_number(at, item))?;
             }
             "fetch" if at.is_scene() && message.dest == SEQUENCER => {
                 self.fetches.push((body["msg_id"].clone(), at.now_ns));

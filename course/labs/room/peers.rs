@@ -159,7 +159,9 @@ fn pick_peer(play: &mut Play<'_, '_>) -> String {
 /// can tell that, because the `publish` may have been lost.
 pub(super) fn expect_delivery(stage: &mut Stage<'_>, last: u64, seconds: u64) -> Result<(), Stop> {
     let lagging = stage.model::<Room>().and_then(|room| room.lagging_reader(stage.name(), last));
-    let Some((user, next)) = lagging.map(|it| (it.user.clone(), it.next)) else { return Ok(()) };
+    let Some((user, next)) = lagging.map(|reader| (reader.user.clone(), reader.next)) else {
+        return Ok(());
+    };
     let source = stage.language().choose(match stage.name() {
         SEQUENCER => ["which you had announced", "que vous aviez annoncé"],
         _ => ["which n0 returns to any `fetch`", "que n0 fournit sur un `fetch`"],
@@ -308,8 +310,12 @@ impl Visitors {
 
     fn report(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let peer = pick_peer(play);
-        let users: Vec<_> =
-            USERS.into_iter().chain(["Eve", "Max"]).filter(|_| play.rng.ratio(1, 4)).collect();
+        let mut users = Vec::new();
+        for user in USERS.into_iter().chain(["Eve", "Max"]) {
+            if play.rng.ratio(1, 4) {
+                users.push(user);
+            }
+        }
         let report = self.reports.entry(peer.clone()).or_default();
         if report.is_null() || play.rng.ratio(2, 3) {
             *report = json!({ "type": "present", "users": users });

@@ -59,7 +59,8 @@ impl Users {
 
 impl Workload for Users {
     fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
-        let (user, name) = (&mut self.users[client], format!("user-{}", client + 1));
+        let user = &mut self.users[client];
+        let name = format!("user-{}", client + 1);
         if rng.ratio(3, 4) {
             let request = post(&format!("p{number}"));
             user.planned = rng.ratio(1, 3).then(|| request.clone());
@@ -76,7 +77,10 @@ impl Workload for Users {
         let number = body.and_then(|body| body["number"].as_u64());
         self.last_number = self.last_number.max(number.unwrap_or(0));
         let planned = self.users[operation.client].planned.take();
-        planned.filter(|_| operation.kind() != "leave" || body.is_some())
+        if operation.kind() == "leave" && body.is_none() {
+            return None;
+        }
+        planned
     }
 
     fn has_final_phase(&self) -> bool {

@@ -65,8 +65,10 @@ impl Shard {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let nodes = &request.body["nodes"];
-        let node = request.field(at, (reply, "node"), FORMAT, Some)?;
-        let Some(owner) = node.as_str().filter(|_| items(nodes).contains(node)) else {
+        let node = request.field(at, reply, "node", FORMAT, Some)?;
+        let Some(owner) =
+            node.as_str().filter(|name| items(nodes).iter().any(|listed| listed == name))
+        else {
             return Err(violation!(
                 at,
                 FORMAT,
@@ -102,7 +104,9 @@ impl Shard {
         // With a field of its own, or the same `msg_id`, a program can let the owner recognise a repetition.
         let is_plain =
             |name: &String| ["type", "msg_id", "key", "value", "from", "to"].contains(&&**name);
-        if message.kind() != "read" && body.as_object().is_some_and(|it| it.keys().all(is_plain)) {
+        if message.kind() != "read"
+            && body.as_object().is_some_and(|fields| fields.keys().all(is_plain))
+        {
             ids.insert(format!("{src} {}", body["msg_id"]), at.event);
         }
         if ids.len() > received.len() {
@@ -118,7 +122,7 @@ impl Shard {
         let open = &mut self.store.requests.open;
         // With the client's name as `src`, the owner answers the client itself.
         open.retain(|request| request.src != *src || request.body["msg_id"] != body["msg_id"]);
-        self.forwards.retain(|it| open.iter().any(|request| it.serves(request)));
+        self.forwards.retain(|forward| open.iter().any(|request| forward.serves(request)));
         let message = message.clone();
         let event = at.event;
         self.forwards.push(Forward { message, event, sent_ns: at.now_ns, reply: None });
@@ -142,15 +146,16 @@ impl Shard {
         }
         self.store.disown(&text(key));
         let forwards: Vec<&Forward> =
-            self.forwards.iter().filter(|it| it.serves(request)).collect();
+            self.forwards.iter().filter(|forward| forward.serves(request)).collect();
         let replies = || forwards.iter().filter_map(|forward| forward.reply.as_ref());
         // A node may give up on a silent owner, but not before a reply can have come.
-        let is_impatient =
-            |it: &&Forward| it.is_answered_promptly() || at.now_ns < it.sent_ns + PROMPT_NS;
+        let is_impatient = |forward: &&Forward| {
+            forward.is_answered_promptly() || at.now_ns < forward.sent_ns + PROMPT_NS
+        };
         let kind = request.kind();
         let is_definite = error_code(reply).is_some_and(code::is_definite);
         let violation = if replies()
-            .any(|(it, ..)| Answer::parse(at, request, it).is_ok_and(|it| it == answer))
+            .any(|(body, ..)| Answer::parse(at, request, body).is_ok_and(|parsed| parsed == answer))
             || !(answer.is_result() || at.is_scene())
         {
             return Ok(());
@@ -179,7 +184,7 @@ impl Shard {
             return Ok(());
         };
         let exchanges =
-            forwards.iter().map(|it| it.event).chain(replies().map(|(.., event)| *event));
+            forwards.iter().map(|forward| forward.event).chain(replies().map(|(.., event)| *event));
         Err(violation.citing(exchanges.chain([placed])))
     }
 }
@@ -204,9 +209,10 @@ impl Model for Shard {
             self.counts.entry(content(&message.body)).or_default().0.push(at.event);
             self.store.receive(at, message);
         } else {
-            let mut unanswered = self.forwards.iter_mut().filter(|it| it.reply.is_none());
-            let is_answered = |it: &&mut Forward| {
-                it.message.dest == message.src && answers(message, &at.name, &it.message.body)
+            let mut unanswered = self.forwards.iter_mut().filter(|forward| forward.reply.is_none());
+            let is_answered = |forward: &&mut Forward| {
+                forward.message.dest == message.src
+                    && answers(message, &at.name, &forward.message.body)
             };
             if let Some(forward) = unanswered.find(is_answered) {
                 forward.reply = Some((message.body.clone(), at.now_ns, at.event));
@@ -236,7 +242,10 @@ impl Model for Shard {
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.questions.check_delays(at, SERVE, |_| true)?;
         self.store.requests.check_delays(at, SERVE, |request| {
-            self.forwards.iter().filter(|it| it.serves(request)).all(Forward::is_answered_promptly)
+            self.forwards
+                .iter()
+                .filter(|forward| forward.serves(request))
+                .all(Forward::is_answered_promptly)
         })
     }
 

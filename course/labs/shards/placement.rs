@@ -46,7 +46,7 @@ impl Placement {
     ) -> Result<(), RuleViolation> {
         let key = request.text("key");
         let nodes = items(&request.body["nodes"]);
-        let stem = key.replace(|it: char| it.is_ascii_digit(), "");
+        let stem = key.replace(|letter: char| letter.is_ascii_digit(), "");
         let id = |nodes: &[Value]| (stem.clone(), json!(nodes).to_string());
         let series = self.series.entry(id(nodes)).or_default();
         if let Some(Placed { owner, by, events }) = series.get(&key) {
@@ -71,9 +71,11 @@ impl Placement {
             return Ok(());
         }
         check_shares(at, series, nodes)?;
-        match self.series.get(&id(&nodes[..3])).filter(|_| nodes.len() == 4) {
-            Some(before) => check_moves(at, before, &self.series[&id(nodes)], &nodes[3]),
-            None => Ok(()),
+        match self.series.get(&id(&nodes[..3])) {
+            Some(before) if nodes.len() == 4 => {
+                check_moves(at, before, &self.series[&id(nodes)], &nodes[3])
+            }
+            _ => Ok(()),
         }
     }
 }
@@ -86,7 +88,7 @@ fn check_shares(at: &Moment, series: &Series, nodes: &[Value]) -> Result<(), Rul
         SAMPLE_COUNT => fair / 6,
         _ => return Ok(()),
     };
-    let share_of = |node: &Value| series.values().filter(|it| it.owner == *node).count();
+    let share_of = |node: &Value| series.values().filter(|placed| placed.owner == *node).count();
     let Some(node) = nodes.iter().find(|node| share_of(node) < share_min) else { return Ok(()) };
     let list = nodes.iter().map(|node| format!("{node} {}", share_of(node)));
     let list = list.collect::<Vec<_>>().join(", ");
@@ -111,10 +113,12 @@ fn check_moves(
         return Ok(());
     }
     let moves = || {
-        after.iter().filter(|(key, it)| before.get(*key).is_some_and(|old| old.owner != it.owner))
+        after
+            .iter()
+            .filter(|(key, placed)| before.get(*key).is_some_and(|old| old.owner != placed.owner))
     };
     let moved = moves().count();
-    let needless = moves().filter(|(_, it)| it.owner != *new).count();
+    let needless = moves().filter(|(_, placed)| placed.owner != *new).count();
     let percent = (moved * 100).div_ceil(KEY_COUNT);
     match needless {
         _ if percent <= MOVED_PERCENT_MAX => Ok(()),
@@ -145,7 +149,11 @@ impl Model for Placement {
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let request = self.questions.close(message).filter(|_| message.kind() == "owner_ok");
-        request.map_or(Ok(()), |request| self.judge(at, &request, &message.body))
+        match self.questions.close(message) {
+            Some(request) if message.kind() == "owner_ok" => {
+                self.judge(at, &request, &message.body)
+            }
+            _ => Ok(()),
+        }
     }
 }

@@ -93,11 +93,14 @@ fn others_stopped(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn foreign_key(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let key = find_key_of(cluster, "n2")?;
     let client = cluster.begin(write(&key, "Ada"));
-    let find =
-        |cluster: &Cluster<'_, '_>| cluster.peers.iter().find(|it| it.kind() == "write").cloned();
+    let find = |cluster: &Cluster<'_, '_>| {
+        cluster.peers.iter().find(|message| message.kind() == "write").cloned()
+    };
     cluster.run_until(TIMEOUT_MS, |cluster| find(cluster).is_some())?;
     // With the client's name as `src`, the owner answers the client itself.
-    let Some(passed_on) = find(cluster).filter(|it| it.src != client) else { return Ok(()) };
+    let Some(passed_on) = find(cluster).filter(|message| message.src != client) else {
+        return Ok(());
+    };
     tell!(cluster, "You passed it on to n2.", "Vous l'avez transmis à n2.");
     cluster.run_for(5)?;
     cluster.send_and_tell("n2", passed_on.reply(json!({ "type": "write_ok" })).body);

@@ -56,14 +56,16 @@ impl Shards {
 
     fn check_independence(&self, history: &[Operation]) -> Option<Violation> {
         let stopped = stopped_nodes(&self.options)?;
-        let mut failures =
-            history.iter().enumerate().filter(|(_, it)| !is_answered(&self.options, it));
+        let mut failures = history
+            .iter()
+            .enumerate()
+            .filter(|(_, operation)| !is_answered(&self.options, operation));
         failures.find_map(|(index, operation)| {
             let key = &operation.request["key"];
             let node = operation.node;
-            let (named, owner) = history.iter().enumerate().find_map(|(index, it)| {
-                let is_question = it.kind() == "owner" && it.request["key"] == *key;
-                let body = is_question.then(|| reply(self.options.workload, it))??;
+            let (named, owner) = history.iter().enumerate().find_map(|(index, other)| {
+                let is_question = other.kind() == "owner" && other.request["key"] == *key;
+                let body = is_question.then(|| reply(self.options.workload, other))??;
                 Some((index, self.names.iter().position(|name| body["node"] == *name)?))
             })?;
             let summary = translate!(
@@ -90,7 +92,7 @@ impl Workload for Shards {
 
     fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
         let planned = self.planned.remove(&operation.client);
-        planned.filter(|_| is_answered(&self.options, operation))
+        if is_answered(&self.options, operation) { planned } else { None }
     }
 
     fn has_final_phase(&self) -> bool {

@@ -94,9 +94,10 @@ impl Payments {
         let sent = format_body(&message.body);
         let amount = integer(&body["amount"]).filter(|amount| *amount >= 0);
         let payment =
-            body["card"].as_str().map(str::to_owned).zip(amount).filter(|_| kind == "pay");
-        let Some(order) = body["order"].as_str().filter(|_| payment.is_some() || kind == "cancel")
-        else {
+            if kind == "pay" { body["card"].as_str().map(str::to_owned).zip(amount) } else { None };
+        let is_known_request = payment.is_some() || kind == "cancel";
+        let order = if is_known_request { body["order"].as_str() } else { None };
+        let Some(order) = order else {
             let violation = violation!(
                 at,
                 BANK_REQUEST,

@@ -80,7 +80,8 @@ impl Purchase {
 
     /// The messages that have determined its status.
     fn events(&self) -> impl Iterator<Item = usize> {
-        let [decision, closed] = [self.decision, self.closed].map(|it| it.map(|(_, seen)| seen));
+        let [decision, closed] =
+            [self.decision, self.closed].map(|report| report.map(|(_, seen)| seen));
         let all = [Some(self.arrived), self.known, self.accepted, decision, closed];
         all.into_iter().flatten().map(|seen| seen.event)
     }
@@ -99,7 +100,8 @@ impl Shop {
     /// The other purchases that want one of the same animals.
     fn rivals(&self, order: &str) -> impl Iterator<Item = (&String, &Purchase)> {
         let animals = &self.purchases[order].animals;
-        let is_rival = move |other: &Purchase| other.animals.iter().any(|it| animals.contains(it));
+        let is_rival =
+            move |other: &Purchase| other.animals.iter().any(|animal| animals.contains(animal));
         self.purchases.iter().filter(move |(number, other)| *number != order && is_rival(other))
     }
 
@@ -109,7 +111,8 @@ impl Shop {
             self.purchases[order].decision.is_some_and(|(status, _)| status == "unpaid");
         let was_earlier = |rival: &Purchase| rival.accepted.is_some_and(|seen| seen.ns < since_ns);
         let mut holders = self.rivals(order).filter(|(_, rival)| rival.holds());
-        let Some((number, rival)) = holders.find(|(_, it)| !may_be_released || was_earlier(it))
+        let Some((number, rival)) =
+            holders.find(|(_, rival)| !may_be_released || was_earlier(rival))
         else {
             return Ok(());
         };
@@ -170,7 +173,7 @@ impl Shop {
             other != status && (status != "open" || request.follows(since_ns))
         };
         if let Some((closed, seen)) =
-            purchase.closed.filter(|(it, seen)| contradicts(it, Some(seen.ns)))
+            purchase.closed.filter(|(closed, seen)| contradicts(closed, Some(seen.ns)))
         {
             let is_lost = status == "open" && at.power_cut_since(seen.ns).is_some();
             let violation = violation!(
@@ -228,14 +231,15 @@ impl Shop {
         let parse = |status: &Value| STATUSES.into_iter().find(|known| status == known);
         // An audit need not wait for a flush, so it promises nothing.
         if request.kind() == "audit" {
-            let listed = request.field(at, (reply, "orders"), REPLY, |orders| {
+            let listed = request.field(at, reply, "orders", REPLY, |orders| {
                 let entry = |(order, status): (&String, _)| {
                     Some((Value::from(&**order).to_string(), parse(status)?))
                 };
                 orders.as_object()?.iter().map(entry).collect::<Option<BTreeMap<_, _>>>()
             })?;
-            let mut orders =
-                listed.keys().chain(self.purchases.keys().filter(|it| !listed.contains_key(*it)));
+            let mut orders = listed
+                .keys()
+                .chain(self.purchases.keys().filter(|order| !listed.contains_key(*order)));
             return orders.try_for_each(|order| {
                 self.judge_status(at, request, order, listed.get(order).copied())
             });
@@ -244,7 +248,7 @@ impl Shop {
         if error_code(reply) == Some(code::KEY_DOES_NOT_EXIST) && request.kind() != "order" {
             return self.judge_status(at, request, &order, None);
         }
-        let status = request.field(at, (reply, "status"), REPLY, parse)?;
+        let status = request.field(at, reply, "status", REPLY, parse)?;
         self.judge_status(at, request, &order, Some(status))?;
         let purchase = self.purchases.entry(order).or_default();
         let now = Seen::now(at);
@@ -306,7 +310,9 @@ impl Shop {
             purchase.accepted.get_or_insert(now);
             purchase.waits_since.get_or_insert(now);
         }
-        if if is_payment { purchase.cancelled.is_none() } else { purchase.may_cancel } {
+        let is_due_request =
+            if is_payment { purchase.cancelled.is_none() } else { purchase.may_cancel };
+        if is_due_request {
             purchase.waits_since = purchase.waits_since.map(|_| now);
         }
     }
@@ -349,9 +355,14 @@ impl Model for Shop {
         let body = &message.body;
         let order = text(&message.body["order"]);
         if let Some(request) = self.requests.close(message) {
-            return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
+            return self
+                .judge_reply(at, &request, body)
+                .map_err(|violation| request.blame(at, body, violation));
         }
-        let Some(purchase) = self.purchases.get(&order).filter(|_| message.dest == PEER) else {
+        if message.dest != PEER {
+            return Ok(());
+        }
+        let Some(purchase) = self.purchases.get(&order) else {
             return Ok(());
         };
         if message.kind() == "pay"
@@ -372,10 +383,16 @@ impl Model for Shop {
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)?;
-        let mut purchases = self.purchases.iter().take_while(|_| at.is_scene());
-        let is_late =
-            |it: &Purchase| it.waits_since.is_some_and(|seen| at.now_ns > seen.ns + RETRY_NS_MAX);
-        let Some((order, purchase)) = purchases.find(|(_, it)| is_late(it)) else { return Ok(()) };
+        if !at.is_scene() {
+            return Ok(());
+        }
+        let mut purchases = self.purchases.iter();
+        let is_late = |purchase: &Purchase| {
+            purchase.waits_since.is_some_and(|seen| at.now_ns > seen.ns + RETRY_NS_MAX)
+        };
+        let Some((order, purchase)) = purchases.find(|(_, purchase)| is_late(purchase)) else {
+            return Ok(());
+        };
         let kind = if purchase.cancelled.is_some() { "cancel" } else { "pay" };
         let violation = violation!(
             at,

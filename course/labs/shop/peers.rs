@@ -43,7 +43,7 @@ impl World {
         play: &mut Play<'_, '_>,
         animals: &BTreeSet<String>,
     ) -> Result<(), Stop> {
-        let is_used = |name: &str| self.orders.iter().any(|it| it["order"] == name);
+        let is_used = |name: &str| self.orders.iter().any(|request| request["order"] == name);
         let order = new_name(play, "o", self.orders.len(), is_used);
         let card = play.pick(&["ada", "bob", "eve", ""]);
         let request = json!({ "type": "order", "order": order, "animals": animals, "card": card });
@@ -66,8 +66,10 @@ impl World {
     }
 
     fn draw_number(&self, play: &mut Play<'_, '_>) -> Value {
-        let known = pick_recent(play, &self.orders).filter(|_| play.rng.ratio(9, 10));
-        known.map_or_else(|| json!("unknown"), |request| request["order"].clone())
+        match pick_recent(play, &self.orders) {
+            Some(request) if play.rng.ratio(9, 10) => request["order"].clone(),
+            _ => json!("unknown"),
+        }
     }
 
     fn status(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -125,7 +127,7 @@ impl Peers for World {
 
     fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         promise(message, self.clients.request_of(message))
-            .is_some_and(|it| !self.promises.contains(&it))
+            .is_some_and(|promise| !self.promises.contains(&promise))
     }
 
     fn may_repeat(message: &Message) -> bool {

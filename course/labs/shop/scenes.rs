@@ -117,7 +117,8 @@ impl<'s, 'a> Cluster<'s, 'a> {
     }
 
     fn ask(&mut self, mut body: Value, sentence: String) -> &mut Self {
-        (self.customer, body["msg_id"]) = (self.stage.new_client(), json!(1));
+        self.customer = self.stage.new_client();
+        body["msg_id"] = json!(1);
         self.stage.send_told(&self.customer, body, sentence);
         self
     }
@@ -172,8 +173,9 @@ impl<'s, 'a> Cluster<'s, 'a> {
     /// Waits for the reply to the last customer.
     fn wait_for_status(&mut self) -> Result<(), Stop> {
         let customer = self.customer.clone();
-        let reply =
-            self.wait_for(REPLY_MS, |it| it.dest == customer && it.in_reply_to() == Some(1))?;
+        let reply = self.wait_for(REPLY_MS, |message| {
+            message.dest == customer && message.in_reply_to() == Some(1)
+        })?;
         if let Some(status) = reply.as_ref().and_then(|reply| reply.body.get("status")) {
             tell!(self.stage, "You answered {status}.", "Vous avez répondu {status}.");
         }
@@ -188,8 +190,10 @@ impl<'s, 'a> Cluster<'s, 'a> {
 
     /// The newest request for an order that has one of these types. It waits for one if necessary.
     fn take_request(&mut self, order: &str, kinds: &[&str]) -> Result<Option<Message>, Stop> {
-        let fits = |it: &Message| {
-            it.dest == PEER && it.body["order"] == order && kinds.contains(&it.kind())
+        let fits = |message: &Message| {
+            message.dest == PEER
+                && message.body["order"] == order
+                && kinds.contains(&message.kind())
         };
         match self.requests.iter().rposition(fits) {
             Some(index) => Ok(Some(self.requests.remove(index))),

@@ -60,9 +60,11 @@ impl Shop {
     fn final_statuses<'a>(
         &self,
         history: &'a [Operation],
-        (node, name): (usize, &str),
+        node: usize,
+        name: &str,
     ) -> Result<&'a Value, Box<Violation>> {
-        let index = history.iter().position(|it| it.is_final && it.node == node);
+        let index =
+            history.iter().position(|operation| operation.is_final && operation.node == node);
         let body = index.and_then(|index| reply(KIND, &history[index]));
         body.map(|body| &body[name]).ok_or_else(|| {
             let summary = translate!(
@@ -75,9 +77,10 @@ impl Shop {
     }
 
     fn compare_audits(&self, history: &[Operation]) -> Result<(), Box<Violation>> {
-        let at_shop = self.final_statuses(history, (SHOP, "orders"))?;
-        let at_bank = self.final_statuses(history, (BANK, "payments"))?;
-        for (index, operation) in history.iter().enumerate().filter(|(_, it)| it.kind() == "order")
+        let at_shop = self.final_statuses(history, SHOP, "orders")?;
+        let at_bank = self.final_statuses(history, BANK, "payments")?;
+        for (index, operation) in
+            history.iter().enumerate().filter(|(_, operation)| operation.kind() == "order")
         {
             let order = operation.request["order"].as_str().unwrap_or_default();
             if at_shop[order] == "open" {
@@ -121,7 +124,7 @@ impl Workload for Shop {
         }
         // Every fourth order also wants the animal of the next one.
         let last = serial + u64::from(serial.is_multiple_of(4));
-        let animals: Vec<String> = (serial..=last).map(|it| format!("cat{it}")).collect();
+        let animals: Vec<String> = (serial..=last).map(|number| format!("cat{number}")).collect();
         json!({ "type": "order", "order": format!("o{serial}"), "animals": animals, "card": card })
     }
 
@@ -193,7 +196,7 @@ mod tests {
                 .unwrap()
                 .check(&history, 0)
                 .violation
-                .map(|it| it.rule)
+                .map(|violation| violation.rule)
         };
         assert_eq!([rule("paid", "paid"), rule("unpaid", "cancelled")], [None; 2]);
         assert_eq!(

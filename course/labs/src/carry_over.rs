@@ -55,7 +55,9 @@ impl Lab {
         }
         let old_headers =
             Language::ALL.map(|language| earlier.header(code_language, starter, language));
-        let is_old = |line: &&str| old_headers.iter().any(|old| old.lines().any(|it| it == *line));
+        let is_old = |line: &&str| {
+            old_headers.iter().any(|old| old.lines().any(|old_line| old_line == *line))
+        };
         let mut lines = program.trim_start_matches('\u{feff}').lines().peekable();
         let interpreter = lines.next_if(|line| line.starts_with("#!"));
         let header = self.header(code_language, starter, language);
@@ -65,7 +67,7 @@ impl Lab {
         let merge = Merge { code_language, starter, language, line_end };
         Some(match self.outlined_from(code_language) {
             Some(other) => {
-                merge.append_tasks([earlier, self].map(|it| it.handled_types(other)), lines)
+                merge.append_tasks([earlier, self].map(|lab| lab.handled_types(other)), lines)
             }
             None => merge.run([earlier, self], self.source_in(code_language)?, lines),
         })
@@ -114,7 +116,7 @@ impl Merge {
             changes.iter().any(|change| is_code(change) && programs.sure_place(change).is_none());
         let edit = |change: &Change<'_>| {
             let is_commented = is_code_in_comments && is_code(change);
-            let sure = programs.sure_place(change).filter(|_| !is_commented);
+            let sure = if is_commented { None } else { programs.sure_place(change) };
             let Place { replaced, indent } = sure.unwrap_or_else(|| programs.near_place(change));
             let lines = change.indented(&indent);
             let old = &programs.base[change.old.clone()];
@@ -131,7 +133,8 @@ impl Merge {
             "// TODO: Add what README.md describes.",
             "// TODO: Ajoutez ce que décrit README.md."
         );
-        let tasks = new.iter().filter(|it| !old.contains(it)).map(|it| task(it, self.language));
+        let tasks =
+            new.iter().filter(|kind| !old.contains(kind)).map(|kind| task(kind, self.language));
         let lines = [String::new(), general].into_iter().chain(tasks).collect();
         let own = outline(own.into_iter(), self.code_language.comment(), str::to_owned);
         let (program, additions) = self.apply(&own, vec![(own.len()..own.len(), lines)]);
@@ -297,10 +300,14 @@ impl Programs<'_> {
             let is_same =
                 |line: &Line<'_>| line.key == wanted.key && line.function == wanted.function;
             let first = lines.iter().position(is_same);
-            first.filter(|_| first == lines.iter().rposition(is_same))
+            let last = lines.iter().rposition(is_same);
+            if first == last { first } else { None }
         };
         let letters = wanted.key.chars().filter(|letter| letter.is_alphanumeric()).count();
-        only(&self.base).and_then(|_| only(&self.own)).filter(|_| letters >= ANCHOR_LETTERS_MIN)
+        if letters < ANCHOR_LETTERS_MIN || only(&self.base).is_none() {
+            return None;
+        }
+        only(&self.own)
     }
 
     /// The place of a change whose neighbour, or whose replaced lines, the learner has kept.
@@ -329,8 +336,10 @@ impl Programs<'_> {
     /// The place above the learner's copy of our first line from `start` on, if that has this depth.
     fn place_before(&self, start: usize, depth: usize) -> Option<Place> {
         let gap = self.base[start..].iter().position(|line| !line.is_blank())?;
-        let found =
-            self.find(start + gap).filter(|_| self.base[start + gap].indent.len() == depth)?;
+        if self.base[start + gap].indent.len() != depth {
+            return None;
+        }
+        let found = self.find(start + gap)?;
         let belongs_below = |line: &&Line<'_>| {
             line.key.starts_with(['@', '*']) || line.key.starts_with("/*") || line.is_comment
         };
@@ -358,7 +367,8 @@ impl Programs<'_> {
         let indent = match our.indent.len() {
             same if same == depth => own.indent,
             _ if depth == 0 => "",
-            _ => own.indent.get(..depth).filter(|_| own.indent == our.indent)?,
+            _ if own.indent == our.indent => own.indent.get(..depth)?,
+            _ => return None,
         };
         let continues = |line: &&Line<'_>| {
             line.is_blank() || line.indent.len() + usize::from(line.is_closing()) > indent.len()
@@ -382,8 +392,10 @@ impl Programs<'_> {
             outer = our.indent.len();
             let found = if our.is_head {
                 self.own.iter().position(|line| line.is_head && line.function == our.function)
+            } else if has_left_function {
+                None
             } else {
-                self.find(index).filter(|_| !has_left_function)
+                self.find(index)
             };
             if let Some(place) = found.and_then(|found| self.place_after(index, found, depth)) {
                 return place;

@@ -31,7 +31,7 @@ pub fn choose(markdown: &str, code_language: CodeLanguage) -> String {
         if is_shown {
             chosen.push_str(before);
         }
-        if let Some(found) = marks.find(|it| from.starts_with(it)) {
+        if let Some(found) = marks.find(|mark| from.starts_with(mark)) {
             is_shown = found == END || found == mark(code_language);
             rest = &from[found.len()..];
             // A mark that is a paragraph of its own leaves no empty lines behind.
@@ -51,7 +51,10 @@ pub fn choose(markdown: &str, code_language: CodeLanguage) -> String {
 /// If the text begins with the short form: the half for this language, and what follows.
 fn short_form(text: &str, code_language: CodeLanguage) -> Option<(&str, &str)> {
     let (inside, after) = text.strip_prefix("{{")?.split_once("}}")?;
-    let (python, typescript) = inside.split_once('|').filter(|_| !inside.contains('\n'))?;
+    if inside.contains('\n') {
+        return None;
+    }
+    let (python, typescript) = inside.split_once('|')?;
     let is_python = code_language.in_book() == CodeLanguage::Python;
     Some((if is_python { python } else { typescript }, after))
 }

@@ -48,7 +48,8 @@ impl Comments {
 
     /// A function that does the same for one line.
     pub(crate) fn translator(&self, language: Language) -> impl Fn(&str) -> String {
-        let pairs = self.0.iter().map(|it| [it.get(language.other()), it.get(language)]);
+        let pairs =
+            self.0.iter().map(|comment| [comment.get(language.other()), comment.get(language)]);
         let pairs: Vec<_> = pairs.map(|pair| pair.map(fill_numbers)).collect();
         move |line: &str| {
             let text = line.trim_end();
@@ -65,7 +66,8 @@ impl Comments {
     /// The comments of a program in English that have no translation.
     #[must_use]
     pub fn untranslated<'a>(&self, program: &'a str, code_language: CodeLanguage) -> Vec<&'a str> {
-        let is_known = |text: &str| self.0.iter().any(|it| fill_numbers(&it.english) == text);
+        let is_known =
+            |text: &str| self.0.iter().any(|comment| fill_numbers(&comment.english) == text);
         Self::find(program, code_language).into_iter().filter(|text| !is_known(text)).collect()
     }
 

@@ -133,7 +133,8 @@ impl SolutionCosts {
             let table = whole.table(&[&keys[..], &[Self::SHORT_KEY]].concat())?;
             Ok(Self {
                 long: Some(CostFigures::read(&table)?),
-                short: table.read(Self::SHORT_KEY, |it| CostFigures::read(&it.table(&keys)?))?,
+                short: table
+                    .read(Self::SHORT_KEY, |field| CostFigures::read(&field.table(&keys)?))?,
             })
         })
     }
@@ -163,7 +164,7 @@ impl Grade {
         let has_our_runs = !plan.is_real_time && *plan.seeds.as_ref()?.start() == 1;
         (self.is_solved() && self.seeds_passed > 0).then(|| CostTable {
             yours: CostFigures::of(&self.cost),
-            ours: plan.lab.cost.get(plan.is_short).filter(|_| has_our_runs),
+            ours: if has_our_runs { plan.lab.cost.get(plan.is_short) } else { None },
             has_requests: self.cost.requests > 0,
             language: plan.language,
         })
@@ -198,7 +199,8 @@ impl CostTable {
         let language = self.language;
         let remark = |(index, measure): (usize, &Measure)| {
             let ours = Some(self.ours?.0[index]).filter(|ours| *ours > 0.0)?;
-            let factor = Some(self.yours.0[index] / ours).filter(|it| *it >= REMARK_FACTOR)?;
+            let factor =
+                Some(self.yours.0[index] / ours).filter(|factor| *factor >= REMARK_FACTOR)?;
             let label = language.choose(measure.label);
             let question = language.choose(measure.question?);
             Some(translate!(

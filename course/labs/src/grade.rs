@@ -121,7 +121,10 @@ impl Plan {
     /// The number of random runs.
     #[must_use]
     pub fn seed_count(&self) -> u64 {
-        let seeds = self.seeds.as_ref().filter(|_| !self.lab.runs().is_empty());
+        if self.lab.runs().is_empty() {
+            return 0;
+        }
+        let seeds = self.seeds.as_ref();
         seeds.map_or(0, |seeds| (seeds.end() + 1).saturating_sub(*seeds.start()))
     }
 }
@@ -249,11 +252,10 @@ impl Grade {
                 None => (!has_ended).then_some(Step::Scene(scene)),
             };
         }
-        self.upcoming_seeds()
-            .next()
-            .filter(|_| self.verdict() == LabVerdict::Passed)
-            .map(Box::new)
-            .map(Step::Runs)
+        if self.verdict() != LabVerdict::Passed {
+            return None;
+        }
+        self.upcoming_seeds().next().map(Box::new).map(Step::Runs)
     }
 
     /// The scene of [`Step::Scene`], and those that are likely to follow it. They can be played side by side, and
@@ -271,7 +273,7 @@ impl Grade {
     /// The search, if it is its turn.
     fn search(&self) -> Option<&Search> {
         let scene = self.plan.scenes.get(self.scenes.len())?;
-        self.search.as_ref().filter(|_| scene.is_all_generated())
+        if scene.is_all_generated() { self.search.as_ref() } else { None }
     }
 
     /// A line about the generated scenes, while they are played.
@@ -305,7 +307,10 @@ impl Grade {
             let count = (total - kind).div_ceil(kinds);
             let passed = uncounted.min(count);
             uncounted -= passed;
-            let first = seeds.as_ref().filter(|_| passed < count)?.start() + kind + passed * kinds;
+            if passed == count {
+                return None;
+            }
+            let first = seeds.as_ref()?.start() + kind + passed * kinds;
             let options = lab.options(first, *language)?;
             let options = part.iter().fold(options, |whole, part| part.apply(whole));
             Some(Seeds { options, first, step: kinds, count: count - passed })
@@ -350,9 +355,9 @@ impl Grade {
         if outcome.stop.is_none() {
             self.advice.extend(&outcome.advice);
         }
-        match self.search.as_mut().filter(|_| scene.is_generated()) {
-            Some(search) => self.scenes.extend(search.record(outcome)),
-            None => self.scenes.push((scene, outcome)),
+        match self.search.as_mut() {
+            Some(search) if scene.is_generated() => self.scenes.extend(search.record(outcome)),
+            _ => self.scenes.push((scene, outcome)),
         }
     }
 
@@ -402,7 +407,9 @@ impl Grade {
         let mut failed: Vec<_> =
             self.scenes.iter().filter(|(_, outcome)| outcome.stop.is_some()).collect();
         let all = &self.plan.lab.scenes;
-        failed.sort_by_key(|(scene, _)| all.iter().take_while(|it| it.name != scene.name).count());
+        failed.sort_by_key(|(scene, _)| {
+            all.iter().take_while(|other| other.name != scene.name).count()
+        });
         failed.into_iter()
     }
 
@@ -509,7 +516,10 @@ mod tests {
                     grade.record_scene(
                         scene,
                         outcome(
-                            failing_scenes.split(' ').any(|it| it == scene.name).then_some(BROKEN),
+                            failing_scenes
+                                .split(' ')
+                                .any(|name| name == scene.name)
+                                .then_some(BROKEN),
                         ),
                     );
                 }

@@ -199,25 +199,28 @@ impl Manifest<'_> {
         }
         let has_own_runs =
             ["runs", "all-runs", "supplied"].iter().any(|key| self.keys.get(key).is_some());
-        let original = self.original.filter(|_| !has_own_source && !has_own_runs);
-        Ok(original.map(|lab| lab.cost).unwrap_or_default())
+        if has_own_source || has_own_runs {
+            return Ok(SolutionCosts::default());
+        }
+        Ok(self.original.map(|lab| lab.cost).unwrap_or_default())
     }
 
     fn read_short_hints(&self, hints: &[Translated]) -> Result<Vec<Translated>, FolderError> {
         let numbered = |field: Field<'_>| {
-            let index = field.argument()?.parse::<usize>().ok().and_then(|it| it.checked_sub(1));
+            let index =
+                field.argument()?.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
             index.and_then(|index| hints.get(index)).cloned().ok_or_else(|| {
                 field.error(format!("`short-hints` lists numbers from 1 to {}.", hints.len()))
             })
         };
-        let original = self.original.filter(|_| self.keys.get("hints").is_none());
+        let original = if self.keys.get("hints").is_none() { self.original } else { None };
         let by_default = || original.map_or(hints, |lab| &lab.short_hints).to_vec();
         Ok(self.keys.read_each("short-hints", numbered)?.unwrap_or_else(by_default))
     }
 
     /// A variant with hints of its own shows no others, which might give away more than its teacher wants.
     fn read_rule_hints(&self) -> Result<Vec<Vec<RuleHint>>, FolderError> {
-        let original = self.original.filter(|_| self.keys.get("hints").is_none());
+        let original = if self.keys.get("hints").is_none() { self.original } else { None };
         let inherited = match original.or(self.continued) {
             Some(lab) => lab.rule_hints.clone(),
             None if self.is_of_course => vec![hints::common().to_vec()],
@@ -271,7 +274,10 @@ impl Manifest<'_> {
         let Some(field) = self.keys.get("starter-failure") else {
             // Another program, or other scenes, may fail elsewhere than the original does.
             let is_alike = !has_own_source && self.keys.get("scenes").is_none();
-            return Ok(self.or_original(None, |lab| &lab.starter_failure).filter(|_| is_alike));
+            if !is_alike {
+                return Ok(None);
+            }
+            return Ok(self.or_original(None, |lab| &lab.starter_failure));
         };
         let keys = field.table(&["scene", "rule"])?;
         let scene = keys.require("scene")?.text()?;
@@ -333,13 +339,13 @@ fn read_scenes(field: Field<'_>) -> Result<Vec<&'static Scene>, FolderError> {
         ))
     })?;
     let Some(name) = name else {
-        return Ok(group.scenes.iter().map(|it| group.judging(it)).collect());
+        return Ok(group.scenes.iter().map(|scene| group.judging(scene)).collect());
     };
     group
         .scenes
         .iter()
         .find(|scene| scene.name == name)
-        .map(|it| vec![group.judging(it)])
+        .map(|scene| vec![group.judging(scene)])
         .ok_or_else(|| {
             let names = scene_names(group.scenes.iter());
             field.error(format!("`{lab}` has no scene `{name}`. Its scenes are {names}."))

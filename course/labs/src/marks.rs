@@ -86,7 +86,8 @@ pub(crate) fn check(
     for (number, line) in (1..).zip(source.lines()) {
         match Line::parse(line, comment) {
             Line::Open(name) => {
-                let lab = ["from ", SHORT, OPTIONAL].iter().find_map(|it| name.strip_prefix(it));
+                let lab =
+                    ["from ", SHORT, OPTIONAL].iter().find_map(|prefix| name.strip_prefix(prefix));
                 check_lab(lab.unwrap_or(name)).map_err(|message| (number, message))?;
                 open.push((number, name));
             }

@@ -28,7 +28,8 @@ pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab 
     let rulebook = |judge: Option<&Lab>| rulebook_of(&judge?.name);
 
     // Generated scenes ask for all that a lab is about, which a selection of its scenes does not.
-    let latest = lab.scenes.iter().filter_map(|scene| judge_of(scene)).max_by_key(|it| it.number());
+    let latest =
+        lab.scenes.iter().filter_map(|scene| judge_of(scene)).max_by_key(|judge| judge.number());
     let whole = latest.filter(|other| plays_all_of(&lab, other));
     let judged = lab
         .scenes
@@ -49,7 +50,8 @@ pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab 
 /// The written scenes of a lab, each judged by the lab in whose folder it is.
 pub(crate) fn plain_scenes(lab: &Lab) -> Vec<&'static Scene> {
     let plain = |scene: &Scene| {
-        let mut owners = with_scenes().filter(|it| it.scenes.iter().any(|own| is_same(own, scene)));
+        let mut owners =
+            with_scenes().filter(|rulebook| rulebook.scenes.iter().any(|own| is_same(own, scene)));
         owners.next().map(|rulebook| rulebook.judging(scene))
     };
     lab.scenes.iter().filter_map(|scene| plain(scene)).collect()

@@ -73,7 +73,8 @@ impl Suite {
     /// The rulebooks whose scenes form its groups, in the order in which a learner builds the program.
     pub fn groups(&self) -> impl Iterator<Item = &'static Rulebook> + use<> {
         let name = self.name;
-        let rulebooks = labs().filter_map(|lab| with_scenes().find(|it| it.lab == lab.name));
+        let rulebooks =
+            labs().filter_map(|lab| with_scenes().find(|rulebook| rulebook.lab == lab.name));
         rulebooks.filter(move |rulebook| rulebook.group.0 == name)
     }
 
@@ -91,7 +92,9 @@ impl Suite {
             scene.name == name || scene.rulebook.is_some_and(|rulebook| rulebook.group.1 == name)
         };
         let mut scenes: Vec<&Scene> = self.scenes().collect();
-        if let Some(unknown) = names.iter().find(|name| !scenes.iter().any(|it| fits(name, it))) {
+        if let Some(unknown) =
+            names.iter().find(|name| !scenes.iter().any(|scene| fits(name, scene)))
+        {
             return Err(unknown);
         }
         scenes.retain(|scene| names.is_empty() || names.iter().any(|name| fits(name, scene)));

@@ -92,7 +92,7 @@ impl Grade {
         result["story"] = story.or_else(|| self.advice_text()).into();
         result["cost"] = self
             .cost_table()
-            .map(|it| json!({ "rows": it.rows(), "remarks": it.remarks() }))
+            .map(|cost| json!({ "rows": cost.rows(), "remarks": cost.remarks() }))
             .into();
         result["hints"] = hints.iter().map(|hint| hint.get(language)).collect();
         result["page"] = rule.map(|rule| lab.page_about(rule, language).location()).into();
@@ -119,8 +119,11 @@ impl Grade {
         let shown = Arc::new(self.shown_report()?);
         let options = shown.options.clone();
         let seed = shown.seed;
-        let scene =
-            self.shown_scene().filter(|_| self.report.is_none()).map(|(scene, _)| scene.name);
+        let scene = if self.report.is_some() {
+            None
+        } else {
+            self.shown_scene().map(|(scene, _)| scene.name)
+        };
         let is_fixed = scene.is_some() || options.is_real_time;
         let run = move |options: &Options, seed| {
             let is_shown = is_fixed || (options, seed) == (&shown.options, shown.seed);

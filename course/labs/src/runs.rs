@@ -87,9 +87,13 @@ impl Runs {
         }
         // The first run of each kind has all its nemeses, and gives the cost. A teacher's own runs get no other faults.
         let is_inherited = own.is_empty() && manifest.get("runs").is_none();
-        let inherited =
-            original.options.first().and_then(|run| run.first_swarm_seed).filter(|_| is_inherited);
-        let first_swarm_seed = is_of_course.then_some(runs.options.len() as u64 + 1).or(inherited);
+        let first_swarm_seed = if is_of_course {
+            Some(runs.options.len() as u64 + 1)
+        } else if is_inherited {
+            original.options.first().and_then(|run| run.first_swarm_seed)
+        } else {
+            None
+        };
         runs.options.iter_mut().for_each(|run| run.first_swarm_seed = first_swarm_seed);
         Ok(runs)
     }

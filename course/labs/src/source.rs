@@ -82,12 +82,14 @@ impl Lab {
 
     /// Those of them that the book shows and runs: both, for a lab of the course.
     pub fn book_languages(&self) -> impl Iterator<Item = CodeLanguage> {
-        self.code_languages().filter(|it| CodeLanguage::IN_BOOK.contains(it))
+        self.code_languages().filter(|language| CodeLanguage::IN_BOOK.contains(language))
     }
 
     /// Those in which it has a starter, which may be an outline.
     pub fn starter_languages(&self) -> impl Iterator<Item = CodeLanguage> {
-        let outlined = CodeLanguage::ALL.into_iter().filter(|it| self.outlined_from(*it).is_some());
+        let outlined = CodeLanguage::ALL
+            .into_iter()
+            .filter(|language| self.outlined_from(*language).is_some());
         self.code_languages().chain(outlined)
     }
 
@@ -106,7 +108,7 @@ impl Lab {
     #[must_use]
     pub fn has_short_starter(&self) -> bool {
         let mut languages = self.book_languages().chain(self.code_languages().next());
-        languages.all(|it| self.has_short_starter_in(it))
+        languages.all(|language| self.has_short_starter_in(language))
     }
 
     /// The same for one language.
@@ -143,12 +145,12 @@ impl Lab {
         let is_code = |line: &&str| {
             !line.is_empty() && !line.trim_start().starts_with(code_language.comment())
         };
+        if version == Version::ShortStarter && !self.has_short_starter_in(code_language) {
+            return false;
+        }
         let ours = self.code(code_language, version, Language::English);
         let program = self.comments.translate(program, Language::English);
-        ours.filter(|_| {
-            version != Version::ShortStarter || self.has_short_starter_in(code_language)
-        })
-        .is_some_and(|ours| {
+        ours.is_some_and(|ours| {
             let [own, ours] =
                 [&program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
             own.eq(ours)
@@ -170,7 +172,8 @@ impl Lab {
     /// Each text that an unchanged starter may have. Earlier releases wrote French tasks among English comments.
     #[must_use]
     pub fn starter_texts(&self, code_language: CodeLanguage, starter: Version) -> Vec<String> {
-        let [english, french] = Language::ALL.map(|it| self.program(code_language, starter, it));
+        let [english, french] =
+            Language::ALL.map(|language| self.program(code_language, starter, language));
         let mixed = french.as_ref().map(|text| self.comments.translate(text, Language::English));
         [english, french, mixed].into_iter().flatten().collect()
     }
@@ -214,7 +217,10 @@ impl Lab {
                  {note}"
             );
         }
-        let failure = self.starter_failure.as_ref().filter(|_| version == Version::Starter);
+        if version != Version::Starter {
+            return first;
+        }
+        let failure = self.starter_failure.as_ref();
         let Some(StarterFailure { scene, rule }) = failure else { return first };
         translate!(
             language,

@@ -29,7 +29,8 @@ impl Witness {
     /// The witness in a cluster with these nodes; `None` if the lab fixes no protocol between different programs.
     #[must_use]
     pub fn of(lab: &Lab, names: &[String], language: Language) -> Option<Self> {
-        let create = rulebook_of(&lab.name).filter(|it| it.mixes_programs)?.invariants()?;
+        let create =
+            rulebook_of(&lab.name).filter(|rulebook| rulebook.mixes_programs)?.invariants()?;
         let at = Moment::new("", names, Setting::Served, language);
         let at = Moment { is_real_time: true, ..at };
         Some(Self { invariants: create(&at)?, at })

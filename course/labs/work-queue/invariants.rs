@@ -169,7 +169,10 @@ impl Queue {
         // Each of the other open requests may have got one.
         let rivals = self.requests.of_kind("take").count();
         let Some((name, task)) = waiting.get(rivals) else {
-            let names = exhausted.into_iter().filter(|_| rivals == 0).map(|(name, _)| name.clone());
+            if rivals > 0 {
+                return Ok(());
+            }
+            let names = exhausted.into_iter().map(|(name, _)| name.clone());
             for name in names.collect::<Vec<_>>() {
                 self.tasks.entry(name).or_default().is_exhausted = true;
             }
@@ -201,12 +204,12 @@ impl Queue {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let known = |name| Some(text(name)).filter(|name| self.tasks.contains_key(name));
-        let name = request.field(at, (reply, "task"), REPLY, known)?;
-        let token = request.field(at, (reply, "token"), REPLY, |it| {
-            (it.is_number() || it.is_string()).then(|| text(it))
+        let name = request.field(at, reply, "task", REPLY, known)?;
+        let token = request.field(at, reply, "token", REPLY, |token| {
+            (token.is_number() || token.is_string()).then(|| text(token))
         })?;
         let task = self.tasks.entry(name.clone()).or_default();
-        let holder = task.deliveries.last().filter(|_| task.is_leased(at.now_ns));
+        let holder = if task.is_leased(at.now_ns) { task.deliveries.last() } else { None };
         let twin = task.deliveries.iter().find(|earlier| earlier.token == token);
         let violation = if task.done_ns.is_some() {
             violation!(
@@ -298,7 +301,8 @@ impl Queue {
             "But you had never issued the token {token} for the task {name}.",
             "Or vous n'aviez jamais émis le jeton {token} pour la tâche {name}."
         );
-        Err(violation.citing(self.tasks.get(&name).into_iter().flat_map(|it| it.events.clone())))
+        Err(violation
+            .citing(self.tasks.get(&name).into_iter().flat_map(|task| task.events.clone())))
     }
 
     /// A queue may refuse the token of a task that is done.
@@ -333,8 +337,9 @@ impl Queue {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let listed = request.field(at, (reply, "tasks"), REPLY, |tasks| {
-            let (tasks, names) = (tasks.as_array()?, tasks.as_array()?.iter().map(text));
+        let listed = request.field(at, reply, "tasks", REPLY, |tasks| {
+            let tasks = tasks.as_array()?;
+            let names = tasks.iter().map(text);
             Some(names.collect::<BTreeSet<_>>()).filter(|names| names.len() == tasks.len())
         })?;
         // A dead letter whose late `complete` was accepted may stay in the list.
@@ -362,7 +367,7 @@ impl Queue {
                 "But {name} was not dead: {reason}.",
                 "Or {name} n'était pas morte : {reason}."
             );
-            return Err(violation.citing(task.into_iter().flat_map(|it| it.events.clone())));
+            return Err(violation.citing(task.into_iter().flat_map(|task| task.events.clone())));
         }
         let is_dead = |task: &Task| task.deliveries.len() == ATTEMPTS_MAX || task.is_exhausted;
         let mut dead = self.idle_tasks(at, request).filter(|(_, task)| is_dead(task));
@@ -425,7 +430,7 @@ impl Model for Queue {
                 task.unseen_ns = Some(at.now_ns);
             }
             task.may_be_done |=
-                self.requests.of_kind("complete").any(|it| it.text("task") == *name);
+                self.requests.of_kind("complete").any(|open| open.text("task") == *name);
         }
         self.requests.open.retain(|request| request.node != at.name);
         self.restarted_ns = Some(at.now_ns);

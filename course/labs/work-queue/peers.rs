@@ -157,7 +157,10 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         for _ in 0..CROWD {
             let count = self.deliveries.len();
             self.ask_quietly(play, "c4", [json!({ "type": "take" })])?;
-            let completion = self.deliveries.get(count).map(|it| complete(&it.task, &it.token));
+            let completion = self
+                .deliveries
+                .get(count)
+                .map(|delivery| complete(&delivery.task, &delivery.token));
             self.ask_quietly(play, "c4", completion)?;
         }
         tell!(

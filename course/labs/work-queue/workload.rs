@@ -79,7 +79,10 @@ impl Workload for WorkQueue {
     }
 
     fn final_request(&mut self, client: usize) -> Option<Value> {
-        self.final_kinds.last().filter(|_| client == 0).map(|kind| json!({ "type": kind }))
+        if client != 0 {
+            return None;
+        }
+        self.final_kinds.last().map(|kind| json!({ "type": kind }))
     }
 
     fn timeout_ns(&self) -> u64 {

@@ -44,11 +44,11 @@ impl Clients {
         if body.get("msg_id").is_none() {
             // A client skips ahead to the number of another, so that open requests often share one. A number that
             // a lab has chosen itself does not count: the client could then use it for two open requests.
-            let counted = |it: &Message| {
-                it.body["msg_id"].as_u64().filter(|id| Some(id) <= self.last_ids.get(&it.src))
+            let counted = |open: &Message| {
+                open.body["msg_id"].as_u64().filter(|id| Some(id) <= self.last_ids.get(&open.src))
             };
             let of_clients =
-                self.open.iter().filter(|it| it.src.starts_with('c') && src.starts_with('c'));
+                self.open.iter().filter(|open| open.src.starts_with('c') && src.starts_with('c'));
             let highest = of_clients.filter_map(counted).max();
             let last_id = self.last_ids.entry(src.to_owned()).or_default();
             *last_id = highest.unwrap_or_default().max(*last_id + 1);
@@ -81,13 +81,13 @@ impl Clients {
 
     /// The body of the open request that this message answers.
     pub(crate) fn request_of(&self, reply: &Message) -> Option<&Value> {
-        self.open.iter().find(|it| answers(reply, &it.src, &it.body)).map(|it| &it.body)
+        self.open.iter().find(|open| answers(reply, &open.src, &open.body)).map(|open| &open.body)
     }
 
     /// Takes any message of the node, and returns the body of the request that it answers. Of the other messages, the
     /// story has no repetitions.
     pub(crate) fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Option<Value> {
-        let index = self.open.iter().position(|it| answers(message, &it.src, &it.body));
+        let index = self.open.iter().position(|open| answers(message, &open.src, &open.body));
         let request = index.map(|index| self.open.remove(index));
         if self.is_quiet {
             return request.map(|request| request.body);

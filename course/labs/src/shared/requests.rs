@@ -28,7 +28,7 @@ pub(crate) fn text(value: &Value) -> String {
 /// A name from a message for a sentence: a plain word as it is, and anything else as JSON.
 pub(crate) fn show_name(name: &Value) -> String {
     let is_plain = |word: &&str| {
-        (1..=20).contains(&word.len()) && word.bytes().all(|it| it.is_ascii_alphanumeric())
+        (1..=20).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_alphanumeric())
     };
     name.as_str().filter(is_plain).map_or_else(|| abbreviate(name, 60), str::to_owned)
 }
@@ -40,8 +40,10 @@ pub(crate) fn is_from_client(message: &Message) -> bool {
 
 /// The code, if this body is an error.
 pub(crate) fn error_code(body: &Value) -> Option<i64> {
-    node_tester::message::code::of(body)
-        .or_else(|| integer(&body["code"]).filter(|_| body["type"] == "error"))
+    match node_tester::message::code::of(body) {
+        None if body["type"] == "error" => integer(&body["code"]),
+        code => code,
+    }
 }
 
 /// True if `reply` answers the request that `src` has sent with this body.
@@ -122,7 +124,8 @@ impl Request {
     pub(crate) fn field<'a, T>(
         &self,
         at: &Moment,
-        (reply, name): (&'a Value, &str),
+        reply: &'a Value,
+        name: &str,
         rule: Rule,
         parse: impl FnOnce(&'a Value) -> Option<T>,
     ) -> Result<T, RuleViolation> {
@@ -164,7 +167,8 @@ impl Requests {
         if !is_reply(reply) {
             return None;
         }
-        let index = self.open.iter().position(|it| answers(reply, &it.src, &it.body))?;
+        let index =
+            self.open.iter().position(|request| answers(reply, &request.src, &request.body))?;
         Some(self.open.remove(index))
     }
 
@@ -173,9 +177,12 @@ impl Requests {
     }
 
     fn check_backlog(&self, at: &Moment) -> Result<(), RuleViolation> {
-        let recent = self.open.partition_point(|it| it.arrived_ns + BACKLOG_NS < at.now_ns);
+        let recent =
+            self.open.partition_point(|request| request.arrived_ns + BACKLOG_NS < at.now_ns);
         let recent = &self.open[recent..];
-        let is_of_peer = |it: &&Request| !it.src.starts_with('c') && it.body["msg_id"].is_number();
+        let is_of_peer = |request: &&Request| {
+            !request.src.starts_with('c') && request.body["msg_id"].is_number()
+        };
         if recent.len() <= BACKLOG_MAX {
             return Ok(());
         }
@@ -204,7 +211,7 @@ impl Requests {
         self.check_backlog(at)?;
         let is_old =
             |request: &&Request| at.is_scene() && at.now_ns > request.arrived_ns + SECOND_NS;
-        let Some(late) = self.open.iter().take_while(is_old).find(|it| is_due(it)) else {
+        let Some(late) = self.open.iter().take_while(is_old).find(|request| is_due(request)) else {
             return Ok(());
         };
         let src = &late.src;

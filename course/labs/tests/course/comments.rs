@@ -11,7 +11,7 @@ const COLUMNS_MAX: usize = 120;
 fn programs(lab: &Lab) -> impl Iterator<Item = (CodeLanguage, Version)> {
     let short = lab.has_short_starter().then_some(Version::ShortStarter);
     let versions = [Version::Starter, Version::Solution].into_iter().chain(short);
-    versions.flat_map(|version| lab.code_languages().map(move |it| (it, version)))
+    versions.flat_map(|version| lab.code_languages().map(move |language| (language, version)))
 }
 
 #[test]
@@ -20,10 +20,12 @@ fn each_comment_is_translated_and_each_translation_is_used() {
     let mut used = Vec::new();
     for lab @ Lab { name, .. } in labs() {
         for (code_language, version) in programs(lab) {
-            let texts = Language::ALL.map(|it| lab.code(code_language, version, it).unwrap());
-            let [english, french] = texts.each_ref().map(|it| Comments::find(it, code_language));
+            let texts =
+                Language::ALL.map(|language| lab.code(code_language, version, language).unwrap());
+            let [english, french] =
+                texts.each_ref().map(|text| Comments::find(text, code_language));
             // A line that only names some code is the same in both languages.
-            let is_prose = |text: &str| text.split('`').step_by(2).any(|it| it.contains(' '));
+            let is_prose = |text: &str| text.split('`').step_by(2).any(|part| part.contains(' '));
             for text in french.iter().filter(|text| english.contains(text)) {
                 if !text.starts_with('`') || is_prose(text) {
                     problems.push(format!("{name}: comments.toml lacks: {text}"));
@@ -33,7 +35,7 @@ fn each_comment_is_translated_and_each_translation_is_used() {
             for line in translated.filter(|line| line.chars().count() > COLUMNS_MAX) {
                 problems.push(format!("{name}: this line is too long: {line}"));
             }
-            let [in_english, in_french] = texts.each_ref().map(|it| it.matches("TODO").count());
+            let [in_english, in_french] = texts.each_ref().map(|text| text.matches("TODO").count());
             assert_eq!(in_english, in_french, "each task of {name} needs `en:` and `fr:`");
             used.extend(english.into_iter().map(str::to_owned));
         }

@@ -14,8 +14,9 @@ const RELEASE_0_3: &str = "7f6bb0c1";
 
 pub(crate) fn assert_other_programs_pass(name: &str) {
     let lab = Lab::named(name).unwrap();
-    for code_language in
-        CodeLanguage::IN_BOOK.into_iter().filter(|it| has_other_short_solution(lab, *it))
+    for code_language in CodeLanguage::IN_BOOK
+        .into_iter()
+        .filter(|language| has_other_short_solution(lab, *language))
     {
         let text = lab.program(code_language, Version::ShortSolution, Language::English).unwrap();
         assert_passes(lab, code_language, &text, "the short solution");

@@ -96,14 +96,14 @@ fn find_typed_numbers(path: &Path, found: &mut Vec<String>) {
             .for_each(|entry| find_typed_numbers(&entry.unwrap().path(), found));
     } else if path
         .extension()
-        .is_some_and(|end| ["md", "toml", "py", "ts"].iter().any(|it| end == *it))
+        .is_some_and(|end| ["md", "toml", "py", "ts"].iter().any(|extension| end == *extension))
     {
         let text = fs::read_to_string(path).unwrap();
         let words: Vec<&str> = text.split_whitespace().collect();
         let is_typed = |pair: &&[&str]| {
             let word = pair[0].trim_start_matches(['[', '(', '*']).to_lowercase();
             ["lab", "labs", "tp"].contains(&&*word)
-                && pair[1].starts_with(|it: char| it.is_ascii_digit())
+                && pair[1].starts_with(|letter: char| letter.is_ascii_digit())
         };
         let describe = |pair: &[&str]| format!("{}: {}", path.display(), pair.join(" "));
         found.extend(words.windows(2).filter(is_typed).map(describe));

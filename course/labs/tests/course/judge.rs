@@ -241,7 +241,9 @@ fn assert_plan_passes(
     let grade = grade_with(plan, code_language, text, |_, folder| {
         companions.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
     });
-    let story = grade.first_failure().map(|it| (it.place.scene(), it.place.seed(), it.story));
+    let story = grade
+        .first_failure()
+        .map(|failure| (failure.place.scene(), failure.place.seed(), failure.story));
     let (scene, seed, story) = story.unwrap_or_default();
     assert_eq!(
         grade.verdict(),

@@ -22,7 +22,10 @@ fn models(lab: &Lab) -> [String; 3] {
     let runs = (1..=lab.seeds).map(|seed| lab.options(seed, Language::English).unwrap().rulebook);
     [scenes(false), scenes(true), runs.collect()].map(|mut all: Vec<Option<&Rulebook>>| {
         all.dedup();
-        all.iter().map(|it| it.map_or("-", |it| it.lab)).collect::<Vec<_>>().join(" ")
+        all.iter()
+            .map(|rulebook| rulebook.map_or("-", |rulebook| rulebook.lab))
+            .collect::<Vec<_>>()
+            .join(" ")
     })
 }
 

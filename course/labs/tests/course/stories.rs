@@ -29,7 +29,8 @@ fn quoted_in_scene(sentence: &str) -> Option<Sighting> {
         (true, src, body)
     };
     let (kind, fields) = body.split_once(' ').unwrap_or((body, "{}"));
-    let is_word = |word: &str| word.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+    let is_word =
+        |word: &str| word.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
     let is_quote = is_word(party) && is_word(kind) && fields.starts_with('{');
     (is_quote && fields.ends_with(['}', '…'])).then(|| (is_received, party.into(), body.into()))
 }

@@ -107,8 +107,9 @@ impl<'s, 'a> Cluster<'s, 'a> {
 
     /// The body of the reply to a client; `null` if there is none, and the model excuses that.
     pub(crate) fn wait_for_reply(&mut self, client: &str) -> Result<Value, Stop> {
-        let reply =
-            self.wait_for(REPLY_MS, |it| it.dest == client && it.in_reply_to() == Some(1))?;
+        let reply = self.wait_for(REPLY_MS, |message| {
+            message.dest == client && message.in_reply_to() == Some(1)
+        })?;
         Ok(reply.map_or(Value::Null, |reply| reply.body))
     }
 

@@ -20,8 +20,13 @@ pub(crate) fn close_request(
     reply: &Message,
 ) -> Result<Option<Request>, RuleViolation> {
     let kind = reply.kind().strip_suffix("_ok");
-    let mut open = requests.open.iter().filter(|_| at.is_scene() && reply.in_reply_to().is_none());
-    let Some(request) = open.find(|it| it.src == reply.dest && Some(it.kind()) == kind) else {
+    if !at.is_scene() || reply.in_reply_to().is_some() {
+        return Ok(requests.close(reply));
+    }
+    let mut open = requests.open.iter();
+    let Some(request) =
+        open.find(|request| request.src == reply.dest && Some(request.kind()) == kind)
+    else {
         return Ok(requests.close(reply));
     };
     let msg_id = &request.body["msg_id"];
@@ -38,7 +43,8 @@ pub(crate) fn close_request(
 pub(crate) fn list_in<'a>(
     at: &Moment,
     request: &Request,
-    (reply, name): (&'a Value, &str),
+    reply: &'a Value,
+    name: &str,
 ) -> Result<&'a [Value], RuleViolation> {
     request.expect_ok(at, reply, FORMAT)?;
     reply.get(name).filter(|list| list.is_array() || list.is_null()).map(items).ok_or_else(|| {

@@ -307,17 +307,18 @@ impl Cluster<'_, '_> {
         end: LogEnd,
     ) -> Result<bool, Stop> {
         self.term = self.term.max(term);
-        let is_grant = |dest: &str, sent| {
-            (dest == candidate && matches!(sent, Sent::Vote { is_granted: true, .. })).then_some(())
+        let pick_grant = |dest: &str, sent| {
+            (dest == candidate && matches!(sent, Sent::Vote { is_granted: true, .. }))
+                .then_some(sent)
         };
         self.send_and_tell(candidate, request_vote(term, end));
         for _ in 1..milliseconds / HEARTBEAT_MS {
-            if self.watch(HEARTBEAT_MS, is_grant)?.is_some() {
+            if self.watch(HEARTBEAT_MS, pick_grant)?.is_some() {
                 return Ok(true);
             }
             self.stage.send(candidate, request_vote(term, end));
         }
-        Ok(self.watch(HEARTBEAT_MS, is_grant)?.is_some())
+        Ok(self.watch(HEARTBEAT_MS, pick_grant)?.is_some())
     }
 
     /// Campaigns with a log that is up to date until the node grants its vote, and returns the term.

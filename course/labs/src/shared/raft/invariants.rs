@@ -80,7 +80,8 @@ impl Invariants {
     fn check_vote(&self, at: &Moment, term: u64, candidate: &str) -> Judged {
         let key = (term, at.name.clone());
         let earlier = self.votes.0.get(&key).map(|(vote, _)| vote);
-        let campaign = self.campaigns.0.get(&key).filter(|_| at.setting != Setting::Served);
+        let campaign =
+            if at.setting == Setting::Served { None } else { self.campaigns.0.get(&key) };
         let first = earlier.map(|vote| &vote.candidate).or_else(|| campaign.map(|_| &at.name));
         let Some(first) = first.filter(|first| *first != candidate) else { return Ok(()) };
         let violation = if candidate == at.name {
@@ -113,7 +114,7 @@ impl Invariants {
         let violation = violation.citing(self.first_appends.get(&key).copied());
         Err(match (earlier, self.power_cuts.get(&at.name)) {
             (Some(vote), Some(cuts)) => {
-                cuts.explain((vote.promise, rules::DURABLE_VOTE), violation, at.language)
+                cuts.explain(vote.promise, rules::DURABLE_VOTE, violation, at.language)
             }
             _ => violation.citing(earlier.map(|vote| vote.promise.event)),
         })
@@ -222,14 +223,14 @@ impl Invariants {
         for (place, op) in append.places() {
             let op_hash = op.map_or(0, hash_op);
             let is_same =
-                |it: &SentEntry| (it.previous_term, it.op_hash) == (previous_term, op_hash);
+                |sent: &SentEntry| (sent.previous_term, sent.op_hash) == (previous_term, op_hash);
             if !self.entries.0.get(&place).is_some_and(|(known, _)| is_same(known)) {
                 let sender = leader.to_owned();
                 let op_text = describe_op(op);
                 let entry = SentEntry { sender, previous_term, op_hash, op_text };
                 let (first, event) = self.entries.first(at, place, entry.clone());
                 if !is_same(&first) {
-                    return Err(mismatch(at, place, &entry, (&first, event)));
+                    return Err(mismatch(at, place, &entry, &first, event));
                 }
             }
             previous_term = place.term;
@@ -343,7 +344,8 @@ fn mismatch(
     at: &Moment,
     LogEnd { term, index }: LogEnd,
     entry: &SentEntry,
-    (first, event): (&SentEntry, usize),
+    first: &SentEntry,
+    event: usize,
 ) -> RuleViolation {
     let describe = |SentEntry { sender, previous_term, op_text, .. }: &SentEntry| {
         translate!(

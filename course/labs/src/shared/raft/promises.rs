@@ -66,7 +66,8 @@ impl PowerCuts {
     /// cut has erased a record that the promise may need, or the node had written none.
     pub(super) fn explain(
         &self,
-        (promise, durable): (Promise, Rule),
+        promise: Promise,
+        durable: Rule,
         violation: RuleViolation,
         language: Language,
     ) -> RuleViolation {
@@ -88,7 +89,7 @@ impl PowerCuts {
     fn describe_loss(&self, promise: Promise, durable: Rule, language: Language) -> Option<String> {
         let cuts = || self.since(promise.event);
         let records = cuts().next()?.records;
-        let has_lost_replacement = cuts().any(|it| it.has_deleted && it.has_erased);
+        let has_lost_replacement = cuts().any(|cut| cut.has_deleted && cut.has_erased);
         let kind = promise.kind;
         let loss = if records >= promise.records && has_lost_replacement {
             translate!(
@@ -128,7 +129,7 @@ impl PowerCuts {
                  coupure les a effacés. Trois causes sont possibles : le message n'a pas attendu le `flush` de son \
                  enregistrement, celui-ci ne contient pas tout ce qui était promis, ou vous le rechargez mal."
             )
-        } else if cuts().any(|it| it.has_deleted) {
+        } else if cuts().any(|cut| cut.has_deleted) {
             translate!(
                 language,
                 "Your `{kind}` promised that before a power cut, which erased no record from that time, though you \

@@ -31,7 +31,7 @@ pub(super) struct Advice {
 impl Advice {
     pub(super) fn on_send(&mut self, sent: &Sent, facts: &Facts) {
         match *sent {
-            Sent::Vote { term, is_granted: true } if self.vote.is_none_or(|it| it.0 < term) => {
+            Sent::Vote { term, is_granted: true } if self.vote.is_none_or(|vote| vote.0 < term) => {
                 self.vote = Some((term, facts.now_ns));
             }
             Sent::RequestVote { term, .. } => {

@@ -71,7 +71,12 @@ impl Ledger {
             is_repeated: false,
         };
         let known = self.requests.entry(id.clone());
-        known.and_modify(|it| (it.is_waiting, it.is_repeated) = (true, true)).or_insert(request);
+        known
+            .and_modify(|known| {
+                known.is_waiting = true;
+                known.is_repeated = true;
+            })
+            .or_insert(request);
         Some(id)
     }
 
@@ -81,8 +86,10 @@ impl Ledger {
         let key = (message.dest.clone(), message.body["msg_id"].as_u64()?);
         self.relays.insert(key, Relay { body: body.clone(), event, replies: Vec::new() });
         let (id, request) = (self.requests.iter_mut())
-            .filter(|(_, it)| {
-                it.is_waiting && it.forwarded.is_none() && is_same_operation(&it.body, body)
+            .filter(|(_, request)| {
+                request.is_waiting
+                    && request.forwarded.is_none()
+                    && is_same_operation(&request.body, body)
             })
             .max_by_key(|(_, request)| request.event)?;
         request.forwarded = Some(event);
@@ -98,8 +105,9 @@ impl Ledger {
 
     /// True if a peer has given this reply to the same operation, which the node has sent after the request came.
     pub(super) fn is_relayed(&self, request: &Request, reply: &Value) -> bool {
-        let is_equal =
-            |other: &Value| ["type", "code", "value"].iter().all(|it| other[it] == reply[it]);
+        let is_equal = |other: &Value| {
+            ["type", "code", "value"].iter().all(|field| other[field] == reply[field])
+        };
         self.relays.values().any(|relay| {
             relay.event > request.event
                 && is_same_operation(&relay.body, &request.body)
@@ -174,7 +182,10 @@ impl Ledger {
 
     /// True if the entry at this index is skipped, because an earlier one holds a later request of the same client.
     pub(super) fn is_superseded(&self, log: &Log, index: usize) -> bool {
-        let Some(op) = self.op_at(log, index).filter(|_| self.has_snapshots) else { return false };
+        if !self.has_snapshots {
+            return false;
+        }
+        let Some(op) = self.op_at(log, index) else { return false };
         let mut earlier = log.through(index).filter_map(|entry| self.op_of(entry));
         earlier.any(|other| other.client == op.client && id_of(other) > id_of(op))
     }

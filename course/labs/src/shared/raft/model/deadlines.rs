@@ -72,7 +72,7 @@ impl State {
             }
             Debt::Commit(_) => ("", None),
         };
-        let body = request.map(|it| format_body(&it.body)).unwrap_or_default();
+        let body = request.map(|request| format_body(&request.body)).unwrap_or_default();
         macro_rules! missing {
             ($($debt:pat => $rule:ident: $english:literal, $french:literal;)*) => {
                 match debt { $($debt => violation!(facts, rules::$rule, $english, $french),)* }

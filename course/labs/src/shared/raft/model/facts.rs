@@ -160,7 +160,7 @@ impl Facts {
         let violation = violation.citing(self.term_events.get(&term).copied());
         let promise = self.term_promise.filter(|(promised, _)| *promised == term);
         let Some((_, promise)) = promise else { return violation };
-        self.power_cuts.explain((promise, rules::DURABLE_VOTE), violation, self.language)
+        self.power_cuts.explain(promise, rules::DURABLE_VOTE, violation, self.language)
     }
 
     /// The node had this entry in its log.
@@ -171,7 +171,7 @@ impl Facts {
         if self.campaign_event.is_some_and(|event| !self.power_cuts.has_any_since(event)) {
             return violation.citing([promise.event]);
         }
-        self.power_cuts.explain((promise, rules::DURABLE_LOG), violation, self.language)
+        self.power_cuts.explain(promise, rules::DURABLE_LOG, violation, self.language)
     }
 
     /// The node has shown an entry that it should not have. The story shows where that entry came from.

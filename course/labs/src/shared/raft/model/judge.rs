@@ -47,7 +47,9 @@ impl State {
 
     pub(super) fn send_request_vote(
         &mut self,
-        (to, term, end): (usize, u64, LogEnd),
+        to: usize,
+        term: u64,
+        end: LogEnd,
         facts: &Facts,
     ) -> Judged {
         // A flush or a power cut can hide a campaign, whose term the model must then be able to guess.
@@ -193,22 +195,20 @@ impl State {
 
     /// A node whose term has changed during a flush may turn a yes into a no.
     pub(super) fn send_refusal(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
-        let permit = self.find_permit(|permit| match *permit {
-            Permit::Refusal { to: peer, term: of, .. } => (peer == to && of <= term).then_some(()),
-            Permit::Grant { to: peer, term: of } => {
-                (peer == to && of <= term && of < self.term).then_some(())
-            }
-            _ => None,
+        let is_permitted = self.permits.iter().any(|permit| match permit.item {
+            Permit::Refusal { to: peer, term: of, .. } => peer == to && of <= term,
+            Permit::Grant { to: peer, term: of } => peer == to && of <= term && of < self.term,
+            _ => false,
         });
-        if permit.is_some() && term <= self.term {
+        if is_permitted && term <= self.term {
             self.stored.promise_ballot((term, None));
             return Ok(());
         }
         self.check_term("vote", term, facts)?;
         let peer = &facts.names[to];
         let end @ LogEnd { term: last_term, index } = self.log.first_end();
-        let request = self.find_permit(|it| (*it == Permit::Grant { to, term }).then_some(()));
-        let Some(((), event)) = request else {
+        let request = self.permits.iter().rfind(|permit| permit.item == Permit::Grant { to, term });
+        let Some(event) = request.map(|permit| permit.event) else {
             return Err(Some(violation!(
                 facts,
                 rules::GRANT,
@@ -230,7 +230,9 @@ impl State {
 
     pub(super) fn send_acknowledgement(
         &mut self,
-        (to, term, index): (usize, u64, usize),
+        to: usize,
+        term: u64,
+        index: usize,
         facts: &Facts,
     ) -> Judged {
         let accepted = |index_min| {
@@ -253,13 +255,15 @@ impl State {
             return Ok(());
         }
         let highest = accepted(0).map(|((highest, _), event)| (highest, event));
-        Err(Some(self.explain_acknowledgement((to, term, index), highest, facts)))
+        Err(Some(self.explain_acknowledgement(to, term, index, highest, facts)))
     }
 
     /// `highest` is the last index of the recent `append` messages of this term that have fitted, with an event.
     fn explain_acknowledgement(
         &self,
-        (to, term, index): (usize, u64, usize),
+        to: usize,
+        term: u64,
+        index: usize,
         highest: Option<(usize, usize)>,
         facts: &Facts,
     ) -> RuleViolation {
@@ -319,16 +323,14 @@ impl State {
     }
 
     pub(super) fn send_rejection(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
-        let permit = self.find_permit(|permit| match *permit {
-            Permit::Rejection { to: peer, term: of, .. } => {
-                (peer == to && of <= term).then_some(())
-            }
+        let is_permitted = self.permits.iter().any(|permit| match permit.item {
+            Permit::Rejection { to: peer, term: of, .. } => peer == to && of <= term,
             Permit::Acknowledgement { to: peer, term: of, .. } => {
-                (peer == to && of <= term && of < self.term).then_some(())
+                peer == to && of <= term && of < self.term
             }
-            _ => None,
+            _ => false,
         });
-        if permit.is_some() && term <= self.term {
+        if is_permitted && term <= self.term {
             self.stored.promise_ballot((term, None));
             self.settle(|debt| *debt == Debt::Rejection(to));
             return Ok(());
@@ -454,7 +456,7 @@ impl State {
         facts: &Facts,
     ) -> RuleViolation {
         let violation =
-            violation.citing(self.log.at(index).and_then(|it| facts.ledger.event_of(it)));
+            violation.citing(self.log.at(index).and_then(|entry| facts.ledger.event_of(entry)));
         match self.role {
             Role::Leader => facts.with_acknowledgements(self.term, violation),
             _ => violation.citing(facts.last_append_event),

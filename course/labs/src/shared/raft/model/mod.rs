@@ -260,7 +260,8 @@ impl Raft {
     /// `acknowledged` is the index of a success.
     fn receive_appended(
         &mut self,
-        (from, message): (usize, &Message),
+        from: usize,
+        message: &Message,
         term: u64,
         acknowledged: Option<usize>,
     ) {
@@ -271,7 +272,8 @@ impl Raft {
             progress.acknowledged = acknowledged.map(|index| (index, event));
         }
         // An answer may be a late copy, unless it has a field of the program's own, or is about a new entry.
-        let is_marked = message.body.as_object().is_some_and(|it| it.len() > APPENDED_FIELDS);
+        let is_marked =
+            message.body.as_object().is_some_and(|fields| fields.len() > APPENDED_FIELDS);
         let sent =
             acknowledged.and_then(|index| self.facts.ledger.event_of(LogEnd { term, index }));
         if let Some(since) = is_marked.then_some(event).or(sent)
@@ -303,7 +305,8 @@ impl Raft {
                 "Vous avez transmis l'`op` {op}. Il y faut le corps entier d'une requête reçue pour `request`, son \
                  expéditeur pour `client` et vous pour `node`, ou l'`op` inchangée d'un `forward`."
             )
-        } else if let Some(refusal) = request.filter(|it| !it.is_repeated).and_then(|it| it.refused)
+        } else if let Some(refusal) =
+            request.filter(|request| !request.is_repeated).and_then(|request| request.refused)
             && *level >= Level::Leaders
         {
             let client = &op.client;
@@ -377,7 +380,8 @@ impl Raft {
     }
 
     fn promise_own_copy(&mut self, index: usize) {
-        if let Some(state) = self.states.first().filter(|it| it.needs_own_copy(index, &self.facts))
+        if let Some(state) =
+            self.states.first().filter(|state| state.needs_own_copy(index, &self.facts))
         {
             self.promise_entry(state.term, index);
         }
@@ -403,12 +407,13 @@ impl Raft {
     fn send_to_peer(
         &mut self,
         at: &Moment,
-        (to, message): (usize, &Message),
+        to: usize,
+        message: &Message,
         sent: Sent,
     ) -> Result<(), RuleViolation> {
         match sent {
             Sent::RequestVote { term, end } => {
-                self.require(|state, facts| state.send_request_vote((to, term, end), facts))?;
+                self.require(|state, facts| state.send_request_vote(to, term, end, facts))?;
                 self.facts.campaign_event = Some(at.event);
             }
             Sent::Vote { term, is_granted: true } => {
@@ -420,7 +425,7 @@ impl Raft {
                 self.promise_ballot(term, None);
             }
             Sent::Acknowledgement { term, index } => {
-                self.require(|state, facts| state.send_acknowledgement((to, term, index), facts))?;
+                self.require(|state, facts| state.send_acknowledgement(to, term, index, facts))?;
                 self.promise_ballot(term, None);
                 self.promise_entry(term, index);
             }
@@ -479,7 +484,7 @@ impl Model for Raft {
         };
         match sent {
             Sent::RequestVote { term, end } => {
-                self.advance(|state, facts| state.on_request_vote((from, term, end), facts));
+                self.advance(|state, facts| state.on_request_vote(from, term, end, facts));
             }
             Sent::Vote { term, is_granted } => {
                 self.facts.progress.entry((term, from)).or_default().answered_ns =
@@ -488,9 +493,9 @@ impl Model for Raft {
             }
             Sent::Append(append) => self.receive_append(from, &append),
             Sent::Acknowledgement { term, index } => {
-                self.receive_appended((from, message), term, Some(index));
+                self.receive_appended(from, message, term, Some(index));
             }
-            Sent::Rejection { term, .. } => self.receive_appended((from, message), term, None),
+            Sent::Rejection { term, .. } => self.receive_appended(from, message, term, None),
             Sent::Forward(op) => self.facts.ledger.add_forwarded(op),
             Sent::Request => self.receive_request(message),
             Sent::Reply(_) => self.facts.ledger.add_relayed_reply(message),
@@ -508,7 +513,7 @@ impl Model for Raft {
         self.idle_records.take_if(|_| sent != Sent::Other);
         match self.peer_named(&message.dest) {
             _ if self.states.is_empty() => Ok(()),
-            Some(to) => self.send_to_peer(at, (to, message), sent),
+            Some(to) => self.send_to_peer(at, to, message, sent),
             None if message.dest.starts_with('c') => self.send_reply(at, message),
             None => Ok(()),
         }

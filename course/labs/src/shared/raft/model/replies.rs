@@ -59,7 +59,8 @@ impl State {
         let request = ledger.requests.get(id);
         let may_take_effect = request.is_none_or(|request| request.forwarded.is_some())
             || !ledger.places(id).iter().all(is_lost);
-        let is_binding = code::is_definite(code) && request.is_none_or(|it| !it.is_repeated);
+        let is_binding =
+            code::is_definite(code) && request.is_none_or(|request| !request.is_repeated);
         if is_binding && may_take_effect && facts.level >= Level::Leaders {
             let violation = violation!(
                 facts,
@@ -70,7 +71,9 @@ impl State {
                  `append` ou un `forward`, et pouvait encore prendre effet."
             );
             let entries = ledger.places(id).iter().filter_map(|entry| ledger.event_of(*entry));
-            return Err(violation.citing(entries).citing(request.and_then(|it| it.forwarded)));
+            return Err(violation
+                .citing(entries)
+                .citing(request.and_then(|request| request.forwarded)));
         }
         Ok(())
     }
@@ -84,7 +87,8 @@ impl State {
         let client = &id.0;
         let said = format_body(reply);
         let ledger = &facts.ledger;
-        let in_log = ledger.places(id).iter().filter(|it| self.log.at(it.index) == Some(**it));
+        let in_log =
+            ledger.places(id).iter().filter(|entry| self.log.at(entry.index) == Some(**entry));
         let mut indexes: Vec<usize> = in_log.map(|entry| entry.index).collect();
         indexes.sort_unstable();
         let read = ledger.requests.get(id).filter(|request| request.body["type"] == "read");
@@ -92,7 +96,7 @@ impl State {
             indexes.first().and_then(|index| Some((*index, ledger.op_at(&self.log, *index)?)))
         else {
             return match read {
-                Some(read) => self.check_read_index((client, read), 0, reply, facts),
+                Some(read) => self.check_read_index(client, read, 0, reply, facts),
                 None => Err(violation!(
                     facts,
                     rules::SERVE,
@@ -103,11 +107,10 @@ impl State {
             };
         };
         indexes.retain(|index| *index <= self.commit);
-        if let Err(violation) = self.check_entry((op, first), &indexes, reply, facts) {
+        if let Err(violation) = self.check_entry(op, first, &indexes, reply, facts) {
             // A node that has fallen back on the log may still finish ReadIndex first.
             let floor = indexes.first().copied().unwrap_or(0);
-            let result =
-                read.map(|read| self.check_read_index((client, read), floor, reply, facts));
+            let result = read.map(|read| self.check_read_index(client, read, floor, reply, facts));
             return result.and_then(Result::ok).ok_or(violation);
         }
         self.count_own_copy(first, facts);
@@ -118,7 +121,8 @@ impl State {
     /// committed entries up to `floor` at least.
     fn check_read_index(
         &self,
-        (client, read): (&str, &Request),
+        client: &str,
+        read: &Request,
         floor: usize,
         reply: &Value,
         facts: &Facts,
@@ -167,7 +171,8 @@ impl State {
     /// The entry `first` holds the `op`. The entries at these indexes hold it or a copy, and are committed.
     fn check_entry(
         &self,
-        (op, first): (&Op, usize),
+        op: &Op,
+        first: usize,
         indexes: &[usize],
         reply: &Value,
         facts: &Facts,
@@ -254,7 +259,7 @@ impl State {
         let stale =
             found.and_then(|value| ledger.event_of_stale_write(&self.log, &request["key"], value));
         let violation = violation.citing(stale);
-        Err(self.with_unconfirmed((request, reply), first, violation, facts))
+        Err(self.with_unconfirmed(request, reply, first, violation, facts))
     }
 
     /// Names the last entry up to this index that repeats a request for the same key.
@@ -268,8 +273,9 @@ impl State {
         let ledger = &facts.ledger;
         let copy = self.log.through(index).rev().find_map(|copy| {
             let op = ledger.op_of(copy).filter(|op| may_change_key(op, request))?;
-            let is_original =
-                |it: &&LogEnd| it.index < copy.index && self.log.at(it.index) == Some(**it);
+            let is_original = |entry: &&LogEnd| {
+                entry.index < copy.index && self.log.at(entry.index) == Some(**entry)
+            };
             Some((op, copy, *ledger.places(&id_of(op)).iter().find(is_original)?))
         });
         let Some((Op { client, request, .. }, copy, original)) = copy else { return violation };
@@ -290,7 +296,8 @@ impl State {
     /// entry at this index may show that.
     fn with_unconfirmed(
         &self,
-        (request, reply): (&Value, &Value),
+        request: &Value,
+        reply: &Value,
         index: usize,
         mut violation: RuleViolation,
         facts: &Facts,
@@ -298,10 +305,13 @@ impl State {
         let ledger = &facts.ledger;
         let entries = || self.log.through(index - 1);
         let replaced =
-            |entry: LogEnd| ledger.unconfirmed.get(&entry.index).filter(|it| it.0 != entry);
+            |entry: LogEnd| ledger.unconfirmed.get(&entry.index).filter(|old| old.0 != entry);
         let applied = entries().map(|entry| replaced(entry).map_or(entry, |old| old.0));
         let fits = has_fields(reply, &ledger.result(applied, request, true));
-        let last = entries().rev().find_map(replaced).filter(|_| fits);
+        if !fits {
+            return violation;
+        }
+        let last = entries().rev().find_map(replaced);
         let Some(&(old @ LogEnd { term, index }, event)) = last else { return violation };
         violation.rule = rules::COMMIT_LIMIT;
         violation.sentence += &translate!(

@@ -178,7 +178,11 @@ impl State {
         let is_same = (self.term, self.vote, self.commit) == (other.term, other.vote, other.commit)
             && (self.is_guess, &self.role, &self.log) == (other.is_guess, &other.role, &other.log)
             && self.stored.logs == other.stored.logs
-            && self.debts.iter().map(|it| &it.item).eq(other.debts.iter().map(|it| &it.item));
+            && self
+                .debts
+                .iter()
+                .map(|debt| &debt.item)
+                .eq(other.debts.iter().map(|debt| &debt.item));
         if is_same {
             for permit in &other.permits {
                 match self.permits.iter_mut().find(|own| own.item == permit.item) {
@@ -321,7 +325,9 @@ impl State {
     /// `grant`, `up-to-date` and `old-term`.
     pub(super) fn on_request_vote(
         mut self,
-        (to, term, end): (usize, u64, LogEnd),
+        to: usize,
+        term: u64,
+        end: LogEnd,
         facts: &Facts,
     ) -> Vec<Self> {
         // A node that has a leader may ignore candidates (thesis §4.2.3).
@@ -366,8 +372,10 @@ impl State {
             self.change_role(Role::Leader, facts);
             self.log.tail = Some(self.term);
             self.stored.write_log(&self.log);
-            for peer in facts.peers().filter(|_| facts.is_scene) {
-                self.owe(Debt::FirstAppend(peer), facts);
+            if facts.is_scene {
+                for peer in facts.peers() {
+                    self.owe(Debt::FirstAppend(peer), facts);
+                }
             }
         }
     }
@@ -456,13 +464,17 @@ impl State {
 
     /// `serve`: the node named in an `op` replies when it applies that entry.
     fn commit_through(&mut self, commit: usize, facts: &Facts) {
-        for index in (self.commit + 1..=commit).filter(|_| facts.is_scene) {
-            let op = facts.ledger.op_at(&self.log, index).filter(|op| op.node == facts.name());
-            let is_waiting = |id: &_| facts.ledger.requests.get(id).is_some_and(|it| it.is_waiting);
-            if let Some(id) = op.map(id_of).filter(is_waiting)
-                && !facts.ledger.is_superseded(&self.log, index)
-            {
-                self.owe(Debt::Result(id, index), facts);
+        if facts.is_scene {
+            for index in self.commit + 1..=commit {
+                let op = facts.ledger.op_at(&self.log, index).filter(|op| op.node == facts.name());
+                let is_waiting = |id: &_| {
+                    facts.ledger.requests.get(id).is_some_and(|request| request.is_waiting)
+                };
+                if let Some(id) = op.map(id_of).filter(is_waiting)
+                    && !facts.ledger.is_superseded(&self.log, index)
+                {
+                    self.owe(Debt::Result(id, index), facts);
+                }
             }
         }
         self.commit = self.commit.max(commit);

@@ -184,7 +184,8 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         self.candidate.take_if(|(candidate, ..)| *candidate == node);
         let term = self.members[node].peer.term;
         if self.reign_of(term).is_some_and(|reign| self.reigns[reign].node == node) {
-            (self.members[node].peer.term, self.members[node].vote) = (term + 1, (term + 1, node));
+            self.members[node].peer.term = term + 1;
+            self.members[node].vote = (term + 1, node);
             if let Some(reign) = self.try_to_win(play, node, term + 1, false) {
                 self.reigns[reign].leader.commit = 0;
                 self.send_entries(play, reign, self.reigns[reign].previous, 0);
@@ -379,7 +380,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if success {
             let indexes =
                 self.acknowledged.entry(append.term).or_insert_with(|| vec![0; node_count]);
-            (indexes[follower], indexes[self.own]) = (indexes[follower].max(index), usize::MAX);
+            indexes[follower] = indexes[follower].max(index);
+            indexes[self.own] = usize::MAX;
             if let Some(log) = peer.log.get(..on_majority(indexes)) {
                 self.on_majority = self.on_majority.max(LogEnd::of(log));
             }
@@ -426,7 +428,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             return None;
         }
         for voter in voters.into_iter().chain([node]) {
-            (self.members[voter].peer.term, self.members[voter].vote) = (term, (term, node));
+            self.members[voter].peer.term = term;
+            self.members[voter].vote = (term, node);
         }
         // A new leader may know less about what is committed than its followers do.
         let commit = play.pick(&[0, self.committed.min(log.len())]);
@@ -467,7 +470,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     /// A node has the leader's log up to this index.
     fn count_copy(&mut self, reign: usize, node: usize, index: usize) {
         let Reign { leader, matched, node: leading, .. } = &mut self.reigns[reign];
-        (matched[node], matched[*leading]) = (matched[node].max(index), leader.log.len());
+        matched[node] = matched[node].max(index);
+        matched[*leading] = leader.log.len();
         let end = LogEnd::of(&leader.log[..on_majority(matched)]);
         if end.term == leader.term {
             leader.commit = leader.commit.max(end.index);

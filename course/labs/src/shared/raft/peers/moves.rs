@@ -182,8 +182,9 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         for peer in peers {
             let index = self.acknowledged.get(&term).map_or(0, |indexes| indexes[peer]);
-            for index in [index, index.saturating_sub(1)].into_iter().filter(|_| index > 0) {
+            if index > 0 {
                 self.deliver(play, peer, appended(term, true, index));
+                self.deliver(play, peer, appended(term, true, index - 1));
             }
         }
         self.wait(play, 4 * HEARTBEAT_MS)

@@ -89,7 +89,10 @@ impl Raft {
 
     /// A single node sends no message from which its role could be seen.
     fn check_election(&self) -> Option<Violation> {
-        let time = format_time(self.healed_ns.filter(|_| self.node_count > 1)?);
+        if self.node_count <= 1 {
+            return None;
+        }
+        let time = format_time(self.healed_ns?);
         let is_settled = |(term, nodes): (&u64, &BTreeSet<usize>)| {
             nodes.len() > self.node_count / 2 && self.led_terms.contains(term)
         };
@@ -175,10 +178,10 @@ impl Workload for Raft {
     fn final_request(&mut self, client: usize) -> Option<Value> {
         let count = self.final_request_counts.entry(client).or_default();
         *count += 1;
-        self.unanswered
-            .first()
-            .filter(|_| self.has_clients && *count <= FINAL_REQUESTS_MAX)
-            .cloned()
+        if !self.has_clients || *count > FINAL_REQUESTS_MAX {
+            return None;
+        }
+        self.unanswered.first().cloned()
     }
 
     fn timeout_ns(&self) -> u64 {

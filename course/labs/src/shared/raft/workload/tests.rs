@@ -20,7 +20,7 @@ fn vote(voter: usize, candidate: usize, term: u64) -> Exchange {
 }
 
 /// The next node votes for a candidate whose log ends at this index and term.
-fn election(node: usize, term: u64, (last_index, last_term): (u64, u64)) -> Exchange {
+fn election(node: usize, term: u64, last_index: u64, last_term: u64) -> Exchange {
     let voter = (node + 1) % 3;
     let request = json!({ "type": "request_vote", "term": term, "last_index": last_index, "last_term": last_term });
     [vec![(node, voter, request)], vote(voter, node, term)].concat()
@@ -86,7 +86,7 @@ fn broken_after(exchanges: &[Exchange]) -> Option<&'static str> {
 
 /// n0 leads term 1, and has committed the first of two entries.
 fn first_term() -> Exchange {
-    [election(0, 1, (0, 0)), append(0, 1, &[(1, "c1"), (1, "c2")], 1)].concat()
+    [election(0, 1, 0, 0), append(0, 1, &[(1, "c1"), (1, "c2")], 1)].concat()
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_vote_may_be_repeated_but_not_changed() {
 #[test]
 fn a_power_cut_may_erase_only_a_vote_that_nobody_has_counted() {
     let restart = |node| vec![(node, node, json!({ "type": "restart" }))];
-    let campaign = || election(2, 2, (2, 1));
+    let campaign = || election(2, 2, 2, 1);
     assert_eq!(broken_after(&[first_term(), campaign(), vote(2, 1, 2)]), Some("one-vote"));
     assert_eq!(broken_after(&[first_term(), campaign(), restart(2), vote(2, 1, 2)]), None);
     assert_eq!(broken_after(&[first_term(), restart(1), vote(1, 2, 1)]), Some("durable-vote"));
@@ -116,7 +116,7 @@ fn a_term_has_one_leader_with_a_majority_of_that_term() {
 
 #[test]
 fn an_entry_keeps_its_operation_and_its_predecessor() {
-    let then = |log| broken_after(&[first_term(), election(1, 3, (2, 1)), append(1, 3, log, 0)]);
+    let then = |log| broken_after(&[first_term(), election(1, 3, 2, 1), append(1, 3, log, 0)]);
     assert_eq!(then(&[(1, "c1"), (1, "c2"), (3, "c3")]), None);
     assert_eq!(then(&[(1, "c1"), (1, "c3")]), Some("log-matching"));
     assert_eq!(then(&[(2, "c3"), (1, "c2")]), Some("log-matching"));
@@ -124,15 +124,17 @@ fn an_entry_keeps_its_operation_and_its_predecessor() {
 
 #[test]
 fn a_later_leader_may_replace_only_entries_that_are_not_committed() {
-    let then = |end, log| broken_after(&[first_term(), election(1, 2, end), append(1, 2, log, 0)]);
-    assert_eq!(then((1, 1), &[(1, "c1"), (2, "c3")]), None);
-    assert_eq!(then((0, 0), &[]), Some("keep-committed"));
-    assert_eq!(then((1, 1), &[(2, "c3")]), Some("keep-committed"));
+    let then = |last_index, last_term, log| {
+        broken_after(&[first_term(), election(1, 2, last_index, last_term), append(1, 2, log, 0)])
+    };
+    assert_eq!(then(1, 1, &[(1, "c1"), (2, "c3")]), None);
+    assert_eq!(then(0, 0, &[]), Some("keep-committed"));
+    assert_eq!(then(1, 1, &[(2, "c3")]), Some("keep-committed"));
 }
 
 #[test]
 fn a_replaced_leader_may_send_its_entries_but_not_commit_them() {
-    let second_term = [election(1, 2, (1, 1)), append(1, 2, &[(1, "c1"), (2, "c3")], 2)].concat();
+    let second_term = [election(1, 2, 1, 1), append(1, 2, &[(1, "c1"), (2, "c3")], 2)].concat();
     let then = |commit| {
         let late = append(0, 1, &[(1, "c1"), (1, "c2")], commit);
         broken_after(&[first_term(), second_term.clone(), late])
