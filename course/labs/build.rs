@@ -27,7 +27,7 @@ fn main() {
         let is_plain = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-');
         assert!(
             name.starts_with(char::is_alphabetic) && name.chars().all(is_plain),
-            "rename the folder `{name}`: the name of a lab has small letters, digits and hyphens"
+            "rename the folder `{name}`: the name of a lab may contain only lowercase letters, digits and hyphens"
         );
         let paths = FILES.map(|file| (file, root.join(&name).join(file)));
         let present = paths.iter().filter(|(file, path)| path.exists() && is_needed(file));

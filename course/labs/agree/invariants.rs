@@ -199,13 +199,14 @@ fn blame_second_decision(
     let cuts = at.power_cuts.iter().filter(|cut| cut.restarted_ns >= first.at_ns).count();
     let question = at.language.choose(match cuts {
         _ if first.value == "" => [
-            " The empty string is a value like any other. Does a condition take it for no vote?",
+            " The empty string is a value like any other. Does a condition mistake it for a missing vote?",
             " La chaîne vide est une valeur comme une autre. Une condition la prend-elle pour une absence de vote ?",
         ],
         0 => [" The later proposal has replaced the decision.", " La seconde proposition a remplacé la décision."],
         1 => ["", ""],
         _ => [
-            " Does your recovery use every record? A topic has several, and its last one need not contain the vote.",
+            " Does your recovery use every record? A topic has several records, and the last record may not contain \
+             the vote.",
             " Votre reprise utilise-t-elle tous les enregistrements ? Un sujet en a plusieurs, et le dernier ne \
              contient pas toujours le vote.",
         ],

@@ -21,14 +21,14 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 rules! {
     PROPOSED_VALUE = "proposed-value":
         "A node that reaches a majority answers `propose` within three seconds. The reply is `propose_ok`, and its \
-         field `decided` has a value that a client has proposed for that topic.",
+         field `decided` holds a value that a client has proposed for that topic.",
         "Un nœud qui peut joindre une majorité répond à `propose` en moins de trois secondes. La réponse est \
          `propose_ok`, et son champ `decided` contient une valeur qu'un client a proposée pour ce sujet.";
     ONE_DECISION = "one-decision":
-        "Each topic has only one decision, on all nodes and for ever.",
+        "Each topic has only one decision, on all nodes and forever.",
         "Chaque sujet n'a qu'une décision, sur tous les nœuds et pour toujours.";
     DURABLE_DECISION = "durable-decision":
-        "A decision survives a crash. What it depends on must be recorded and flushed before a node answers.",
+        "A decision survives a crash. The state that it depends on must be recorded and flushed before a node answers.",
         "Une décision survit à une panne. Ce dont elle dépend doit être enregistré, et rendu durable par un `flush`, \
          avant qu'un nœud ne réponde.";
     NOT_ALONE = "not-alone":

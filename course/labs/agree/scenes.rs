@@ -27,7 +27,7 @@ scenes! {
 fn cluster_of_one(stage: &mut Stage<'_>) -> Result<(), Stop> {
     tell!(
         stage,
-        "You were the only node of your cluster, and so a majority.",
+        "You were the only node of your cluster, so you formed a majority by yourself.",
         "Vous étiez le seul nœud de votre cluster, et donc une majorité."
     );
     propose(stage, "lunch", "soup")?;
@@ -60,8 +60,8 @@ fn interrupt_attempts(stage: &mut Stage<'_>) -> Result<(), Stop> {
     propose_staggered(stage, "coffee", STAGGERED_COUNT / 2)?;
     tell!(
         stage,
-        "You had answered at least half of them.",
-        "Vous aviez répondu à la moitié au moins."
+        "You had answered at least half of these proposals.",
+        "Vous aviez répondu à au moins la moitié de ces propositions."
     );
     stage.cut_power()?;
     tell!(

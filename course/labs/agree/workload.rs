@@ -96,8 +96,8 @@ impl Agree {
         } else {
             translate!(
                 language,
-                "Does it wait for one particular node, or for all of them, or give up after one attempt? In Raft, \
-                 any majority can elect a new leader and continue.",
+                "Does the node wait for one particular node, or for all of them, or give up after one attempt? In \
+                 Raft, any majority can elect a new leader and continue.",
                 "Attend-il un nœud en particulier, ou tous les nœuds, ou renonce-t-il après un essai ? Dans Raft, \
                  toute majorité peut élire un nouveau leader et continuer."
             )

@@ -141,7 +141,7 @@ impl Bank {
             let violation = violation!(
                 at,
                 if request.kind() == "pay" { COVERED } else { DECISION_STANDS },
-                "By the first request for this order, its status is \"{status}\".",
+                "The first request for this order had already fixed its status as \"{status}\".",
                 "D'après la première requête de cette commande, son statut est \"{status}\"."
             );
             return violation.citing(order.events());
@@ -149,14 +149,17 @@ impl Bank {
         let mut violation = violation!(
             at,
             COVERED,
-            "After the payments that you had reported, the card had {balance}, so the status is \"{status}\".",
-            "Après les paiements que vous aviez annoncés, la carte avait {balance} : le statut est donc \"{status}\"."
+            "After the payments that you had reported, the card's balance was {balance}, so the status should be \
+             \"{status}\".",
+            "Après les paiements que vous aviez annoncés, le solde de la carte était de {balance} : le statut \
+             devrait donc être \"{status}\"."
         );
         let debits: Vec<usize> =
             self.reported_debits(&order.card).flat_map(Order::events).collect();
         if decisions == ["declined"] && debits.iter().any(|event| *event > request.id) {
             violation.sentence += at.language.choose([
-                " Of two payments that overlap, the second must see the first debit, even before its flush has ended.",
+                " When two payments overlap, the second payment must see the first debit, even before its flush has \
+                 ended.",
                 " Si deux paiements se chevauchent, le second doit voir le premier débit, même avant la fin du flush.",
             ]);
         }

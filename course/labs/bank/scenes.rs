@@ -10,7 +10,7 @@ use crate::shared::workshop::{PEER, REPLY_MS};
 
 scenes! {
     "payments", 2, payments:
-        "Some payments are covered, and others are not.", "Certains paiements sont couverts, d'autres non.";
+        "The balance covers some payments, but not others.", "Certains paiements sont couverts, d'autres non.";
     "payment-twice", 2, payment_twice:
         "A payment arrives twice.", "Un paiement arrive deux fois.";
     "cancellations", 2, cancellations:

@@ -184,7 +184,7 @@ impl Baskets {
                     return Err(violation!(
                         at,
                         INVENTED,
-                        "But no addition of {name} can have reached you.",
+                        "But no addition of {name} could have reached you.",
                         "Or aucun ajout de {name} n'a pu vous parvenir."
                     ));
                 }
@@ -251,19 +251,21 @@ impl Baskets {
                 "Un retrait précédent a-t-il annulé un ajout ultérieur, qu'il ne pouvait pas avoir vu ?",
             ],
             Some(_) => [
-                "Either your merge has dropped it, or a removal has cancelled an addition that it had not seen. \
-                 Neither the item's name nor a clock tells additions apart: each needs a tag that no other one has.",
+                "Either your merge has dropped the addition, or a removal has cancelled an addition that it had not \
+                 seen. Neither the item's name nor a clock tells additions apart: each addition needs a unique tag.",
                 "Soit votre fusion l'a perdu, soit un retrait a annulé un ajout qu'il n'avait pas vu. Ni le nom de \
                  l'article ni une horloge ne distingue les ajouts : il faut à chacun une étiquette unique.",
             ],
             None if is_own => ["Nothing had arrived since that addition.", "Rien n'était arrivé depuis cet ajout."],
             None if reader.clock.as_ref().is_some_and(|clock| clock.len() == 1) => [
-                "No gossip had arrived. Has a later change replaced it, for example an addition with the same tag?",
+                "No gossip had arrived. Did a later change overwrite the addition, for example another addition with \
+                 the same tag?",
                 "Aucun envoi n'était arrivé. Une autre modification l'a-t-elle remplacé, comme un ajout de même \
                  étiquette ?",
             ],
             None => [
-                "Has your merge dropped an addition, does the gossip lack it, or have two additions got the same tag?",
+                "Did your merge drop the addition, is the addition missing from the gossip, or do two additions \
+                 share a tag?",
                 "Votre fusion a-t-elle perdu un ajout, manque-t-il dans l'état envoyé, ou deux ajouts ont-ils la même \
                  étiquette ?",
             ],
@@ -271,8 +273,8 @@ impl Baskets {
         let violation = violation!(
             at,
             if is_own && removals().next().is_none() { OWN_CHANGES } else { LOST },
-            "That lacks {name}. But it was added at {origin}, and no removal that had reached you had seen this \
-             addition.{certainty} {causes}",
+            "Your reply is missing {name}. But this item was added at {origin}, and no removal that had reached you \
+             had seen this addition.{certainty} {causes}",
             "Il y manque {name}. Or cet article a été ajouté sur {origin}, et aucun retrait qui vous était parvenu \
              n'avait vu cet ajout.{certainty} {causes}"
         );
@@ -296,24 +298,24 @@ impl Baskets {
             ["Nothing had arrived since that removal.", "Rien n'était arrivé depuis ce retrait."]
         } else if pairs.iter().all(|(_, removal)| removal.view.node == reader.node) {
             [
-                "Have you forgotten a removal, or has your merge taken a cancelled addition for a new one, as a union \
+                "Did you forget a removal, or does your merge treat a cancelled addition as new, as a plain union \
                  does?",
                 "Avez-vous oublié un retrait, ou votre fusion a-t-elle pris un ajout annulé pour un nouvel ajout, \
                  comme le fait une union ?",
             ]
         } else {
             [
-                "Either the gossip does not say what was removed, or your merge ignores or forgets that.",
+                "Either the gossip does not say what was removed, or your merge ignores or forgets the removals.",
                 "Soit l'état envoyé ne dit pas ce qui a été retiré, soit votre fusion l'ignore ou l'oublie.",
             ]
         });
         let violation = violation!(
             at,
             if is_own { OWN_CHANGES } else { RETURNED },
-            "That contains {name}. But each of its additions that can have reached you was seen and removed, last at \
-             {origin}.{certainty} {causes}",
-            "{name} y figure. Or chacun de ses ajouts qui a pu vous parvenir a été vu, puis retiré, en dernier sur \
-             {origin}.{certainty} {causes}"
+            "Your reply contains {name}. But every addition of this item that could have reached you had been \
+             removed, most recently at {origin}.{certainty} {causes}",
+            "Votre réponse contient {name}. Or tous les ajouts de cet article qui ont pu vous parvenir avaient été \
+             annulés, la dernière fois sur {origin}.{certainty} {causes}"
         );
         pairs.iter().fold(violation, |violation, (addition, removal)| {
             let changes =

@@ -81,7 +81,7 @@ impl Basket {
         let two = history[without].node;
         let summary = translate!(
             self.options.language,
-            "After ten quiet seconds, n{one} has {item}, and n{two} does not.",
+            "After ten seconds without faults, n{one} has {item}, and n{two} does not.",
             "Après dix secondes de calme, n{one} a {item}, mais pas n{two}."
         );
         let changes =

@@ -103,7 +103,7 @@ impl Node {
         Err(violation!(
             at,
             INVENTED_VALUE,
-            "Your `{kind}` had the value {value:.60}, which you had never received.",
+            "Your `{kind}` contained the value {value:.60}, which you had never received.",
             "Votre `{kind}` contenait la valeur {value:.60}, que vous n'aviez jamais reçue."
         ))
     }
@@ -146,7 +146,7 @@ impl Node {
             let mut violation = violation!(
                 at,
                 GOSSIP_ENDS,
-                "You sent {sent} to {dest}, which had confirmed {value} more than two seconds earlier.",
+                "You sent {sent} to {dest}, which had acknowledged {value} more than two seconds earlier.",
                 "Vous avez envoyé {sent} à {dest}, qui avait confirmé {value} plus de deux secondes auparavant."
             );
             // Beside other values, it may as well be part of a list that is too long.
@@ -201,7 +201,7 @@ impl Node {
         let violation = violation!(
             at,
             LOST_VALUE,
-            "That lacks {value}, which you had received and confirmed.",
+            "Your reply is missing {value}, which you had received and confirmed.",
             "Il y manque {value}, que vous aviez reçu et confirmé."
         );
         Err(violation.citing([known.arrivals[0]]).citing(known.confirmation))
@@ -218,8 +218,8 @@ impl Node {
             let violation = violation!(
                 at,
                 CONFIRM,
-                "Within a second, you sent {src} no `gossip_ok` with {value} in `messages`, so {src} would repeat the \
-                 value forever.",
+                "You did not send {src} a `gossip_ok` with {value} in `messages` within a second, so {src} would \
+                 repeat the value forever.",
                 "En une seconde, vous n'avez envoyé à {src} aucun `gossip_ok` avec {value} dans `messages` : {src} \
                  répéterait la valeur sans fin."
             );
@@ -242,7 +242,8 @@ impl Node {
             let violation = violation!(
                 at,
                 LOST_VALUE,
-                "For more than five seconds, you sent {peer} no `gossip` with {value}, which it had never confirmed.",
+                "For more than five seconds, you sent {peer} no `gossip` with {value}, although {peer} had never \
+                 acknowledged this value.",
                 "Pendant plus de cinq secondes, vous n'avez envoyé à {peer} aucun `gossip` avec {value}, qu'il n'avait \
                  jamais confirmé."
             );
@@ -252,8 +253,8 @@ impl Node {
         let violation = violation!(
             at,
             LOST_VALUE,
-            "You last sent {value} to {peer} {ms} ms after you had received it, and got no confirmation. Then you did \
-             not try again for more than five seconds.",
+            "Your last attempt to send {value} to {peer} came {ms} ms after you received the value, and was not \
+             acknowledged. You then did not retry for more than five seconds.",
             "Vous avez envoyé {value} à {peer} pour la dernière fois {ms} ms après l'avoir reçu, sans obtenir de \
              confirmation. Ensuite, vous n'avez pas réessayé pendant plus de cinq secondes."
         );

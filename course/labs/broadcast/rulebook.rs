@@ -10,13 +10,13 @@ use crate::shared::chat;
 
 rules! {
     LOST_VALUE = "lost-value":
-        "A node keeps each new value, and sends it to its neighbours until they have confirmed it.",
+        "A node keeps each new value, and sends it to its neighbours until they have acknowledged it.",
         "Un nœud garde chaque nouvelle valeur, et l'envoie à ses voisins jusqu'à leur confirmation.";
     CONFIRM = "confirm-gossip":
-        "A node confirms every `gossip`, also a repeated one: its first confirmation may have been lost.",
+        "A node acknowledges every `gossip`, even a duplicate, because its first acknowledgement may have been lost.",
         "Un nœud confirme chaque `gossip`, même répété : sa première confirmation a pu se perdre.";
     GOSSIP_ENDS = "gossip-ends":
-        "A node stops sending a value to a neighbour that has confirmed it. Otherwise values circulate forever.",
+        "A node stops sending a value to a neighbour that has acknowledged it. Otherwise values circulate forever.",
         "Un nœud cesse d'envoyer une valeur au voisin qui l'a confirmée. Sinon, les valeurs circulent sans fin.";
     INVENTED_VALUE = "invented-value":
         "A node reports and passes on only values that it has received.",

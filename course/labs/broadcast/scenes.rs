@@ -12,7 +12,7 @@ scenes! {
         "A value comes from one neighbour, and the other one needs it.",
         "Une valeur vient d'un voisin, et l'autre en a besoin.";
     "late-confirmation", 3, late_confirmation:
-        "A confirmation arrives after the next value was lost.",
+        "An acknowledgement arrives after the next value was lost.",
         "Une confirmation arrive après la perte de la valeur suivante.";
     "known-value", 3, known_value:
         "A value that all nodes have arrives again.", "Une valeur que tous les nœuds ont déjà arrive de nouveau.";
@@ -72,7 +72,11 @@ fn receive_gossip(cluster: &mut Cluster<'_, '_>, msg_id: u64, value: u64) -> Res
 fn cut_off(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     set_topology(cluster)?;
     cluster.is_connected = false;
-    tell!(cluster, "A partition cut you off from both.", "Une partition vous a isolé des deux.");
+    tell!(
+        cluster,
+        "A partition cut you off from both neighbours.",
+        "Une partition vous a isolé de vos deux voisins."
+    );
     broadcast(cluster, 7)?;
     cluster.ask(json!({ "type": "read" }))?;
     cluster.run_for(20_000)?;
@@ -80,7 +84,7 @@ fn cut_off(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.is_connected = true;
     tell!(
         cluster,
-        "For 20 seconds, all that you sent them was lost. Then the partition ended.",
+        "For 20 seconds, everything you sent them was lost. Then the partition ended.",
         "Pendant 20 secondes, tout ce que vous leur avez envoyé s'est perdu. Puis la partition a pris fin."
     );
     ["n1", "n2"].into_iter().try_for_each(|peer| wait_for_gossip(cluster, peer, 7).map(drop))

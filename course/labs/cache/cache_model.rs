@@ -102,7 +102,7 @@ impl Cache {
             violation!(
                 at,
                 FRESH,
-                "No `fetch` of this key has brought you that value since you started.",
+                "No `fetch` of this key has returned that value since you started.",
                 "Depuis votre démarrage, aucun `fetch` de cette clé ne vous a apporté cette valeur."
             )
         }))
@@ -147,13 +147,13 @@ impl Cache {
             [ms, ..] if ms > SILENCE_MS_MAX => violation!(
                 at,
                 RETRY,
-                "You repeated the `fetch` of {key} only after {ms} ms without a reply.",
+                "You waited {ms} ms for a reply before you retried the `fetch` of {key}.",
                 "Vous n'avez renvoyé le `fetch` de {key} qu'après {ms} ms sans réponse."
             ),
             [.., ms] if ms < 1000 && ages_ms.len() == ATTEMPTS_MAX => violation!(
                 at,
                 RETRY,
-                "You repeated the `fetch` of {key} {ATTEMPTS_MAX} times within {ms} ms.",
+                "You retried the `fetch` of {key} {ATTEMPTS_MAX} times within {ms} ms.",
                 "Vous avez renvoyé le `fetch` de {key} {ATTEMPTS_MAX} fois en {ms} ms."
             ),
             _ => return Ok(()),

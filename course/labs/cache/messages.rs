@@ -54,8 +54,8 @@ pub(super) fn key_of_call(
     Err(violation!(
         at,
         FORMAT,
-        "Your message {body} went to {dest}. Apart from replies, this node sends only `{kind}` to {receiver}, with a \
-         `key` and with the `msg_id` that `node.call` adds.",
+        "Your message {body} went to {dest}. Apart from replies, this node may send only `{kind}` to {receiver}, \
+         with a `key` and with the `msg_id` that `node.call` adds.",
         "Votre message {body} est parti vers {dest}. Hormis ses réponses, ce nœud n'envoie que `{kind}` à {receiver}, \
          avec une `key` et avec le `msg_id` qu'ajoute `node.call`."
     )

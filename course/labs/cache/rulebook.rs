@@ -26,23 +26,23 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     FRESH = "fresh":
-        "Once a write is confirmed, a new `read` or `fetch` gets its value or that of a later write.",
+        "Once a write is confirmed, a new `read` or `fetch` gets the value of that write or of a later write.",
         "Une fois une écriture confirmée, tout nouveau `read` ou `fetch` obtient sa valeur ou celle d'une écriture \
          ultérieure.";
     BUDGET = "budget":
-        "A cache spares the store: unless a key is invalidated or replies are late, it fetches that key at most three \
-         times a second. The store invalidates no key that nobody has written.",
+        "A cache limits the load on the store: unless a key is invalidated or replies are late, it fetches that key \
+         at most three times a second. The store invalidates a key only if it has been written.",
         "Un cache ménage la base : sauf invalidation ou réponse en retard, il demande une même clé au plus trois fois \
          par seconde. La base n'invalide aucune clé que personne n'a écrite.";
     STAMPEDE = "stampede":
-        "Reads that miss the same key share one `fetch`. Otherwise a popular key floods the store.",
+        "Concurrent cache misses for the same key share one `fetch`. Otherwise a popular key floods the store.",
         "Les lectures qui attendent la même clé partagent un seul `fetch`. Sinon, une clé très demandée submerge la \
          base.";
     RETRY = "retry":
-        "A cache repeats a `fetch` that gets no reply, after a timeout of 0.2 to 1 second.",
+        "A cache retries a `fetch` that gets no reply, after a timeout of 0.2 to 1 second.",
         "Un cache renvoie un `fetch` resté sans réponse, après un délai de 0,2 à 1 seconde.";
     INVALIDATE = "invalidate":
-        "After `invalidate_ok`, a cache answers no new read from the copy that it had.",
+        "After `invalidate_ok`, a cache does not serve new reads from its old copy.",
         "Après `invalidate_ok`, un cache ne sert plus son ancienne copie à aucune nouvelle lecture.";
     LATE_FILL = "late-fill":
         "An invalidation also applies to a `fetch` that is under way. Its reply serves only the reads that arrived \
@@ -55,8 +55,8 @@ rules! {
         "Une copie ne sert qu'aux lectures arrivées dans les 2 secondes qui suivent l'envoi de son `fetch`, car une \
          invalidation peut se perdre.";
     CONFIRM = "confirm":
-        "The store confirms a write only when every lease on an older value has ended: after 2 seconds, or by the \
-         reply to an `invalidate` that was sent during that lease.",
+        "The store confirms a write only when every lease on an older value has ended. A lease ends after 2 seconds, \
+         or when the cache answers an `invalidate` that was sent during that lease.",
         "La base ne confirme une écriture que lorsque tout bail sur une valeur antérieure a pris fin : au bout de 2 \
          secondes, ou par la réponse à un `invalidate` envoyé pendant ce bail.";
     SERVE = "serve":

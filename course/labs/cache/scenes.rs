@@ -145,7 +145,7 @@ fn lost_fetch(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         return Err(fail!(
             cluster.stage,
             RETRY,
-            "You had still not repeated your `fetch`.",
+            "You had still not retried your `fetch`.",
             "Vous n'aviez toujours pas renvoyé votre `fetch`."
         ));
     }

@@ -139,11 +139,11 @@ impl Store {
             overlapping.max_by_key(|invalidation| (invalidation.acknowledged, invalidation.sent));
         let reason = at.language.choose(match last.map(|invalidation| invalidation.acknowledged) {
             None => [
-                "You have sent it no `invalidate` for this key since.",
+                "You have not sent that cache an `invalidate` for this key since then.",
                 "Vous ne lui avez envoyé aucun `invalidate` pour cette clé depuis.",
             ],
             Some(None) => [
-                "You have sent it an `invalidate`, but no reply has arrived.",
+                "You have sent that cache an `invalidate`, but no reply has arrived.",
                 "Vous lui avez envoyé un `invalidate`, mais aucune réponse n'est arrivée.",
             ],
             Some(Some(_)) => [

@@ -67,7 +67,8 @@ impl Reads {
                     violation!(
                         at,
                         CAUSAL,
-                        "A client read, and you showed `{id}` without `{question}`. No sorting helps: it must wait.",
+                        "A client read, and you showed `{id}` without `{question}`. Sorting cannot fix this: the \
+                         answer must wait for its question.",
                         "Un client a lu, et vous avez affiché `{id}` sans `{question}`. Aucun tri n'y changera rien : \
                          la réponse doit attendre."
                     )

@@ -14,7 +14,8 @@ rules! {
     CAUSAL = "answer-before-question":
         "A node shows an answer only after its question.", "Un nœud n'affiche une réponse qu'après sa question.";
     MISSING = "missing-post":
-        "Every post reaches every node, which shows it as soon as it shows all that the author had seen.",
+        "Every post reaches every node. A node shows a post as soon as it shows everything that the post's author \
+         had seen.",
         "Chaque message atteint chaque nœud, qui l'affiche dès qu'il affiche tout ce que son auteur avait vu.";
     REPEATED = "repeated-post":
         "A node shows each post once, however often it arrives.",

@@ -8,7 +8,7 @@ scenes! {
     "answer-first", 3, answer_first:
         "An answer arrives before its question.", "Une réponse arrive avant sa question.";
     "thread-backwards", 4, thread_backwards:
-        "A thread with two branches arrives backwards, and then again.",
+        "A thread with two branches arrives in reverse order, and then a second time.",
         "Un fil à deux branches arrive à l'envers, puis une seconde fois.";
     "unrelated-post", 4, unrelated_post:
         "A new question arrives while an answer waits.", "Une nouvelle question arrive pendant qu'une réponse attend.";

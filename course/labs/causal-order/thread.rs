@@ -200,9 +200,9 @@ impl Thread {
         Err(fail!(
             stage,
             MISSING,
-            "A client read, and got {shown}. You did not show `{id}`, although it had nothing left to wait for.",
-            "Un client a lu, et a reçu {shown}. Vous n'avez pas affiché `{id}`, qui n'avait pourtant plus rien à \
-             attendre."
+            "A client read, and got {shown}. You did not show `{id}`, although you had every post that it depends on.",
+            "Un client a lu, et a reçu {shown}. Vous n'avez pas affiché `{id}`, alors que vous aviez tous les \
+             messages dont il dépend."
         ))
     }
 }

@@ -161,7 +161,7 @@ impl Ring {
         if let Some(Message { src, .. }) = &self.grant {
             tell!(
                 stage,
-                "{src} had given up your arc, so only its reply to a `handover` had your keys.",
+                "{src} had given up your arc, so your keys existed only in its reply to your `handover`.",
                 "{src} avait cédé votre arc : seule sa réponse à un `handover` contenait vos clés."
             );
         }

@@ -58,8 +58,8 @@ impl Handover {
         Err(violation!(
             at,
             HANDOVER,
-            "But you had already handed {keys} over to {name}, with a different reply. If that one is lost, {name} \
-             never gets what it contained.",
+            "But you had already handed {keys} over to {name}, with a different reply. If the first reply is lost, \
+             {name} never gets what it contained.",
             "Or vous aviez déjà transféré {keys} à {name}, par une réponse différente. Si elle se perd, {name} n'en \
              recevra jamais le contenu."
         )
@@ -74,7 +74,7 @@ impl Handover {
             return Err(violation!(
                 at,
                 FEW_MOVES,
-                "That moves the key {key}, but {name} takes over {keys}.",
+                "Your reply hands over the key {key}, but {name} takes over {keys}.",
                 "Cela déplace la clé {key}, alors que {name} reprend {keys}."
             ));
         }
@@ -85,7 +85,7 @@ impl Handover {
                 if found.is_none() {
                     violation.sentence += &translate!(
                         at.language,
-                        " It is not in `items`, and {name} now owns {keys}, so the value is lost.",
+                        " The key is missing from `items`, and {name} now owns {keys}, so the value is lost.",
                         " Elle manque dans `items`, et {name} possède désormais {keys} : la valeur est perdue."
                     );
                 }

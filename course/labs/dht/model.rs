@@ -105,7 +105,7 @@ impl RingNode {
             return Err(violation!(
                 at,
                 STRANGER,
-                "But no message had told you that {dest} was on the ring, and where.",
+                "But no message had told you that {dest} was on the ring, or at which position.",
                 "Or aucun message ne vous avait appris que {dest} était sur l'anneau, ni à quel endroit."
             ));
         };
@@ -252,7 +252,7 @@ impl RingNode {
                 Err(violation!(
                     at,
                     OWNER,
-                    "But the owner was you, {own}.",
+                    "But you were the owner yourself: {own}.",
                     "Or le propriétaire, c'était vous : {own}."
                 ))
             }

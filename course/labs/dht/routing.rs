@@ -85,7 +85,8 @@ impl Calls {
             return Err(violation!(
                 at,
                 FORWARD,
-                "But you had already forwarded it. The owner may carry out both, and so undo a write in between.",
+                "But you had already forwarded this write. The owner may carry out both copies, and so undo another \
+                 write that came between them.",
                 "Or vous l'aviez déjà transmis. Le propriétaire peut exécuter les deux, et annuler ainsi une écriture \
                  faite entre-temps."
             )

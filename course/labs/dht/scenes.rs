@@ -13,9 +13,9 @@ use super::{
 
 scenes! {
     "around-zero", 3, around_zero:
-        "The node's arc passes from 1023 to 0.", "L'arc du nœud passe de 1023 à 0.";
+        "The node's arc wraps around from 1023 to 0.", "L'arc du nœud passe de 1023 à 0.";
     "newcomers", 4, newcomers:
-        "The node begins a ring, and newcomers ask for their keys.",
+        "The node creates a ring, and newcomers ask for their keys.",
         "Le nœud crée un anneau, et de nouveaux venus demandent leurs clés.";
     "asked-again", 3, asked_again:
         "The reply with a newcomer's keys is lost.", "La réponse qui porte les clés d'un nouveau venu se perd.";
@@ -135,7 +135,11 @@ fn asked_again(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.ask_for_keys("n1", 100)?;
     tell!(cluster.stage, "The network lost that reply.", "Le réseau a perdu cette réponse.");
     cluster.ask_for_keys("n1", 100)?;
-    tell!(cluster.stage, "The network lost that one too.", "Le réseau a aussi perdu celle-ci.");
+    tell!(
+        cluster.stage,
+        "The network lost the second reply too.",
+        "Le réseau a aussi perdu celle-ci."
+    );
     cluster.ask_for_keys("n2", 300)?;
     cluster.ask_for_keys("n1", 100)?;
     cluster.read(&[200, 80])

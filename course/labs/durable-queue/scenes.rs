@@ -7,7 +7,7 @@ use crate::registry::work_queue::workers::Workers;
 scenes! {
     on Stage;
     "crash-after-put", 1, crash_after_put:
-        "The power fails when you have confirmed a task.",
+        "The power fails right after you confirm a task.",
         "Le courant est coupé juste après la confirmation d'une tâche.";
     "crash-after-copy", 1, crash_after_copy:
         "A task arrives twice, and the power fails after your first reply.",
@@ -18,7 +18,7 @@ scenes! {
         "A worker from before the power cut reports too late.",
         "Un worker d'avant la coupure se manifeste trop tard.";
     "crash-after-complete", 1, crash_after_complete:
-        "The power fails when you have accepted a worker's report.",
+        "The power fails right after you accept a worker's report.",
         "Le courant est coupé juste après la fin d'une tâche.";
     "crash-at-every-attempt", 1, crash_at_every_attempt:
         "The power fails during each attempt at a task.", "Le courant est coupé à chaque tentative d'une tâche.";

@@ -31,8 +31,8 @@ fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViol
         return Err(violation!(
             at,
             WRONG_ECHO,
-            "That is {returned} instead of {sent}.",
-            "C'est {returned} au lieu de {sent}."
+            "You returned {returned} instead of {sent}.",
+            "Vous avez renvoyé {returned} au lieu de {sent}."
         ));
     }
     let mut names = reply.body.as_object().into_iter().flat_map(|fields| fields.keys());
@@ -54,8 +54,8 @@ fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViol
     Err(violation!(
         at,
         REPLY,
-        "Its `src` was {src}, but your name was {name}.",
-        "Son `src` était {src}, alors que vous vous appeliez {name}."
+        "The `src` of your reply was {src}, but your name was {name}.",
+        "Le `src` de votre réponse était {src}, alors que vous vous appeliez {name}."
     ))
 }
 

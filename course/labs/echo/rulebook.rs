@@ -18,6 +18,6 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     WRONG_ECHO = "wrong-echo":
-        "The field `echo` of the reply equals that of the request.",
+        "The reply returns the request's `echo` field unchanged.",
         "Le champ `echo` de la réponse est égal à celui de la requête.";
 }

@@ -178,8 +178,8 @@ impl Replica {
             return Err(violation!(
                 at,
                 HEARTBEAT,
-                "But the `leader` of this state is not you.",
-                "Or le `leader` de cet état, ce n'est pas vous."
+                "But this state does not name you as its `leader`.",
+                "Or cet état ne vous désigne pas comme `leader`."
             ));
         }
         let is_continued = |base: &State| base.leader == at.name && base.epoch == state.epoch;
@@ -239,8 +239,9 @@ impl Replica {
             violation!(
                 at,
                 KEEP,
-                "But you had to keep the `number` {number} and the `values` {values} through the power cut, and no \
-                 write explains the difference. Do you save and load them correctly, and keep them as a leader?",
+                "But you should have kept the `number` {number} and the `values` {values} through the power cut, and \
+                 no write explains the difference. Do you save and load them correctly, and keep them when you \
+                 become the leader?",
                 "Or vous deviez garder le `number` {number} et les `values` {values} malgré la coupure, et aucune \
                  écriture n'explique l'écart. Sont-ils bien enregistrés, rechargés, puis gardés en tant que leader ?"
             )
@@ -248,8 +249,8 @@ impl Replica {
             violation!(
                 at,
                 if was_leader { WRITE } else { NEXT_EPOCH },
-                "Before that, `number` had to be {number} and `values` {values}. Only a write changes them: it sets \
-                 its key, and adds 1 to `number`.",
+                "Your previous state should have had `number` {number} and `values` {values}. Only a write changes \
+                 them: it sets its key, and adds 1 to `number`.",
                 "Juste avant, `number` devait valoir {number} et `values` {values}. Seule une écriture les change : \
                  elle modifie sa clé, et ajoute 1 à `number`."
             )
@@ -333,8 +334,8 @@ impl Replica {
     fn judge_forward(&self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         if let Some(earlier) = self.forwards_in_effect(&message.body) {
             return Err(violation!(at, WRITE,
-                "But you had already forwarded it, and it had not been refused. A leader may apply both, and so undo a \
-                 write in between.",
+                "But you had already forwarded this write, and it had not been refused. A leader may apply both \
+                 copies, and so undo another write that came between them.",
                 "Or vous l'aviez déjà transmise, et elle n'avait pas été refusée. Un leader peut appliquer les deux, \
                  et annuler ainsi une écriture faite entre-temps.").citing(earlier));
         }
@@ -368,8 +369,8 @@ impl Replica {
             causes.iter().map(|write| self.forwards_in_effect(&write.body)).collect();
         if let Some(forwards) = forwards {
             return Err(violation!(at, WRITE,
-                "That applies a write which you had forwarded, and which had not been refused. So it may take effect \
-                 twice.",
+                "This state includes a write which you had forwarded, and which had not been refused. So the write \
+                 may take effect twice.",
                 "Cela applique une écriture que vous aviez transmise, et qui n'avait pas été refusée. Elle peut donc \
                  prendre effet deux fois.").citing(forwards.concat()));
         }

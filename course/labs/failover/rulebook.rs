@@ -24,7 +24,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     HEARTBEAT = "heartbeat":
-        "Only a leader sends heartbeats. Each peer gets one after each change, and at least twice a second.",
+        "Only a leader sends heartbeats. Each peer gets a heartbeat after each change, and at least twice a second.",
         "Seul un leader envoie des battements de cœur. Chaque pair en reçoit un à chaque changement, et au moins deux \
          par seconde.";
     TIMEOUT = "election-timeout":
@@ -35,7 +35,7 @@ rules! {
         "A follower that takes over adds 1 to the epoch, and keeps its data. A leader stays in its epoch.",
         "Un suiveur qui prend le relais ajoute 1 à l'époque, et garde ses données. Un leader reste dans son époque.";
     FOLLOW = "follow":
-        "A node ignores a heartbeat whose state is behind its own, and takes the state of any other.",
+        "A node ignores a heartbeat whose state is behind its own, and adopts the state of every other heartbeat.",
         "Un nœud ignore un battement de cœur dont l'état est en retard sur le sien, et adopte l'état de tout autre.";
     WRITE = "write":
         "A leader applies a write and adds 1 to `number`. A follower forwards it, and passes on the reply.",

@@ -125,8 +125,8 @@ impl Timers {
         Err(violation!(
             at,
             TIMEOUT,
-            "For more than 3 seconds, no heartbeat came that you could accept. You should have taken over, but you \
-             sent no heartbeat of your own.",
+            "For more than 3 seconds, you received no acceptable heartbeat. You should have taken over, but you sent \
+             no heartbeat of your own.",
             "Pendant plus de 3 secondes, aucun battement de cœur acceptable n'est arrivé. Vous auriez dû prendre le \
              relais, mais vous n'en avez envoyé aucun vous-même."
         )

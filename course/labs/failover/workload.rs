@@ -79,7 +79,7 @@ impl Failover {
             let other = other.node;
             let summary = translate!(
                 self.options.language,
-                "After ten quiet seconds, n{one} and n{other} give different answers to {request}.",
+                "After ten seconds without faults, n{one} and n{other} give different answers to {request}.",
                 "Après dix secondes de calme, n{one} et n{other} répondent différemment à {request}."
             );
             Some(broken(&self.options, DISAGREE, summary, [index, other_index]))
@@ -99,11 +99,11 @@ impl Failover {
                 return None;
             }
             Some(_) => [
-                "After ten quiet seconds, the leader does not return the value that it has just confirmed.",
+                "After ten seconds without faults, the leader does not return the value that it has just confirmed.",
                 "Après dix secondes de calme, le leader ne renvoie pas la valeur qu'il vient de confirmer.",
             ],
             None => [
-                "After ten quiet seconds, the nodes name no leader that is running.",
+                "After ten seconds without faults, the nodes do not name a running node as their leader.",
                 "Après dix secondes de calme, les nœuds ne désignent aucun leader en marche.",
             ],
         };

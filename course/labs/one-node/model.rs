@@ -138,7 +138,7 @@ impl Key {
             return violation!(
                 at,
                 rule,
-                "The reply had to be {right}.",
+                "The reply should have been {right}.",
                 "Il fallait répondre {right}."
             );
         };
@@ -152,8 +152,8 @@ impl Key {
             let violation = violation!(
                 at,
                 ATOMIC,
-                "So both found the value {from}, like a last ticket that is sold twice. Did you compare for the \
-                 second before you had set the value for the first?",
+                "So both requests found the value {from}, like a last ticket that is sold twice. Did you do the \
+                 second request's comparison before you stored the first request's value?",
                 "Les deux ont donc trouvé la valeur {from}, comme un dernier billet vendu deux fois. Avez-vous \
                  comparé pour le second avant d'avoir modifié la valeur pour le premier ?"
             );
@@ -171,7 +171,8 @@ impl Key {
             let violation = violation!(
                 at,
                 rule,
-                "After that, the key had the value {value}, which is not equal to {from}. So this `cas` had to fail.",
+                "After that, the key had the value {value}, which is not equal to {from}. So this `cas` should have \
+                 failed.",
                 "Après cela, la clé valait {value}, ce qui n'est pas égal à {from}. Ce `cas` devait donc échouer."
             );
             return promise.explain(at, violation);
@@ -179,7 +180,7 @@ impl Key {
         let violation = violation!(
             at,
             rule,
-            "After that, the reply had to be {right}.",
+            "After that, the reply should have been {right}.",
             "Après cela, il fallait répondre {right}."
         );
         promise.explain(at, violation)

@@ -21,7 +21,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     LATEST = "latest-value":
-        "A read returns the value that was written last, or error 20 if there is none.",
+        "A read returns the value that was written last, or error 20 if the key was never written.",
         "Une lecture renvoie la dernière valeur écrite, ou l'erreur 20 s'il n'y en a pas.";
     CAS = "compare-and-set":
         "`cas` sets the key to `to` if its value is `from`. Otherwise it changes nothing, and gets error 20 or 22.",

@@ -11,7 +11,7 @@ scenes! {
     "read-and-write", 1, read_and_write:
         "Clients write two keys and read them.", "Des clients écrivent deux clés et les lisent.";
     "compare-and-set", 1, compare_and_set:
-        "A `cas` finds no key, another value, and the expected one.",
+        "`cas` meets a missing key, a different value, and the expected value.",
         "Un `cas` trouve une clé absente, une autre valeur, puis la valeur attendue.";
     "last-ticket", 1, last_ticket:
         "Two buyers ask for the last ticket at once.",

@@ -79,10 +79,10 @@ impl Account {
             None => violation!(
                 at,
                 CHARGE,
-                "You answered with the balance {answer}. But {name} is no copy, so it is {before} - {amount} = \
-                 {expected}.",
-                "Vous avez répondu avec le solde {answer}. Or {name} n'est pas une copie : il vaut donc {before} - \
-                 {amount} = {expected}."
+                "You answered with the balance {answer}. But {name} is a new payment, so the balance should be \
+                 {before} - {amount} = {expected}.",
+                "Vous avez répondu avec le solde {answer}. Or {name} est un nouveau paiement : le solde devrait donc \
+                 valoir {before} - {amount} = {expected}."
             ),
         };
         Err(violation.citing(self.last_answer))
@@ -119,7 +119,7 @@ impl Account {
                 at,
                 SAME_ANSWER,
                 "You answered {answer}, which was your answer to the payment {other}. The first answer to {name} was \
-                 {first}. By what do you recognise a copy?",
+                 {first}. Which field do you use to recognise a duplicate?",
                 "Vous avez répondu {answer}, comme au paiement {other}. La première réponse à {name} était {first}. \
                  À quoi reconnaissez-vous une copie ?"
             )
@@ -182,8 +182,8 @@ impl Model for Account {
             blame(violation!(
                 at,
                 REPLY,
-                "The reply needs the field `balance`, with an integer.",
-                "La réponse doit avoir le champ `balance`, avec un entier."
+                "The field `balance` of the reply is missing, or is not an integer.",
+                "Le champ `balance` de la réponse manque, ou n'est pas un entier."
             ))
         })?;
         self.judge(at, &request, answer.into()).map_err(|violation| violation.citing([request.id]))

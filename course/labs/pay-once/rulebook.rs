@@ -31,7 +31,8 @@ rules! {
         "Un paiement n'est débité qu'une fois, même s'il arrive plusieurs fois. Un client sans réponse ne peut que \
          redemander.";
     SAME_ANSWER = "same-answer":
-        "Every copy of a payment gets the answer of the first one, because the client may see any of them.",
+        "Every copy of a payment gets the same answer as the original, because the client may see any of these \
+         answers.",
         "Chaque copie d'un paiement reçoit la même réponse que la première, car le client peut voir \
          n'importe laquelle.";
 }

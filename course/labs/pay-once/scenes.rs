@@ -85,7 +85,7 @@ fn much_later(stage: &mut Stage<'_>) -> Result<(), Stop> {
     wait_until(payers.stage, deadline_ns)?;
     tell!(
         payers.stage,
-        "Ten seconds passed after the last one.",
+        "Ten seconds passed after the last payment.",
         "Dix secondes ont passé après le dernier."
     );
     payers.repeat("c1", "p1", 30)

@@ -145,8 +145,8 @@ impl Replica {
                 violation!(
                     at,
                     FORMAT,
-                    "You sent {sent} to {dest}. `copy` needs `number`, `key` and `value`.",
-                    "Vous avez envoyé {sent} à {dest}. `copy` demande `number`, `key` et `value`."
+                    "You sent {sent} to {dest}, but a `copy` must contain `number`, `key` and `value`.",
+                    "Vous avez envoyé {sent} à {dest}, mais une `copy` doit contenir `number`, `key` et `value`."
                 )
             }
             Some((key, value)) => violation!(
@@ -158,10 +158,10 @@ impl Replica {
             None => violation!(
                 at,
                 COPY,
-                "You sent {sent} to {dest}. Each write that you had received has one number of its own, from 1 to \
-                 {count}, and this does not fit them.",
-                "Vous avez envoyé {sent} à {dest}. Chaque écriture reçue a son propre numéro, de 1 à {count}, et cela \
-                 ne leur correspond pas."
+                "You sent {sent} to {dest}, but this copy does not match the writes that you had received. Each \
+                 write must get exactly one number, from 1 to {count}.",
+                "Vous avez envoyé {sent} à {dest}, mais cette copie ne correspond pas aux écritures reçues. Chaque \
+                 écriture doit recevoir un seul numéro, de 1 à {count}."
             ),
         };
         let unnumbered = self.unnumbered.iter().map(|(_, event)| *event);
@@ -196,8 +196,8 @@ impl Replica {
             return Err(violation!(
                 at,
                 FORMAT,
-                "You sent {sent}. `copy_ok` needs the `number` of the copy.",
-                "Vous avez envoyé {sent}. `copy_ok` demande le `number` de la copie."
+                "You sent {sent}, but a `copy_ok` must contain the `number` of the copy.",
+                "Vous avez envoyé {sent}, mais un `copy_ok` doit contenir le `number` de la copie."
             ));
         };
         if number > 0 && !self.copies.contains_key(&number) {
@@ -309,22 +309,22 @@ impl Replica {
             _ if self.role == Role::Primary || newer >= PROMOTED_FIRST => violation!(
                 at,
                 LOST_WRITE,
-                "But you had confirmed the write of {value}, and this result comes from no later write.",
+                "But you had confirmed the write of {value}, and this result does not come from a later write.",
                 "Or vous aviez confirmé l'écriture de {value}, et ce résultat ne vient d'aucune écriture plus récente."
             ),
             Some(older) if is_late(older) => violation!(
                 at,
                 ORDER,
-                "That is the value of copy {older}, the copy that arrived late. But you had acknowledged or shown copy \
-                 {newer}, which sets this key to {value} and has a higher number.",
+                "That is the value of copy {older}, the copy that arrived late. But you had acknowledged, or served \
+                 a read from, copy {newer}, which sets this key to {value} and has a higher number.",
                 "C'est la valeur de la copie {older}, arrivée en retard. Or vous aviez acquitté ou montré la copie \
                  {newer}, qui donne à cette clé la valeur {value} et porte un plus grand numéro."
             ),
             _ => violation!(
                 at,
                 APPLIED,
-                "But you had acknowledged or shown copy {newer}, which sets this key to {value}, and this result \
-                 comes from no later write. Did you apply that copy?",
+                "But you had acknowledged, or served a read from, copy {newer}, which sets this key to {value}, and \
+                 this result does not come from a later write. Did you apply that copy?",
                 "Or vous aviez acquitté ou montré la copie {newer}, qui donne à cette clé la valeur {value}, et ce \
                  résultat ne vient d'aucune écriture plus récente. Avez-vous appliqué cette copie ?"
             ),

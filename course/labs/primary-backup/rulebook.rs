@@ -29,10 +29,10 @@ rules! {
         "The numbers decide which write of a key is the last, whatever the order in which the copies arrive.",
         "Les numéros décident quelle écriture d'une clé est la dernière, quel que soit l'ordre d'arrivée des copies.";
     ACKNOWLEDGE = "acknowledge-copy":
-        "A backup that has all earlier copies answers `copy` with `copy_ok`, also if it has seen that copy before.",
+        "A backup that has all earlier copies answers `copy` with `copy_ok`, even if it has seen that copy before.",
         "Un secondaire qui a toutes les copies précédentes répond à `copy` par `copy_ok`, même s'il l'a déjà reçue.";
     RESEND = "resend-copy":
-        "The primary repeats a copy at least once a second, until the backup has acknowledged it.",
+        "The primary resends a copy at least once a second, until the backup has acknowledged it.",
         "Le primaire renvoie une copie au moins une fois par seconde, jusqu'à ce que le secondaire l'acquitte.";
     CONFIRM = "confirm-after-copies":
         "A write is confirmed only when every backup has acknowledged it, because any of them may be promoted.",

@@ -118,7 +118,7 @@ impl PrimaryBackup {
             let cited = writes.map(|(index, _)| index).chain([first, *index]);
             let summary = translate!(
                 language,
-                "After ten quiet seconds, a read of {key} finds {other} at n{one}, and {found} at n{two}.",
+                "After ten seconds without faults, a read of {key} finds {other} at n{one}, and {found} at n{two}.",
                 "Après dix secondes de calme, une lecture de {key} trouve {other} sur n{one}, et {found} sur n{two}."
             );
             Some(broken(&self.options, DISAGREE, summary, cited))
@@ -199,7 +199,7 @@ impl PrimaryBackup {
         let names = Some(names.join(", ")).filter(|names| !names.is_empty())?;
         Some(translate!(
             language,
-            "The strongest consistency that this run is shown to have: {names}.",
+            "The strongest consistency verified for this run: {names}.",
             "La cohérence la plus forte établie pour cette exécution : {names}."
         ))
     }

@@ -151,8 +151,8 @@ impl Key {
             return Err(violation!(
                 at,
                 FORMAT,
-                "Its `version` must be a list of a number and a text, such as [3, \"a\"].",
-                "Sa `version` doit être une liste d'un nombre et d'un texte, comme [3, \"a\"]."
+                "The `version` is not a list of a number and a string, such as [3, \"a\"].",
+                "La `version` n'est pas une liste formée d'un nombre et d'une chaîne, comme [3, \"a\"]."
             ));
         };
         let item = Item::of(body);
@@ -243,7 +243,7 @@ impl Key {
             let violation = violation!(
                 at,
                 rule_of_replica,
-                "After that, your replica had to keep {newer}, which is newer.",
+                "After that, your replica should have kept {newer}, which is newer.",
                 "Après cela, votre réplique devait garder {newer}, qui est plus récente."
             );
             return promise.explain(at, violation).citing(late_set);
@@ -254,15 +254,16 @@ impl Key {
         let mut violation = violation!(
             at,
             rule_of_replica,
-            "A majority of {total} is {majority}, and of the other nodes only {names} had reported or acknowledged \
-             {newer} by then. So that `{kind}` had to store it on one more node, and wait for that.",
+            "A majority of {total} nodes is {majority}, and of the other nodes only {names} had reported or \
+             acknowledged {newer} by then. So that `{kind}` should have stored the value on one more node before you \
+             replied.",
             "La majorité de {total} est de {majority}, et les seuls autres nœuds à avoir alors annoncé ou acquitté \
              {newer} étaient : {names}. Ce `{kind}` devait donc la stocker sur un nœud de plus, et l'attendre."
         );
         violation = violation.citing(own.holders.iter().map(|(_, event)| *event));
         if own.has_had_promised || promise.may_be_on_disk() {
             violation.sentence += at.language.choose([
-                " If that node was your own, its replica had to keep the value.",
+                " If that node was your own, its replica should have kept the value.",
                 " Si ce nœud était le vôtre, sa réplique devait garder la valeur.",
             ]);
             return promise.explain(at, violation).citing(late_set);
@@ -328,7 +329,7 @@ impl Key {
         Err(violation!(
             at,
             FORMAT,
-            "A request that fails gets error 0 or 11, or no reply.",
+            "A request that fails must get error 0 or 11, or no reply.",
             "Une requête qui échoue reçoit l'erreur 0 ou 11, ou aucune réponse."
         ))
     }
@@ -434,32 +435,32 @@ impl Key {
             Some(item) if count < majority => violation!(
                 at,
                 HIGHER_VERSION,
-                "But when you sent {item}, you had the versions of only {count} of the {total} nodes for this write: \
-                 {heard}. A majority is {majority}, and the others may have confirmed a higher version.",
+                "But when you sent {item}, only {count} of the {total} nodes had reported their versions for this \
+                 write: {heard}. A majority is {majority}, and the others may have confirmed a higher version.",
                 "Or, en envoyant {item}, vous n'aviez pour cette écriture que les versions de {count} nœuds sur \
                  {total} : {heard}. La majorité est de {majority}, et les autres ont pu en confirmer une plus haute."
             ),
             Some(item) => violation!(
                 at,
                 HIGHER_VERSION,
-                "But you sent {item}, which is not above all that the nodes had: {heard}. A replica keeps the higher \
-                 version, so the confirmed write is lost there.",
+                "But you sent {item}, whose version is not higher than every version that the nodes reported: \
+                 {heard}. A replica keeps the higher version, so the confirmed write is lost there.",
                 "Or vous avez envoyé {item}, qui ne dépasse pas tout ce qu'avaient les nœuds : {heard}. Une réplique \
                  garde la plus haute version, et l'écriture confirmée y est donc perdue."
             ),
             None if count < majority => violation!(
                 at,
                 READ_QUORUM,
-                "But you had the values of only {count} of the {total} nodes for this read: {heard}. A majority is \
-                 {majority}, and the others may have confirmed a newer value.",
+                "But only {count} of the {total} nodes had reported their values for this read: {heard}. A majority \
+                 is {majority}, and the others may have confirmed a newer value.",
                 "Or vous n'aviez pour cette lecture que les valeurs de {count} nœuds sur {total} : {heard}. La \
                  majorité est de {majority}, et les autres ont pu en confirmer une plus récente."
             ),
             None => violation!(
                 at,
                 READ_QUORUM,
-                "But that is not the newest value of any {majority} of the nodes that had answered for this read: \
-                 {heard}.",
+                "But your reply is not the newest value in any group of {majority} nodes that had answered for this \
+                 read: {heard}.",
                 "Or ce n'est la valeur la plus récente d'aucun groupe de {majority} nœuds, parmi ceux qui avaient \
                  répondu pour cette lecture : {heard}."
             ),
@@ -481,7 +482,7 @@ fn describe_collision(
         at,
         UNIQUE_VERSION,
         "The two writes {item} and {other} have the same version, and each replica keeps whichever arrives first. \
-         The text of a version must tell these writes apart.",
+         The string in a version must tell these writes apart.",
         "Les deux écritures {item} et {other} ont la même version, et chaque réplique garde la première arrivée. \
          Le texte de la version doit distinguer ces écritures."
     );
@@ -501,8 +502,8 @@ fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]
         violation!(
             at,
             WRITE_QUORUM,
-            "But of the other nodes, {names} had acknowledged this value, and a majority of {total} is {majority}. A \
-             read that asks the rest can miss it.",
+            "But of the other nodes, {names} had acknowledged this value, and a majority of {total} nodes is \
+             {majority}. A read that asks the remaining nodes can miss the value.",
             "Or, parmi les autres nœuds, ceux qui avaient acquitté cette valeur étaient : {names}. La majorité de \
              {total} est de {majority}, et une lecture qui interroge le reste peut la manquer."
         )
@@ -511,11 +512,11 @@ fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]
             at,
             WRITE_BACK,
             "But of the other nodes, {names} had reported or acknowledged this value with its newest version. You \
-             answered before you had written the value back to {majority} of the {total} nodes, so a read that asks \
-             the rest goes back in time.",
+             answered before you had written the value back to {majority} of the {total} nodes, so a later read from \
+             the remaining nodes can return an older value.",
             "Or, parmi les autres nœuds, ceux qui avaient annoncé ou acquitté cette valeur avec sa dernière version \
              étaient : {names}. Vous avez répondu avant de l'avoir réécrite sur {majority} nœuds sur {total} : une \
-             lecture qui interroge le reste revient en arrière."
+             lecture qui interroge les nœuds restants peut renvoyer une valeur plus ancienne."
         )
     };
     violation.citing(holders.iter().map(|(_, event)| *event))

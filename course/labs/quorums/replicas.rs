@@ -164,7 +164,7 @@ pub(crate) fn require_result(
     Err(fail!(
         stage,
         SERVE,
-        "You reached a majority, but the request {request} did not succeed within a second.",
+        "You could reach a majority, but the request {request} did not succeed within a second.",
         "Vous pouviez joindre une majorité, mais la requête {request} n'a pas réussi en une seconde."
     ))
 }

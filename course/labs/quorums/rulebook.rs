@@ -24,7 +24,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     KEEP_NEWEST = "keep-newest":
-        "A replica keeps the highest version that it was sent. Versions are compared by number, then by text.",
+        "A replica keeps the highest version that it was sent. Versions are compared by number, then by string.",
         "Une réplique garde la plus haute version reçue. Les versions se comparent par le nombre, puis par le texte.";
     REPLICA_ANSWERS = "replica-answers":
         "A replica answers every `get` with `get_ok`, and every `set` with `set_ok`, even if it has a newer version.",
@@ -41,8 +41,8 @@ rules! {
         "Une lecture interroge une majorité des nœuds, et renvoie la valeur qui a la plus haute version.";
     HIGHER_VERSION = "higher-version":
         "A write asks a majority for their versions, and chooses a higher one. Clocks and local counters can lag.",
-        "Une écriture demande sa version à une majorité, et en choisit une plus haute. Une horloge ou un compteur \
-         local peut retarder.";
+        "Une écriture demande leur version à une majorité de nœuds, et en choisit une plus haute. Une horloge ou un \
+         compteur local peut retarder.";
     UNIQUE_VERSION = "unique-version":
         "No two writes have the same version. Otherwise replicas keep different values, and cannot tell which wins.",
         "Deux écritures n'ont jamais la même version. Sinon, les répliques gardent des valeurs différentes sans \
@@ -52,9 +52,10 @@ rules! {
         "Une lecture ne renvoie une valeur que si une majorité la possède. Sinon, une lecture ultérieure peut en \
          renvoyer une plus ancienne.";
     SAME_VERSION = "same-version":
-        "Only a write chooses a version. With a new one, the value that a read stores could replace a later write.",
-        "Seule une écriture choisit une version. Avec une nouvelle, la valeur que stocke une lecture pourrait \
-         remplacer une écriture plus récente.";
+        "Only a write chooses a version. If a read wrote its value back with a new version, that value could replace \
+         a later write.",
+        "Seule une écriture choisit une version. Si une lecture réécrivait sa valeur avec une nouvelle version, elle \
+         pourrait remplacer une écriture plus récente.";
     UNKNOWN_OUTCOME = "unknown-outcome":
         "Once a `set` has been sent, a write may take effect. If it fails then, it gets error 0, or no reply.",
         "Dès qu'un `set` est parti, l'écriture peut prendre effet. Si elle échoue ensuite, elle reçoit l'erreur 0, \

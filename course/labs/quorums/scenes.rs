@@ -32,7 +32,7 @@ scenes! {
         "A read finds a value that only one node has.",
         "Une lecture trouve une valeur qu'un seul nœud possède.";
     "minority", 3, minority:
-        "The node is cut off from both others.", "Le nœud est coupé des deux autres.";
+        "The node is cut off from both peers.", "Le nœud est coupé des deux autres.";
     "lost-acknowledgements", 3, lost_acknowledgements:
         "The replicas store a write, but their replies are lost.",
         "Les répliques stockent une écriture, mais leurs réponses se perdent.";

@@ -16,8 +16,8 @@ scenes! {
         "You follow, and a client asks you for a value that has just changed.",
         "Vous êtes suiveur, et un client vous demande une valeur qui vient de changer.";
     "replaced-leader", 3, replaced_leader:
-        "A client reads from you when another leader has been elected.",
-        "Un client lit chez vous alors qu'un autre leader a été élu.";
+        "A client reads from you after another leader has been elected.",
+        "Un client vous envoie une lecture alors qu'un autre leader a été élu.";
     "copied-request", 3, copied_request:
         "You lead, and a `forward` arrives twice.",
         "Vous êtes leader, et un `forward` arrive deux fois.";

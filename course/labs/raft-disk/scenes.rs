@@ -12,19 +12,19 @@ use crate::{
 
 scenes! {
     "crash-after-vote", 3, crash_after_vote:
-        "The power fails when you have voted.",
+        "The power fails right after you vote.",
         "Le courant est coupé quand vous venez de voter.";
     "crash-after-winning", 3, crash_after_winning:
-        "The power fails when you have won an election.",
+        "The power fails right after you win an election.",
         "Le courant est coupé quand vous venez de gagner une élection.";
     "crash-after-append", 3, crash_after_append:
-        "The power fails when you have acknowledged entries.",
+        "The power fails right after you acknowledge entries.",
         "Le courant est coupé quand vous venez d'acquitter des entrées.";
     "crash-after-conflict", 5, crash_after_conflict:
-        "The power fails when a new leader has replaced an entry.",
+        "The power fails right after a new leader replaces an entry.",
         "Le courant est coupé quand un nouveau leader vient de remplacer une entrée.";
     "crash-after-commit", 3, crash_after_commit:
-        "The power fails when you have confirmed a write.",
+        "The power fails right after you confirm a write.",
         "Le courant est coupé quand vous venez de confirmer une écriture.";
 }
 

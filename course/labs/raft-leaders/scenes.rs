@@ -12,16 +12,16 @@ scenes! {
         "A candidate lacks your last entry.",
         "Il manque à un candidat votre dernière entrée.";
     "longer-log", 3, longer_log:
-        "A candidate has a longer log than you, but an older one.",
+        "A candidate's log is longer than yours, but ends in an earlier term.",
         "Le journal d'un candidat est plus long que le vôtre, mais plus ancien.";
     "newer-log", 5, newer_log:
-        "A candidate has a shorter log than you, but a newer one.",
+        "A candidate's log is shorter than yours, but ends in a later term.",
         "Le journal d'un candidat est plus court que le vôtre, mais plus récent.";
     "figure-8", 3, figure_8:
         "You lead again, and an entry of your earlier term reaches a majority.",
         "Vous redevenez leader, et une entrée de votre ancien mandat atteint une majorité.";
     "late-acknowledgement", 5, late_acknowledgement:
-        "An `appended` of your earlier term arrives in your new one.",
+        "An `appended` from your earlier term arrives during your new term.",
         "Un `appended` de votre ancien mandat arrive pendant le nouveau.";
 }
 
@@ -160,7 +160,7 @@ fn late_acknowledgement(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     let sentence = translate!(
         cluster.language(),
-        "Then a late `appended` of n1 arrived, for index {index} in term {first}.",
+        "Then a late `appended` from n1 arrived, for index {index} in term {first}.",
         "Puis un `appended` tardif de n1 est arrivé, pour l'index {index} du mandat {first}."
     );
     cluster.stage.send_told("n1", appended(first, true, index), sentence);

@@ -10,7 +10,7 @@ use crate::shared::raft::{
 
 scenes! {
     "requests", 3, requests:
-        "You lead, and clients read, write and compare.",
+        "You lead, and clients send `read`, `write` and `cas`.",
         "Vous êtes leader, et des clients lisent, écrivent et comparent.";
     "lost-append", 3, lost_append:
         "You lead, and for a while no `append` arrives.",
@@ -22,13 +22,13 @@ scenes! {
         "A copy of an early `append` arrives after a later one.",
         "La copie d'un ancien `append` arrive après un plus récent.";
     "conflict", 5, conflict:
-        "A new leader has another entry than you at `prev_index`.",
+        "A new leader's entry at `prev_index` differs from yours.",
         "À `prev_index`, un nouveau leader a une autre entrée que vous.";
     "commit-limit", 5, commit_limit:
         "A new leader's `commit` covers an index where your entry is still wrong.",
         "Le `commit` d'un nouveau leader couvre un index où votre entrée est encore fausse.";
     "catch-up", 5, catch_up:
-        "You lead, and one follower has a wrong entry while another has none.",
+        "You lead, and one follower has a wrong entry while another has an empty log.",
         "Vous êtes leader ; un suiveur a une entrée fausse, un autre n'en a aucune.";
 }
 
@@ -126,7 +126,7 @@ pub(crate) fn diverge(cluster: &mut Cluster<'_, '_>) -> Result<Leader, Stop> {
     let new_term = new.term;
     tell!(
         cluster,
-        "n2 had only the first, won term {new_term}, and put a write of 3 at index 2.",
+        "n2 had only the first entry, won term {new_term}, and put a write of 3 at index 2.",
         "n2 n'avait que la première ; il a gagné le mandat {new_term}, et mis une écriture de 3 à l'index \
              2."
     );
@@ -141,7 +141,7 @@ fn conflict(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.replicate(&leader, 2)?;
     tell!(
         cluster,
-        "After your rejection it sent its entry 2 as well, and you acknowledged both.",
+        "After your rejection, n2 sent its entry 2 as well, and you acknowledged both entries.",
         "Après votre rejet, il a aussi envoyé son entrée 2, et vous avez acquitté les deux."
     );
     cluster.spread(&leader, &["n3", "n4"]);
@@ -155,11 +155,11 @@ fn commit_limit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     leader.commit = 2;
     let mut heartbeat = leader.append_after(1);
     heartbeat.entries.clear();
-    tell!(cluster, "It committed that with n3 and n4.", "Il l'a validée avec n3 et n4.");
+    tell!(cluster, "n2 committed that entry with n3 and n4.", "Il l'a validée avec n3 et n4.");
     cluster.offer("n2", &heartbeat)?;
     tell!(
         cluster,
-        "Only its next `append` replaced your entry 2.",
+        "Your entry 2 was not replaced until the next `append` from n2.",
         "Votre entrée 2 n'a été remplacée que par son `append` suivant."
     );
     cluster.replicate(&leader, 1)?;
@@ -177,7 +177,7 @@ fn catch_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.spread(&new, &["n3"]);
     tell!(
         cluster,
-        "You got four entries from the leader n2. n1 had only the first of them, and others behind it.",
+        "You got four entries from the leader n2. n1 had only the first of them, followed by different entries.",
         "Vous avez reçu quatre entrées du leader n2. n1 n'avait que la première, suivie d'entrées \
              différentes."
     );
@@ -203,7 +203,7 @@ fn catch_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn keep_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     tell!(
         cluster,
-        "Both caught up. Then clients wrote 10, 11, 12 and so on.",
+        "n1 and n4 caught up. Then clients wrote 10, 11, 12 and so on.",
         "Les deux ont rattrapé leur retard. Puis des clients ont écrit 10, 11, 12, et ainsi de suite."
     );
     for value in (10..).take(MANY_ENTRIES) {

@@ -48,8 +48,8 @@ impl SnapshotInvariants {
             let violation = violation!(
                 at,
                 rules::FORMAT,
-                "You sent {body} to {dest}. A `snapshot` needs the whole numbers `term`, `last_index` and `last_term`, \
-                 a list of pairs `[key, value]` as `values`, and an object as `sessions`.",
+                "You sent {body} to {dest}. A `snapshot` must contain the integers `term`, `last_index` and \
+                 `last_term`, a list of pairs `[key, value]` as `values`, and an object as `sessions`.",
                 "Vous avez envoyé {body} à {dest}. Un `snapshot` doit avoir les entiers `term`, `last_index` et \
                  `last_term`, une liste de paires `[key, value]` pour `values`, et un objet pour `sessions`."
             );

@@ -39,7 +39,7 @@ impl CompactingRaft {
 /// Adds to a sentence about an `append` that this may have been a snapshot.
 pub(super) fn with_note(mut violation: RuleViolation, at: &Moment) -> RuleViolation {
     violation.sentence += at.language.choose([
-        " (A `snapshot` counts as an `append` that brings and commits all entries up to its `last_index`.)",
+        " (A `snapshot` counts as an `append` that delivers and commits all entries up to its `last_index`.)",
         " (Un `snapshot` compte comme un `append` qui apporte et valide toutes les entrées jusqu'à son `last_index`.)",
     ]);
     violation
@@ -66,8 +66,8 @@ impl Model for CompactingRaft {
         let Err(mut violation) = self.raft.send(at, message) else { return Ok(()) };
         if violation.rule == rules::ACKNOWLEDGE && message.body["success"] == false {
             violation.sentence += at.language.choose([
-                " An entry that a snapshot has replaced still counts, and a late snapshot must not take any away. An \
-                 `append` that begins among replaced entries may also bring new ones.",
+                " An entry that a snapshot has replaced still counts, and a late snapshot must not remove any \
+                 entries. An `append` that begins among replaced entries may also carry new entries.",
                 " Une entrée remplacée par un instantané compte toujours, et un instantané tardif ne doit en retirer \
                  aucune. Un `append` qui commence parmi les entrées remplacées peut aussi en apporter de nouvelles.",
             ]);

@@ -70,8 +70,8 @@ fn bring_back(cluster: &mut Cluster<'_, '_>, names: &[&str], losses: usize) -> R
         if lost > 0 {
             tell!(
                 cluster,
-                "The network lost {lost} of your snapshots for {name}, and then no more.",
-                "Le réseau a perdu {lost} de vos instantanés pour {name}, puis plus aucun."
+                "The network lost {lost} of your snapshots for {name}, and then worked again.",
+                "Le réseau a perdu {lost} de vos instantanés pour {name}, puis s'est rétabli."
             );
         }
         cluster.wait_until(|cluster| cluster.peer(name).log.len() >= length)?;

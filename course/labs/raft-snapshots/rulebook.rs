@@ -33,15 +33,15 @@ use crate::shared::raft::{self, peers::WithDisk};
 
 node_tester::rules! {
     SNAPSHOT = "snapshot":
-        "A snapshot has the values that result from applying the log up to its `last_index`, and no further.",
+        "A snapshot contains the values that result from applying the log up to its `last_index`, and no further.",
         "Un instantané contient les valeurs obtenues en appliquant le journal jusqu'à son `last_index`, pas plus loin.";
     SESSIONS = "sessions":
-        "A snapshot has the `msg_id` and the result of each client's last request. Otherwise its receiver would \
+        "A snapshot contains the `msg_id` and the result of each client's last request. Otherwise its receiver would \
          execute a copy of that request again.",
         "Un instantané contient le `msg_id` et le résultat de la dernière requête de chaque client. Sinon, son \
          destinataire exécuterait de nouveau une copie de cette requête.";
     DISK_BUDGET = "disk-budget":
-        "A node replaces applied entries by a snapshot, so that its disk does not grow with every request.",
+        "A node replaces applied entries with a snapshot, so that its disk does not grow with every request.",
         "Un nœud remplace les entrées appliquées par un instantané, pour que son disque ne grossisse pas à chaque \
          requête.";
     CATCH_UP_BUDGET = "catch-up-budget":

@@ -47,8 +47,8 @@ scenes! {
         "A request is in a snapshot, and its copy is in the log.",
         "Une requête figure dans un instantané, et sa copie dans le journal.";
     "overtaken-request", 3, overtaken_request:
-        "You lead, and a client's request arrives after its next one.",
-        "Vous êtes leader, et la requête d'un client arrive après sa suivante.";
+        "You lead, and two requests from one client arrive out of order.",
+        "Vous êtes leader, et deux requêtes d'un même client arrivent dans le désordre.";
     "just-behind", 5, just_behind:
         "You lead, and a follower lacks only the last entry of your snapshot.",
         "Vous êtes leader, et il ne manque à un suiveur que la dernière entrée de votre instantané.";
@@ -60,7 +60,8 @@ scenes! {
         "Des entrées et des instantanés arrivent pendant que vous compactez votre journal.";
     "passed-on", 5, passed_on:
         "You install snapshots and apply further entries. Then you lead, and a follower needs your snapshot.",
-        "Vous installez des instantanés et appliquez la suite. Puis vous dirigez, et un suiveur a besoin du vôtre.";
+        "Vous installez des instantanés et appliquez la suite. Puis vous devenez leader, et un suiveur a besoin de \
+         votre instantané.";
     "two-behind", 5, two_behind:
         "You lead, and two followers fall behind again and again.",
         "Vous êtes leader, et deux suiveurs prennent du retard à plusieurs reprises.";
@@ -108,7 +109,7 @@ pub(super) fn send_snapshot(
     fail!(
         cluster,
         rules::ACKNOWLEDGE,
-        "No `appended` confirmed its `last_index`.",
+        "You sent no `appended` that acknowledged the snapshot's `last_index`.",
         "Aucun `appended` n'a confirmé son `last_index`."
     )
 }
@@ -178,10 +179,10 @@ fn interrupt_write(
     let old = disk.record_count() - disk.deleted() - new;
     tell!(
         cluster,
-        "With {commit} of {length} entries committed, you were writing. Flushed records that you had not deleted: \
-         {old}. New records: {new}, of which {kept} had reached the disk.",
-        "Avec {commit} entrées validées sur {length}, vous écriviez. Enregistrements durables non supprimés : {old}. \
-         Nouveaux enregistrements : {new}, dont {kept} déjà sur le disque."
+        "You were writing to your disk, with {commit} of {length} entries committed. Flushed records that you had \
+         not deleted: {old}. New records: {new}, of which {kept} had reached the disk.",
+        "Vous écriviez sur votre disque, avec {commit} entrées validées sur {length}. Enregistrements durables non \
+         supprimés : {old}. Nouveaux enregistrements : {new}, dont {kept} déjà sur le disque."
     );
     cluster.stage.cut_power_for(0, kept)?;
     cluster.replicate(leader, length)
@@ -309,7 +310,7 @@ fn replace_entries(cluster: &mut Cluster<'_, '_>) -> Result<Leader, Stop> {
     second.commit = 2;
     tell!(
         cluster,
-        "No other node got them. The others elected n2, and committed writes of 4 and 5 in their place.",
+        "No other node received those entries. The others elected n2, and committed writes of 4 and 5 in their place.",
         "Aucun autre nœud ne les a reçues. Les autres ont élu n2, et validé à leur place les écritures de 4 et de 5."
     );
     send_snapshot(cluster, &second, 2)?;
@@ -374,8 +375,9 @@ fn only_snapshots(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.wait(HEARTBEAT_MS)?;
     tell!(
         cluster,
-        "n1 went on to commit writes of 200 characters to three keys, and sent you a snapshot after every ten.",
-        "n1 a ensuite validé des écritures de 200 caractères dans trois clés, avec un instantané toutes les dix."
+        "n1 went on to commit writes of 200 characters to three keys, and sent you a snapshot after every ten writes.",
+        "n1 a ensuite validé des écritures de 200 caractères dans trois clés, avec un instantané toutes les dix \
+         écritures."
     );
     for _ in 0..MISSED_WRITES / BATCH {
         add_long_writes(&mut leader, BATCH);

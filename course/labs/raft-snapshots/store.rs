@@ -103,8 +103,8 @@ impl Store {
         Err(violation!(
             at,
             rule,
-            "You sent {dest} a `snapshot` with `last_index` {index}. For {name:.60}, its `{field}` had {sent}, but \
-             applying the log up to that index gives {due}.",
+            "You sent {dest} a `snapshot` with `last_index` {index}. For {name:.60}, its `{field}` contained {sent}, \
+             but applying the log up to that index gives {due}.",
             "Vous avez envoyé à {dest} un `snapshot` avec `last_index` {index}. Contenu de `{field}` pour {name:.60} : \
              {sent}. Contenu attendu en appliquant le journal jusqu'à cet index : {due}."
         ))

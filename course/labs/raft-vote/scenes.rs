@@ -25,7 +25,7 @@ scenes! {
         "Both peers refuse to vote for you.",
         "Vos deux pairs refusent de voter pour vous.";
     "late-vote", 3, late_vote:
-        "A vote arrives when you already campaign in the next term.",
+        "A vote arrives when you are already campaigning in the next term.",
         "Une voix arrive alors que vous êtes déjà candidat au mandat suivant.";
     "copied-vote", 5, copied_vote:
         "One vote arrives three times.",
@@ -96,7 +96,7 @@ fn ask_for_second_vote(cluster: &mut Cluster<'_, '_>, term: u64) -> Result<(), S
     cluster.ask_for_vote(HEARTBEAT_MS, "n2", term, LogEnd::default())?;
     tell!(
         cluster,
-        "n1 won that term, and sent you one heartbeat. Then only the request of n2 came, every 50 ms.",
+        "n1 won that term, and sent you one heartbeat. Then you received only the vote request of n2, every 50 ms.",
         "n1 a gagné ce mandat, et vous a envoyé un seul battement de cœur. Puis seule la demande de n2 est arrivée, \
          toutes les 50 ms."
     );
@@ -126,7 +126,7 @@ fn late_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     tell!(
         cluster,
-        "Only then did the vote of n1 for term {first} arrive.",
+        "The vote of n1 for term {first} arrived only after that.",
         "La voix de n1 pour le mandat {first} n'est arrivée qu'à ce moment."
     );
     cluster.stage.send("n1", vote(first, true));
@@ -211,7 +211,7 @@ fn timeouts(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     fail!(
         cluster,
         rules::RANDOM_TIMEOUT,
-        "Started as n1 and as n2, your program campaigned at the same {ELECTIONS} moments.",
+        "When started as n1 and as n2, your program campaigned at the same {ELECTIONS} moments.",
         "Lancé comme n1 et comme n2, votre programme s'est présenté aux mêmes {ELECTIONS} instants."
     )
 }

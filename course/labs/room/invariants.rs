@@ -134,10 +134,9 @@ impl Room {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
-                "The text {found} now has both the numbers {other} and {number}, so it has more numbers than clients \
-                 have sent posts with it.",
-                "Le texte {found} porte maintenant les numéros {other} et {number} : il a plus de numéros que les \
-                 clients n'ont publié de messages avec ce texte."
+                "The text {found} now has both the numbers {other} and {number}, although only one post had this text.",
+                "Le texte {found} porte maintenant les numéros {other} et {number}, alors qu'un seul message avait \
+                 ce texte."
             );
             return Err(violation
                 .citing(arrivals.iter().copied())
@@ -170,14 +169,14 @@ impl Room {
             Some((other, (first, events))) if *other == id => violation!(
                 at,
                 ONE_NUMBER,
-                "You gave the post {id} the number {number}. It had got the number {first} before.",
+                "You gave the post {id} the number {number}. You had already given this post the number {first}.",
                 "Vous avez donné au message {id} le numéro {number}. Il avait déjà reçu le numéro {first}."
             )
             .citing(*events),
             Some((other, (_, events))) => violation!(
                 at,
                 ONE_NUMBER,
-                "You gave the post {id} the number {number}, which the post {other} has.",
+                "You gave the post {id} the number {number}, which already belongs to the post {other}.",
                 "Vous avez donné au message {id} le numéro {number}, qui est celui du message {other}."
             )
             .citing(*events),
@@ -240,8 +239,10 @@ reader.next = next + 1; reader.events[1] = at.event;
                 violation!(
                     at,
                     IN_ORDER,
-                    "You sent {user} {found}. It should have the `number` {next} and the `text` that n0 has for it.",
-                    "Vous avez envoyé {found} à {user}. Il fallait le `number` {next}, et le `text` qu'il a chez n0."
+                    "You sent {found} to {user}. The message should have had the `number` {next}, and the `text` \
+                     that n0 stores under that number.",
+                    "Vous avez envoyé {found} à {user}. Il fallait le `number` {next}, et le `text` que n0 associe à \
+                     ce numéro."
                 )
             }
         };
@@ -266,7 +267,8 @@ reader.next = next + 1; reader.events[1] = at.event;
         let violation = violation!(
             at,
             ONE_NUMBER,
-            "The reply needs exactly the messages that follow {after}, in order. You had announced up to {last}.",
+            "The reply should have listed exactly the messages after number {after}, in order. You had announced \
+             messages up to {last}.",
             "Il fallait exactement les messages qui suivent {after}, dans l'ordre. Vous en aviez annoncé jusqu'à \
              {last}."
         );
@@ -284,7 +286,8 @@ reader.next = next + 1; reader.events[1] = at.event;
                 at,
                 PRESENCE,
                 "After ten seconds without faults, you did not list {user}, who had joined at {node} and stayed.",
-                "Après dix secondes sans panne, vous ne citiez pas {user}, toujours dans le salon par {node}."
+                "Après dix secondes sans panne, vous ne citiez pas {user}, qui avait rejoint le salon par {node} et \
+                 s'y trouvait toujours."
             );
             return Err(violation.citing([events[0]]));
         }

@@ -111,8 +111,8 @@ impl Node {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
-                "You announced the number {number}, but the posts so far need only the numbers 1 to {count}: the id \
-                 alone says whether a post is new.",
+                "You announced the number {number}, but the posts so far need only the numbers 1 to {count}. Only \
+                 the id decides whether a post is new.",
                 "Vous avez annoncé le numéro {number}, alors que les messages reçus ne demandent que les numéros 1 à \
                  {count} : seul l'id indique si un message est nouveau."
             );
@@ -172,7 +172,7 @@ impl Node {
             let violation = violation!(
                 at,
                 PRESENCE,
-                "That lacks {user}, who had joined at your node.",
+                "Your reply is missing {user}, who had joined at your node.",
                 "Il y manque {user}, qui avait rejoint le salon par votre nœud."
             );
             return Err(violation.citing([stay.event]));
@@ -187,7 +187,8 @@ impl Node {
                 let violation = violation!(
                     at,
                     PRESENCE,
-                    "That lacks {user}, who is in the last report of {peer}. It was less than two seconds old.",
+                    "Your reply is missing {user}, who is in the last report of {peer}. That report was less than \
+                     two seconds old.",
                     "Il y manque {user}, qui figure dans la dernière annonce de {peer}, vieille de moins de deux \
                      secondes."
                 );
@@ -208,10 +209,10 @@ impl Node {
         let violation = violation!(
             at,
             PRESENCE,
-            "That still lists {user:.60}, who is neither your own user, nor in the last report of a peer that is at \
-             most five seconds old.",
-            "On y trouve encore {user:.60} : ce n'est pas l'un de vos utilisateurs, et il ne figure dans la dernière \
-             annonce d'aucun pair qui date de cinq secondes au plus."
+            "Your reply still lists {user:.60}, who is not one of your own users. No peer's latest report from the \
+             past five seconds lists this user either.",
+            "Votre réponse cite encore {user:.60}, qui n'est pas l'un de vos utilisateurs. Ce nom ne figure pas non \
+             plus dans la dernière annonce d'un pair reçue depuis moins de cinq secondes."
         );
         let last = reports_of(user).pop();
         let newest =

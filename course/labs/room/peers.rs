@@ -164,7 +164,10 @@ pub(super) fn expect_delivery(stage: &mut Stage<'_>, last: u64, seconds: u64) ->
     };
     let source = stage.language().choose(match stage.name() {
         SEQUENCER => ["which you had announced", "que vous aviez annoncé"],
-        _ => ["which n0 returns to any `fetch`", "que n0 fournit sur un `fetch`"],
+        _ => [
+            "which n0 would have returned on any `fetch`",
+            "que n0 aurait fourni en réponse à un `fetch`",
+        ],
     });
     Err(fail!(
         stage,

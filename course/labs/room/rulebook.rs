@@ -12,7 +12,7 @@ use crate::shared::chat;
 
 rules! {
     ONE_NUMBER = "one-number":
-        "Posts get the numbers 1, 2, 3 and so on. A repeated post keeps its number, also after a crash.",
+        "Posts get the numbers 1, 2, 3 and so on. A repeated post keeps its number, even after a crash.",
         "Les messages reçoivent les numéros 1, 2, 3, etc. Un message renvoyé garde son numéro, même après une panne.";
     IN_ORDER = "once-in-order":
         "A user gets the messages that follow `after`, each once and in order.",
@@ -24,11 +24,12 @@ rules! {
         "A node sends `present` with its own users to every peer, at least once a second.",
         "Un nœud envoie à chaque pair `present` avec ses propres utilisateurs, au moins une fois par seconde.";
     PRESENCE = "presence":
-        "`who` lists a node's own users and those of each peer's last report, which counts for two to five seconds.",
+        "`who` lists a node's own users and the users in each peer's last report. A report stays valid for two to \
+         five seconds.",
         "`who` liste les utilisateurs du nœud et ceux de la dernière annonce de chaque pair, valable de deux à cinq \
          secondes.";
     INVENTED_VALUE = "invented-value":
-        "A room has only messages that clients have posted.",
+        "A room contains only messages that clients have posted.",
         "Un salon ne contient que des messages publiés par des clients.";
 }
 

@@ -150,7 +150,7 @@ fn post_during_join(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     for reply in replies {
         let sentence = translate!(
             cluster.language(),
-            "Only then came the reply to your `fetch`, which n0 had sent before message 2 existed.",
+            "The reply to your `fetch` arrived only after that. n0 had sent it before message 2 existed.",
             "La réponse à votre `fetch` n'est arrivée qu'ensuite. n0 l'avait envoyée avant que le message 2 n'existe."
         );
         cluster.send_told(&reply.src, reply.body, sentence);

@@ -72,8 +72,8 @@ impl Shard {
             return Err(violation!(
                 at,
                 FORMAT,
-                "`node` must be one of the names in `nodes`.",
-                "`node` doit être l'un des noms de `nodes`."
+                "`node` is not one of the names in `nodes`.",
+                "`node` n'est pas l'un des noms de `nodes`."
             ));
         };
         self.owners.insert((request.text("key"), nodes.to_string()), (owner.to_owned(), at.event));
@@ -96,7 +96,7 @@ impl Shard {
             let violation = violation!(
                 at,
                 FORWARD,
-                "You passed {sent} on to {dest}, but you had placed this key on {owner}.",
+                "You forwarded {sent} to {dest}, but you had placed this key on {owner}.",
                 "Vous avez transmis {sent} à {dest}, alors que vous aviez placé cette clé sur {owner}."
             );
             return Err(violation.citing([placed]).citing(received.last().copied()));
@@ -113,7 +113,8 @@ impl Shard {
             return Err(violation!(
                 at,
                 FORWARD,
-                "You passed {sent} on a second time. {dest} may carry out both, and so undo a change in between.",
+                "You forwarded {sent} a second time. {dest} may carry out both copies, and so undo a change that \
+                 came between them.",
                 "Vous avez transmis {sent} une seconde fois. {dest} peut exécuter les deux, et annuler ainsi une \
                  modification faite entre-temps."
             ).citing(received.iter().chain(ids.values()).copied()));
@@ -163,14 +164,14 @@ impl Shard {
             violation!(
                 at,
                 FORWARD,
-                "But you had placed this key on {owner}, and did not pass the `{kind}` on.",
+                "But you had placed this key on {owner}, and did not forward the `{kind}`.",
                 "Or vous aviez placé cette clé sur {owner}, et vous n'avez pas transmis le `{kind}`."
             )
         } else if answer.is_result() || forwards.iter().all(is_impatient) {
             violation!(
                 at,
                 FORWARD,
-                "But you had passed it on to the owner {owner}, which had not given you this reply.",
+                "But you had forwarded the request to the owner {owner}, which had not given you this reply.",
                 "Or vous aviez transmis la requête au propriétaire {owner}, qui ne vous avait pas donné cette réponse."
             )
         } else if is_definite && kind != "read" {

@@ -125,16 +125,16 @@ fn check_moves(
         0 => Err(violation!(
             at,
             FEW_MOVES,
-            "With a fourth node, you gave {moved} keys another owner, which is {percent}%. All of them went to {new}, \
-             which got much more than a quarter of the keys.",
+            "With a fourth node, you moved {moved} keys to a different owner, which is {percent}%. All of them went \
+             to {new}, which got much more than a quarter of the keys.",
             "Avec un quatrième nœud, {moved} clés ont changé de propriétaire, soit {percent} %. Toutes sont allées à \
              {new}, qui a reçu bien plus du quart des clés."
         )),
         _ => Err(violation!(
             at,
             FEW_MOVES,
-            "With a fourth node, you gave {moved} keys another owner, which is {percent}%. {needless} of them went \
-             from one old node to another, as happens with a remainder (modulo).",
+            "With a fourth node, you moved {moved} keys to a different owner, which is {percent}%. {needless} of \
+             them went from one old node to another, as happens with a remainder (modulo).",
             "Avec un quatrième nœud, {moved} clés ont changé de propriétaire, soit {percent} %. {needless} d'entre \
              elles sont passées d'un ancien nœud à un autre, comme avec un modulo."
         )),

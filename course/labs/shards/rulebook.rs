@@ -26,13 +26,13 @@ rules! {
         "Every node owns at least half of its fair share of the keys.",
         "Chaque nœud possède au moins la moitié de sa juste part des clés.";
     SAME_OWNER = "same-owner":
-        "The owner depends only on the key and the list of nodes, so that every process finds the same one.",
+        "The owner depends only on the key and the list of nodes, so that every process finds the same owner.",
         "Le propriétaire ne dépend que de la clé et de la liste des nœuds : tout processus trouve le même.";
     FEW_MOVES = "few-moves":
         "When a fourth node joins three, at most 35% of the keys change their owner.",
         "Quand un quatrième nœud rejoint les trois autres, au plus 35 % des clés changent de propriétaire.";
     FORWARD = "forward-to-owner":
-        "A node passes a request on to the owner of its key, and gives the client the owner's reply.",
+        "A node forwards a request to the owner of its key, and gives the client the owner's reply.",
         "Un nœud transmet la requête au propriétaire de la clé, et renvoie au client la réponse de celui-ci.";
     UNAVAILABLE = "shard-unavailable":
         "A node that stops must affect only its own keys and its own clients.",

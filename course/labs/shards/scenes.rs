@@ -101,7 +101,7 @@ fn foreign_key(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let Some(passed_on) = find(cluster).filter(|message| message.src != client) else {
         return Ok(());
     };
-    tell!(cluster, "You passed it on to n2.", "Vous l'avez transmis à n2.");
+    tell!(cluster, "You forwarded the write to n2.", "Vous l'avez transmis à n2.");
     cluster.run_for(5)?;
     cluster.send_and_tell("n2", passed_on.reply(json!({ "type": "write_ok" })).body);
     cluster.wait(&client).map(drop)

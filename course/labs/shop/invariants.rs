@@ -101,8 +101,8 @@ impl Payments {
             let violation = violation!(
                 at,
                 BANK_REQUEST,
-                "You sent {sent} to the bank. It takes `cancel` with a string `order`, and `pay`, which also has a \
-                 string `card` and a whole `amount`.",
+                "You sent {sent} to the bank. The bank accepts only `cancel` with a string `order`, and `pay` with a \
+                 string `order`, a string `card` and an integer `amount`.",
                 "Vous avez envoyé {sent} à la banque. Elle accepte `cancel` avec une chaîne `order`, et `pay`, qui a \
                  en plus une chaîne `card` et un `amount` entier."
             );
@@ -128,7 +128,7 @@ impl Payments {
         let violation = violation!(
             at,
             BANK_REQUEST,
-            "You sent {sent} to the bank, but this order has the card {card} and the amount {amount}.",
+            "You sent {sent} to the bank, but this order was placed with the card {card} and costs {amount}.",
             "Vous avez envoyé {sent} à la banque, mais cette commande a la carte {card} et le montant {amount}."
         );
         Err(violation.citing([event]))
@@ -204,7 +204,8 @@ impl Payments {
         }
         if has_restarted {
             sentence += at.language.choose([
-                " Either you decided again although you had the first decision, or it did not survive the power cut.",
+                " Either you decided again although you had the first decision, or that decision did not survive the \
+                 power cut.",
                 " Soit vous avez tranché de nouveau malgré la première décision, soit la coupure vous l'a fait perdre.",
             ]);
         }

@@ -138,8 +138,8 @@ impl Shop {
                 Err(violation!(
                     at,
                     REPLY,
-                    "But nobody had sent {order:.60}.",
-                    "Or personne n'avait envoyé {order:.60}."
+                    "But nobody had placed the order {order:.60}.",
+                    "Or personne n'avait passé la commande {order:.60}."
                 ))
             });
         };
@@ -188,14 +188,15 @@ impl Shop {
             Some(decided) if contradicts(decided, purchase.settled_ns) => Err(violation!(
                 at,
                 BANK_DECIDES,
-                "But by the reply of the bank, {order} was \"{decided}\".",
+                "But according to the bank's reply, {order} was \"{decided}\".",
                 "Or, d'après la réponse de la banque, {order} était \"{decided}\"."
             )),
             None if status == "paid" || (status == "unpaid" && purchase.accepted.is_some()) => {
                 Err(violation!(
                     at,
                     BANK_DECIDES,
-                    "But no decision of the bank about {order} had reached you, so it cannot be \"{status}\" yet.",
+                    "But no decision from the bank about {order} had reached you, so the order cannot be \
+                     \"{status}\" yet.",
                     "Or aucune décision de la banque sur {order} ne vous était parvenue : son statut ne peut pas \
                      encore être \"{status}\"."
                 ))
@@ -282,8 +283,8 @@ impl Shop {
             let violation = violation!(
                 at,
                 CANCEL_REQUEST,
-                "But you had confirmed that the customer cancels this order.",
-                "Or vous aviez confirmé que le client annule cette commande."
+                "But you had confirmed the customer's cancellation of this order.",
+                "Or vous aviez confirmé au client l'annulation de cette commande."
             );
             return Err(explain_loss(at, reply.ns, violation).citing([request, reply.event]));
         }

@@ -12,7 +12,7 @@ use crate::shared::workshop::{PEER, REPLY_MS};
 
 scenes! {
     "orders", 2, orders:
-        "One order is declined, one is paid, and one wants an animal that is sold.",
+        "One order is declined, one is paid, and one asks for an animal that is already sold.",
         "Une commande est refusée, une autre est payée, et une troisième porte sur un animal vendu.";
     "lost-replies", 2, lost_replies:
         "The bank charges the card, but its replies are lost for a long time.",

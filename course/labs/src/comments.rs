@@ -26,7 +26,9 @@ impl Comments {
         let read_line = |field: Field<'_>| {
             let text = field.text()?.trim();
             if text.is_empty() || ["\n", DOCSTRING, "*/"].iter().any(|end| text.contains(end)) {
-                return Err(field.error("Write the text of one line here, without \"\"\" and */."));
+                return Err(field.error(
+                    "This comment is empty, or contains a line break, \"\"\" or */. Write the text of one line, \
+                     without comment delimiters."));
             }
             Ok(text.to_owned())
         };

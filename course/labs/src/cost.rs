@@ -56,7 +56,7 @@ const MEASURES: [Measure; 5] = [
         label: ["bytes written to disk", "octets écrits sur disque"],
         decimals: 0,
         question: Some([
-            "Does a node save its whole state where the change would do?",
+            "Does a node save its whole state when saving only the change would be enough?",
             "Un nœud enregistre-t-il tout son état là où le changement suffirait ?",
         ]),
     },
@@ -205,7 +205,7 @@ impl CostTable {
             let question = language.choose(measure.question?);
             Some(translate!(
                 language,
-                "The number of {label} is {factor:.0} times ours, which breaks no rule. {question}",
+                "The number of {label} is {factor:.0} times that of our solution, which is allowed. {question}",
                 "Le total des {label} vaut {factor:.0} fois le nôtre, ce qui ne viole aucune règle. {question}"
             ))
         };

@@ -62,7 +62,9 @@ impl LabFolder {
             return Ok(None);
         };
         let text = str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-        let text = text.ok_or_else(|| self.error(name, "Save this file in the encoding UTF-8."))?;
+        let text = text.ok_or_else(|| {
+            self.error(name, "This file is not valid UTF-8. Save it in the encoding UTF-8.")
+        })?;
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         Ok(Some(Document { path: self.path_of(name), text }))
     }
@@ -100,7 +102,7 @@ impl Document {
         let advice = if text.contains(['“', '”', '‘', '«']) {
             " Write straight quotes, as in \"text\"."
         } else if error.message().contains("duplicate") {
-            " A key stands once in its table, and each item of a list has double brackets, as in [[hints]]."
+            " A key may appear only once in its table, and each item of a list needs double brackets, as in [[hints]]."
         } else {
             ""
         };
@@ -135,7 +137,7 @@ impl<'a> Field<'a> {
     }
 
     pub(crate) fn text(self) -> Result<&'a str, FolderError> {
-        self.value.as_str().ok_or_else(|| self.expected("a text in quotes"))
+        self.value.as_str().ok_or_else(|| self.expected("a string in quotes"))
     }
 
     /// The items of a list. Any other value is a list of one item.
@@ -154,7 +156,7 @@ impl<'a> Field<'a> {
             DeValue::String(text) => Ok(text.trim().to_owned()),
             DeValue::Integer(number) => Ok(number.to_string()),
             DeValue::Float(number) => Ok(number.as_str().to_owned()),
-            _ => Err(item.expected("a number or a text")),
+            _ => Err(item.expected("a number or a string")),
         };
         Ok(self.items().into_iter().map(word).collect::<Result<Vec<_>, _>>()?.join(","))
     }

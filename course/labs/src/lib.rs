@@ -38,6 +38,7 @@ mod patch;
 mod proposals;
 mod registry;
 mod responder;
+mod retired_phrases;
 mod runs;
 mod shared;
 mod source;

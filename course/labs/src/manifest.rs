@@ -79,7 +79,9 @@ pub(crate) fn read(
         let original = keys.read("variant-of", find)?;
         let continued = keys.read("continues", find)?;
         if let (Some(_), Some(field)) = (original, keys.get("continues")) {
-            return Err(field.error("A lab has either `continues` or `variant-of`."));
+            return Err(
+                field.error("This lab sets both `continues` and `variant-of`. Remove one of them.")
+            );
         }
         // A teacher's lab may have the name of one of ours, but has no chapter.
         let is_of_course = number.is_some()
@@ -118,7 +120,9 @@ impl Manifest<'_> {
         let scenes = scenes.or_else(|| original.map(models::plain_scenes)).unwrap_or_default();
         let runs = Runs::read(keys, original.map(|lab| &lab.runs), *is_of_course)?;
         if scenes.is_empty() && runs.options.is_empty() {
-            return Err(keys.field.error("A lab needs `scenes`, `[[runs]]`, or `variant-of`."));
+            return Err(keys.field.error(
+                "This lab has nothing to check. Add `scenes`, `[[runs]]`, or `variant-of`.",
+            ));
         }
         let continues = match continued {
             Some(lab) => [std::slice::from_ref(&lab.name), &lab.continues].concat(),
@@ -151,7 +155,10 @@ impl Manifest<'_> {
             rule_hints: self.read_rule_hints()?,
             runs,
             source: own_source.or_else(|| Some(inherited?.source.clone())).ok_or_else(|| {
-                folder.error("solution.py", "This file is missing. A lab needs it or solution.ts.")
+                folder.error(
+                    "solution.py",
+                    "This file is missing. A lab needs either solution.py or solution.ts.",
+                )
             })?,
             comments,
             explanations: explanations
@@ -210,7 +217,10 @@ impl Manifest<'_> {
             let index =
                 field.argument()?.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
             index.and_then(|index| hints.get(index)).cloned().ok_or_else(|| {
-                field.error(format!("`short-hints` lists numbers from 1 to {}.", hints.len()))
+                field.error(format!(
+                    "There is no hint with this number. `short-hints` takes numbers from 1 to {}.",
+                    hints.len()
+                ))
             })
         };
         let original = if self.keys.get("hints").is_none() { self.original } else { None };
@@ -317,7 +327,7 @@ pub(crate) fn lab_name(field: Field<'_>) -> Result<String, FolderError> {
     catalog::names().find(|known| *known == name).map(str::to_owned).ok_or_else(|| {
         let names = catalog::names().collect::<Vec<_>>().join(", ");
         field.error(format!(
-            "No lab is called `{name}`. This key names a lab of the course: {names}."
+            "No lab is called `{name}`. This key must name a lab of the course: {names}."
         ))
     })
 }

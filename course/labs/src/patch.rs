@@ -6,6 +6,7 @@ use node_tester::language::Language;
 use crate::{
     CodeLanguage, Failure, FolderError, Lab, LabFolder, Version,
     document::{Field, Table},
+    retired_phrases::quotes_retired_wording,
 };
 
 /// A changed solution.
@@ -29,12 +30,34 @@ pub struct Mistake {
 }
 
 impl Mistake {
-    /// True if a failure, in English, has the rule and the story that this mistake must get.
+    /// True if an English failure has the expected rule and phrase. If the phrase quotes a sentence that has been
+    /// reworded since an earlier release, the rule alone decides.
     #[must_use]
     pub fn is_explained_by(&self, failure: &Failure) -> bool {
-        let story = failure.story.split_whitespace().collect::<Vec<_>>().join(" ");
-        failure.rule == self.rule && story.contains(&self.told)
+        if self.is_explained_verbatim_by(failure) {
+            return true;
+        }
+        // A phrase may span two sentences between which stories now have a note or a list of records.
+        let is_addition = |line: &str| {
+            ["(", "After the restart, your disk", "record ", "no records"]
+                .iter()
+                .any(|start| line.trim_start().starts_with(start))
+        };
+        let story = join_words(failure.story.lines().filter(|line| !is_addition(line)));
+        failure.rule == self.rule
+            && (story.contains(&self.told) || quotes_retired_wording(&self.told, &story))
     }
+
+    /// True if an English failure has the expected rule, and contains the phrase word for word.
+    #[must_use]
+    pub fn is_explained_verbatim_by(&self, failure: &Failure) -> bool {
+        failure.rule == self.rule && join_words(failure.story.lines()).contains(&self.told)
+    }
+}
+
+/// Joins the words of all lines with single spaces.
+fn join_words<'a>(lines: impl Iterator<Item = &'a str>) -> String {
+    lines.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ")
 }
 
 impl Lab {
@@ -65,8 +88,9 @@ impl Lab {
 
     fn read_patch(&self, keys: &Table<'_>) -> Result<Patch, FolderError> {
         let solution = self.program(CodeLanguage::Python, Version::Solution, Language::English);
-        let mut program = solution
-            .ok_or_else(|| keys.field.error("Edits change solution.py, which is missing."))?;
+        let mut program = solution.ok_or_else(|| {
+            keys.field.error("The edits apply to solution.py, but that file is missing.")
+        })?;
         for edit in keys.require("edits")?.items() {
             let texts = edit.table(&["old", "new"])?;
             let old = texts.require("old")?.text()?;
@@ -85,7 +109,7 @@ pub fn edit_solution(program: &str, old: &str, new: &str) -> Result<String, Stri
     match program.matches(old).count() {
         1 => Ok(program.replace(old, new)),
         count => Err(format!(
-            "The solution in Python, without its marks, must contain `old` once, not {count} times."
+            "`old` occurs {count} times in the Python solution, without its marks. It must occur exactly once."
         )),
     }
 }

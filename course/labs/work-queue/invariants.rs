@@ -103,7 +103,7 @@ pub(super) fn describe_reply(language: Language, reply: &Message) -> String {
         "dead_letters_ok" => translate!(
             language,
             "You listed the dead letters {tasks}.",
-            "Vous avez donné les lettres mortes {tasks}."
+            "Vous avez listé les lettres mortes {tasks}."
         ),
         _ => translate!(
             language,
@@ -223,20 +223,20 @@ impl Queue {
             violation!(
                 at,
                 LEASE,
-                "But {worker} had got it only {ms} ms earlier, so its lease had not ended.",
+                "But {worker} had received the task only {ms} ms earlier, so its lease had not ended.",
                 "Or {worker} ne l'avait reçue que {ms} ms plus tôt : son bail n'avait pas expiré."
             )
         } else if task.deliveries.len() >= ATTEMPTS_MAX {
             violation!(
                 at,
                 ATTEMPTS,
-                "That was its fourth delivery. It should have become a dead letter.",
+                "That was the task's fourth delivery. It should have become a dead letter.",
                 "C'était sa quatrième livraison. Elle aurait dû devenir une lettre morte."
             )
         } else if let Some(Delivery { worker, .. }) = twin {
             let question = at.language.choose(match self.restarted_ns {
                 Some(_) => [
-                    " Do your tokens begin anew after a power cut?",
+                    " Do your tokens start over after a power cut?",
                     " Vos jetons repartent-ils de zéro après une coupure ?",
                 ],
                 None => ["", ""],
@@ -244,8 +244,10 @@ impl Queue {
             let violation = violation!(
                 at,
                 NEW_TOKEN,
-                "But {worker} has the same token for it, so you cannot tell the two apart.{question}",
-                "Or {worker} a le même jeton pour elle : vous ne pouvez donc pas les distinguer.{question}"
+                "But {worker} received the same token for this task, so you cannot tell the two workers \
+                 apart.{question}",
+                "Or {worker} a reçu le même jeton pour cette tâche : vous ne pouvez donc pas distinguer les deux \
+                 workers.{question}"
             );
             return Err(violation.citing(task.events.iter().copied()));
         } else {
@@ -322,7 +324,7 @@ impl Queue {
                 let violation = violation!(
                     at,
                     TOKEN,
-                    "But it was the token of the last delivery, and the lease had not ended.",
+                    "But the worker sent the token of the last delivery, and the lease had not ended.",
                     "Or c'était le jeton de la dernière livraison, et le bail n'avait pas expiré."
                 );
                 Err(task.explain(at, violation))
@@ -352,7 +354,7 @@ impl Queue {
         {
             let task = self.tasks.get(name);
             let reason = at.language.choose(match task {
-                None => ["nobody had put it", "personne ne l'avait déposée"],
+                None => ["nobody had put it in the queue", "personne ne l'avait déposée"],
                 Some(task) if task.done_ns.is_some() => ["it was done", "elle était finie"],
                 Some(task) if task.deliveries.len() < ATTEMPTS_MAX => {
                     ["it had attempts left", "il lui restait des tentatives"]

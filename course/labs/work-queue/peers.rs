@@ -148,7 +148,7 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         tell!(
             play,
-            "c4 began to put {CROWD} new tasks, in order to take and complete as many.",
+            "c4 began to put {CROWD} new tasks, and then to take and complete the same number.",
             "c4 a commencé à déposer {CROWD} nouvelles tâches, pour en prendre et en finir autant."
         );
         let put = |task: &String| json!({ "type": "put", "task": task });

@@ -28,14 +28,14 @@ rules! {
         "`take` hands out a task if one is waiting.",
         "`take` donne une tâche dès qu'il y en a une en attente.";
     LEASE = "lease":
-        "For 5 seconds after a delivery, no other worker gets the task. Otherwise two would do it for no reason.",
+        "For 5 seconds after a delivery, no other worker gets the task. Otherwise two workers would do the same work.",
         "Pendant les 5 secondes qui suivent une livraison, aucun autre worker ne reçoit la tâche. Sinon, deux workers \
          la feraient sans raison.";
     EXPIRY = "expiry":
         "A task whose lease has ended is delivered again, up to three times in all, because its worker may be dead.",
         "Une tâche dont le bail a expiré est relivrée, jusqu'à trois fois en tout, car son worker est peut-être mort.";
     NEW_TOKEN = "new-token":
-        "Each delivery of a task has a token that no earlier delivery of that task had.",
+        "Each delivery of a task gets a token that was never used for that task before.",
         "Chaque livraison d'une tâche a un jeton qu'aucune livraison précédente de cette tâche n'a eu.";
     TOKEN = "token":
         "`complete` succeeds with the token of the last delivery while its lease lasts. Any other token \
@@ -49,6 +49,6 @@ rules! {
         "A task is delivered at most three times. When the third lease ends, it becomes a dead letter.",
         "Une tâche est livrée au plus trois fois. À l'expiration du troisième bail, elle devient une lettre morte.";
     KEEP = "keep":
-        "A task that you have confirmed stays in the queue until it is done or dead, also across a power cut.",
+        "A task that you have confirmed stays in the queue until it is done or dead, even across a power cut.",
         "Une tâche confirmée reste dans la file jusqu'à ce qu'elle soit finie ou morte, même après une coupure.";
 }

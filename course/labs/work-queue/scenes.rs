@@ -13,10 +13,10 @@ scenes! {
     "busy-worker", 1, busy_worker:
         "A worker needs most of its lease.", "Un worker utilise presque tout son bail.";
     "slow-worker", 1, slow_worker:
-        "A worker reports after another one has got its task.",
+        "A worker reports completion after another worker has received its task.",
         "Un worker se manifeste alors qu'un autre a reçu sa tâche.";
     "late-worker", 1, late_worker:
-        "A worker reports late, but nobody else has got its task.",
+        "A worker reports late, but nobody else has received its task.",
         "Un worker se manifeste en retard, mais personne d'autre n'a reçu sa tâche.";
     "poison-task", 1, poison_task:
         "A task kills every worker that takes it.", "Une tâche tue chaque worker qui la prend.";

@@ -50,7 +50,7 @@ impl<'s, 'n> Workers<'s, 'n> {
         } else {
             tell!(
                 self.stage,
-                "The producer had not got your reply, and put \"{task}\" again.",
+                "The producer had not received your reply, and put \"{task}\" again.",
                 "Le producteur n'avait pas reçu votre réponse, et a redéposé \"{task}\"."
             );
         }
@@ -62,8 +62,8 @@ impl<'s, 'n> Workers<'s, 'n> {
     pub(crate) fn put_twice(&mut self, task: &str) -> Result<(), Stop> {
         tell!(
             self.stage,
-            "A producer put the task \"{task}\" 2 times at once.",
-            "Un producteur a déposé la tâche \"{task}\" 2 fois d'un coup."
+            "A producer put the task \"{task}\" twice at the same moment.",
+            "Un producteur a déposé la tâche \"{task}\" deux fois au même instant."
         );
         let body = json!({ "type": "put", "task": task });
         let requests = [body.clone(), body].map(|body| Request::send_once(self.stage, body));

@@ -134,8 +134,8 @@ impl Request {
             violation!(
                 at,
                 rule,
-                "Its field `{name}` is missing, or is not what the lab's page describes.",
-                "Son champ `{name}` manque, ou n'est pas ce que décrit la page du TP."
+                "The reply's field `{name}` is missing, or is not what the lab's page describes.",
+                "Le champ `{name}` de la réponse manque, ou n'est pas ce que décrit la page du TP."
             )
         })
     }
@@ -192,10 +192,10 @@ impl Requests {
         Err(violation!(
             at,
             ENDLESS,
-            "More than {BACKLOG_MAX} requests of nodes were waiting for your reply. One of them was {request}, from \
-             {src}. Do the nodes pass requests on in a circle?",
-            "Plus de {BACKLOG_MAX} requêtes de nœuds attendaient votre réponse. L'une était {request}, de \
-             {src}. Les nœuds se transmettent-ils des requêtes en rond ?"
+            "More than {BACKLOG_MAX} requests from other nodes were waiting for your reply. One of them was \
+             {request}, from {src}. Do the nodes pass requests on in a circle?",
+            "Plus de {BACKLOG_MAX} requêtes de nœuds attendaient votre réponse. L'une était {request}, de {src}. Les \
+             nœuds se transmettent-ils des requêtes en boucle ?"
         )
         .citing([last.id]))
     }
@@ -239,24 +239,27 @@ pub(crate) fn explain_loss(
     let was_unflushed = cut.erased_since_ns.is_some_and(|ns| ns <= promised_ns);
     violation.sentence += at.language.choose(if was_unflushed {
         [
-            " The power cut erased records that were not flushed when you said so. Had your message waited for the \
-             flush?",
-            " La coupure a effacé des enregistrements qui attendaient encore un flush quand vous l'avez annoncé. \
-             Votre message l'avait-il attendu ?",
+            " The power cut erased records that were not flushed when you confirmed this change. Did your \
+             confirmation wait for the flush? If the change did reach your disk, check your recovery.",
+            " La coupure a effacé des enregistrements qui attendaient encore un flush quand vous avez confirmé cette \
+             modification. Votre confirmation a-t-elle attendu le flush ? Si la modification figure bien sur le \
+             disque, vérifiez votre reprise.",
         ]
     } else if at.power_cuts.last().is_some_and(|last| last.deleted > 0) {
         [
             " The power cut erased no record from that time, but you had deleted records yourself. Did the remaining \
-             ones hold this, were they flushed before you deleted the others, and do you load them correctly?",
-            " La coupure n'a effacé aucun enregistrement de ce moment-là, mais vous en aviez supprimé vous-même. Ceux \
-             qui restaient contenaient-ils cela, leur flush a-t-il précédé la suppression, et les rechargez-vous ?",
+             records hold this change, were they flushed before you deleted the others, and do you load them \
+             correctly?",
+            " La coupure n'a effacé aucun enregistrement de ce moment-là, mais vous en aviez supprimé vous-même. \
+             Ceux qui restaient contenaient-ils cette modification, leur flush a-t-il précédé la suppression, et les \
+             rechargez-vous ?",
         ]
     } else {
         [
-            " The power cut erased no record from that time, so this was not on your disk, or was not loaded \
-             correctly.",
-            " La coupure n'a effacé aucun enregistrement de ce moment-là : cela n'était donc pas sur le disque, ou a \
-             été mal rechargé.",
+            " The power cut erased no record from that time. If you lost this change in the restart, it was not on \
+             your disk, or was not loaded correctly.",
+            " La coupure n'a effacé aucun enregistrement de ce moment-là. Si vous avez perdu cette modification au \
+             redémarrage, elle n'était pas sur le disque, ou a été mal rechargée.",
         ]
     });
     violation

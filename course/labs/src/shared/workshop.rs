@@ -26,16 +26,17 @@ rules! {
         "A card is debited once for each paid order and for nothing else, and is never overdrawn.",
         "Une carte est débitée une fois par commande payée et pour rien d'autre, sans jamais de découvert.";
     BANK_REQUEST = "bank-request":
-        "Every attempt carries the customer's order number, so that the bank recognises copies. \
-         A payment has the customer's card, and the amount is 10 for each animal.",
+        "Every attempt carries the customer's order number, so that the bank recognises copies. A payment names the \
+         customer's card, and the amount is 10 for each animal.",
         "Chaque tentative porte le numéro de commande du client, pour que la banque reconnaisse les copies. \
          Un paiement indique la carte du client, et un montant de 10 par animal.";
     BANK_DECIDES = "bank-decides":
-        "An order stays open until the bank reports its decision, and then follows it. The shop never decides alone.",
+        "An order stays open until the bank reports its decision, and then takes the matching status. The shop never \
+         decides alone.",
         "Une commande reste ouverte jusqu'à ce que la banque annonce sa décision, puis s'y conforme. \
          La boutique ne décide jamais seule.";
     KEEP_ASKING = "keep-asking":
-        "While an order is open, the shop sends its request to the bank at least every 5 seconds, also after a crash.",
+        "While an order is open, the shop sends its request to the bank at least every 5 seconds, even after a crash.",
         "Tant qu'une commande est ouverte, la boutique envoie sa requête à la banque au moins toutes les 5 secondes, \
          même après une panne.";
     DURABLE_ORDER = "durable-order":
@@ -45,10 +46,10 @@ rules! {
         "An open or paid order holds its animals, and an unpaid one releases them.",
         "Une commande ouverte ou payée retient ses animaux, et une commande impayée les libère.";
     CANCEL_REQUEST = "cancel-request":
-        "When a customer has cancelled an open order, the shop sends the bank `cancel` and no longer `pay`, also after \
+        "When a customer has cancelled an open order, the shop sends the bank `cancel` instead of `pay`, even after \
          a crash.",
-        "Quand un client a annulé une commande ouverte, la boutique envoie `cancel` à la banque, et plus `pay`, même \
-         après une panne.";
+        "Quand un client a annulé une commande ouverte, la boutique envoie `cancel` à la banque au lieu de `pay`, \
+         même après une panne.";
     STATUS_CHANGED = "status-changed":
         "An order that the shop has reported as paid or unpaid keeps that status.",
         "Une commande que la boutique a annoncée comme payée ou impayée garde ce statut.";

@@ -104,7 +104,7 @@ fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
     for mistake in sweep::sample(name, mistakes) {
         let what = &mistake.patch.name;
         let failure = assert_fails(lab, CodeLanguage::Python, &mistake.patch.program, what);
-        if !mistake.is_explained_by(&failure) {
+        if !mistake.is_explained_verbatim_by(&failure) {
             unexplained.push(format!("{what}: `{}`:\n{}", failure.rule, failure.story));
         }
         catching.extend(failure.place.scene());

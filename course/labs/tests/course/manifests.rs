@@ -74,13 +74,16 @@ fn a_slip_in_a_manifest_is_named_with_its_line() {
         ("[[hints]]\nde = 'a'", "line 4: There is no key `de` here. The keys are en, fr."),
         ("[[hints]]\nen = 'a'\nseeds = 3", "line 5: `seeds` is inside a table. Move it above"),
         ("[explanations]\nseeds = 3", "line 4: `seeds` is inside a table."),
-        ("hints = ['a']\nshort-hints = [2]", "line 4: `short-hints` lists numbers from 1 to 1."),
-        ("hints = [1]", "line 3: `hints` must be a text in quotes, but has the type integer."),
+        (
+            "hints = ['a']\nshort-hints = [2]",
+            "line 4: There is no hint with this number. `short-hints` takes numbers from 1 to 1.",
+        ),
+        ("hints = [1]", "line 3: `hints` must be a string in quotes, but has the type integer."),
         (
             "variant-of = 'pay_once'",
-            "line 3: No lab is called `pay_once`. This key names a lab of the course: ",
+            "line 3: No lab is called `pay_once`. This key must name a lab of the course: ",
         ),
-        ("variant-of = 'echo'\ncontinues = 'echo'", "line 4: A lab has either"),
+        ("variant-of = 'echo'\ncontinues = 'echo'", "line 4: This lab sets both"),
         (
             "starter-failure = { scene = 'helo', rule = 'reply' }",
             "no scene `helo`. Its scenes are hello",
@@ -108,7 +111,10 @@ fn a_slip_in_a_manifest_is_named_with_its_line() {
     }
     for (manifest, expected) in [
         ("", "manifest.toml: The key `title` is missing."),
-        ("title = 'T'", "manifest.toml: A lab needs `scenes`, `[[runs]]`, or `variant-of`."),
+        (
+            "title = 'T'",
+            "manifest.toml: This lab has nothing to check. Add `scenes`, `[[runs]]`, or `variant-of`.",
+        ),
         ("title = 'T'\nscenes = ['hello']", "line 2: There are no scenes of a lab `hello`."),
         ("title = 'T'\nscenes = ['echo/helo']", "line 2: `echo` has no scene `helo`."),
     ] {
@@ -141,8 +147,14 @@ fn a_missing_or_unreadable_file_is_named() {
         (&[page][..], "manifest.toml: This file is missing."),
         (&[manifest, page], "solution.py: This file is missing."),
         (&[manifest, ("solution.ts", b"")], "en.md: This file is missing."),
-        (&[("manifest.toml", &utf_16)], "manifest.toml: Save this file in the encoding UTF-8."),
-        (&[("manifest.toml", b"title = '\xe9cho'")], "manifest.toml: Save this file in"),
+        (
+            &[("manifest.toml", &utf_16)],
+            "manifest.toml: This file is not valid UTF-8. Save it in the encoding UTF-8.",
+        ),
+        (
+            &[("manifest.toml", b"title = '\xe9cho'")],
+            "manifest.toml: This file is not valid UTF-8. Save it in",
+        ),
     ] {
         let error = Lab::read(&folder(files)).unwrap_err().to_string();
         assert!(error.starts_with(&format!("./mine/{expected}")), "{error}");
@@ -161,7 +173,7 @@ fn an_edit_must_fit_the_solution_once() {
     assert!(mistakes("reply").unwrap()[0].patch.program.ends_with("\nx()\n"));
     let error = mistakes("answer").unwrap_err().to_string();
     assert!(
-        error.starts_with("./mine/mistakes.toml, line 4: ") && error.contains("not 0 times"),
+        error.starts_with("./mine/mistakes.toml, line 4: ") && error.contains("occurs 0 times"),
         "{error}"
     );
 }

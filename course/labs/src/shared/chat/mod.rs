@@ -33,8 +33,8 @@ pub(crate) fn close_request(
     let violation = violation!(
         at,
         FORMAT,
-        "The reply needs `in_reply_to` with {msg_id}, the `msg_id` of the request.",
-        "La réponse doit avoir `in_reply_to` à {msg_id}, le `msg_id` de la requête."
+        "The reply has no `in_reply_to`. Set this field to {msg_id}, the `msg_id` of the request.",
+        "Il manque `in_reply_to` dans la réponse. Ce champ doit valoir {msg_id}, le `msg_id` de la requête."
     );
     Err(request.blame(at, &reply.body, violation))
 }
@@ -51,8 +51,8 @@ pub(crate) fn list_in<'a>(
         violation!(
             at,
             FORMAT,
-            "The reply needs a list in the field `{name}`.",
-            "La réponse doit avoir une liste dans le champ `{name}`."
+            "The field `{name}` of the reply is missing, or is not a list.",
+            "Le champ `{name}` de la réponse manque, ou n'est pas une liste."
         )
     })
 }

@@ -292,8 +292,8 @@ impl Cluster<'_, '_> {
             self,
             rules::WIN,
             "For two seconds {voters} granted every vote that you asked for, but you sent no `append`.",
-            "Pendant deux secondes, chacune de vos demandes à {voters} a obtenu la voix, mais vous n'avez envoyé aucun \
-             `append`."
+            "Pendant deux secondes, toutes vos demandes de vote à {voters} ont été acceptées, mais vous n'avez \
+             envoyé aucun `append`."
         )
     }
 

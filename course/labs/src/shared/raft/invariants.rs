@@ -95,8 +95,8 @@ impl Invariants {
             violation!(
                 at,
                 rules::ONE_VOTE,
-                "You gave {candidate} your vote in term {term}, although you had campaigned in it, which is a vote for \
-                 yourself.",
+                "You gave {candidate} your vote in term {term}, although you had campaigned in that term, and so had \
+                 voted for yourself.",
                 "Vous avez donné votre voix à {candidate} pour le mandat {term}, alors que vous vous y étiez présenté, \
                  ce qui revient à voter pour vous."
             )
@@ -136,8 +136,8 @@ impl Invariants {
             let violation = violation!(
                 at,
                 rules::ONE_LEADER,
-                "You sent `append` as the leader of term {term}, and so had {first}. One of you had no majority, or a \
-                 node voted twice.",
+                "You sent `append` as the leader of term {term}, but {first} had done so too. One of you had no \
+                 majority, or a node voted twice.",
                 "Vous avez envoyé `append` en tant que leader du mandat {term}, tout comme {first}. L'un de vous \
                  n'avait pas de majorité, ou un nœud a voté deux fois."
             );
@@ -184,9 +184,9 @@ impl Invariants {
         let LogEnd { term: last_term, index: last_index } = end;
         let sentence = translate!(
             at.language,
-            "You became the leader of term {term} without it: you had campaigned with `last_index` {last_index} and \
-             `last_term` {last_term}.",
-            "Vous êtes devenu leader du mandat {term} sans elle : vous vous étiez présenté avec `last_index` \
+            "You became the leader of term {term} without that entry: you had campaigned with `last_index` \
+             {last_index} and `last_term` {last_term}.",
+            "Vous êtes devenu leader du mandat {term} sans cette entrée : vous vous étiez présenté avec `last_index` \
              {last_index} et `last_term` {last_term}."
         );
         Err(lost_commit(at, index, first, &sentence).citing([*event]))
@@ -350,7 +350,7 @@ fn mismatch(
     let describe = |SentEntry { sender, previous_term, op_text, .. }: &SentEntry| {
         translate!(
             at.language,
-            "{sender} sends entry {index} of term {term}, behind an entry of term {previous_term}, with {op_text}.",
+            "{sender} sends entry {index} of term {term}, after an entry of term {previous_term}, with {op_text}.",
             "{sender} envoie l'entrée {index} du mandat {term}, après une entrée du mandat {previous_term}, avec \
              {op_text}."
         )
@@ -362,8 +362,8 @@ fn mismatch(
     violation!(
         at,
         rules::LOG_MATCHING,
-        "You sent entry {index} of term {term} with the `op` {op_text}, behind an entry of term {previous_term}. \
-         {sender} had sent it with {first_op_text}, behind an entry of term {first_previous_term}.",
+        "You sent entry {index} of term {term} with the `op` {op_text}, after an entry of term {previous_term}. \
+         {sender} had sent it with {first_op_text}, after an entry of term {first_previous_term}.",
         "Vous avez envoyé l'entrée {index} du mandat {term} avec l'`op` {op_text}, après une entrée du mandat \
          {previous_term}. {sender} l'avait envoyée avec {first_op_text}, après une entrée du mandat \
          {first_previous_term}."

@@ -214,7 +214,7 @@ fn number(body: &Value, field: &str, language: Language) -> Result<u64, String> 
         value => value.as_u64().filter(|number| *number < NUMBER_MAX).ok_or_else(|| {
             translate!(
                 language,
-                "`{field}` must be a whole number that is not negative: an empty log ends at index 0, term 0",
+                "`{field}` must be a non-negative integer: an empty log ends at index 0, term 0",
                 "`{field}` doit être un entier positif ou nul : un journal vide finit à l'index 0, mandat 0")
         }),
     }

@@ -94,12 +94,12 @@ impl PowerCuts {
         let loss = if records >= promise.records && has_lost_replacement {
             translate!(
                 language,
-                "Your `{kind}` promised that before a power cut. You had deleted old records, and the cut \
-                 erased new ones that were not flushed. Do the records that were left hold all that was promised, and \
-                 do you load them all?",
-                "Votre `{kind}` l'avait promis avant une coupure. Vous aviez supprimé d'anciens enregistrements, et la \
-                 coupure en a effacé de nouveaux, qui attendaient un `flush`. Ceux qui restent contiennent-ils tout ce \
-                 qui était promis, et les rechargez-vous tous ?"
+                "Before a power cut, your `{kind}` had promised that this state was durable. You had deleted old \
+                 records, and the cut erased new records that were not flushed. Do the records that were left hold \
+                 all of this state, and do you load them all?",
+                "Avant une coupure, votre `{kind}` avait promis que cet état était durable. Vous aviez supprimé \
+                 d'anciens enregistrements, et la coupure en a effacé de nouveaux, qui attendaient un `flush`. Ceux \
+                 qui restent contiennent-ils tout ce qui était promis, et les rechargez-vous tous ?"
             )
         } else if records < promise.records && kind == "append" && durable == DURABLE_VOTE {
             translate!(
@@ -114,38 +114,42 @@ impl PowerCuts {
         } else if records < promise.records && promise.has_waited {
             translate!(
                 language,
-                "Your `{kind}` promised that before a power cut, and had waited for a flush. Does the flushed record \
-                 hold all that was promised, and do you load it?",
-                "Votre `{kind}` l'avait promis avant une coupure, après avoir attendu un `flush`. L'enregistrement \
-                 contient-il tout ce qui était promis, et le rechargez-vous ?"
+                "Before a power cut, your `{kind}` had promised that this state was durable, and had waited for a \
+                 flush. Does the flushed record hold all of this state, and do you load it?",
+                "Avant une coupure, votre `{kind}` avait promis que cet état était durable, après avoir attendu un \
+                 `flush`. L'enregistrement contient-il tout ce qui était promis, et le rechargez-vous ?"
             )
         } else if records < promise.records {
             translate!(
                 language,
-                "When your `{kind}` promised that, some of your records were not flushed, and a power cut erased them. \
-                 There are three possible causes: the message did not wait for the flush of its record, the record \
-                 lacks a part of what was promised, or you load it wrongly.",
-                "Quand votre `{kind}` l'a promis, certains de vos enregistrements attendaient un `flush`, et une \
-                 coupure les a effacés. Trois causes sont possibles : le message n'a pas attendu le `flush` de son \
-                 enregistrement, celui-ci ne contient pas tout ce qui était promis, ou vous le rechargez mal."
+                "When your `{kind}` promised that this state was durable, some of your records were not flushed, and \
+                 a power cut erased them. There are three possible causes: the message did not wait for the flush of \
+                 its record, the record lacks a part of the state, or you load it wrongly.",
+                "Quand votre `{kind}` a promis que cet état était durable, certains de vos enregistrements \
+                 attendaient un `flush`, et une coupure les a effacés. Trois causes sont possibles : le message n'a \
+                 pas attendu le `flush` de son enregistrement, celui-ci ne contient pas tout ce qui était promis, ou \
+                 vous le rechargez mal."
             )
         } else if cuts().any(|cut| cut.has_deleted) {
             translate!(
                 language,
-                "Your `{kind}` promised that before a power cut, which erased no record from that time, though you \
-                 had deleted old records yourself. If you have forgotten it, it was not in the others, or you loaded \
-                 it wrongly.",
-                "Votre `{kind}` l'avait promis avant une coupure, qui n'a effacé aucun enregistrement de ce moment-là, \
-                 mais vous en aviez vous-même supprimé d'anciens. Si vous l'avez oublié, cela ne figurait pas dans \
-                 les autres, ou vous l'avez mal rechargé."
+                "Your `{kind}` had promised that this state was durable. The power cut erased no record from that \
+                 time, but you had deleted old records yourself. If you lost the state in the restart, either the \
+                 remaining records do not hold it, or you loaded them wrongly.",
+                "Votre `{kind}` avait promis que cet état était durable. La coupure n'a effacé aucun enregistrement \
+                 de ce moment-là, mais vous en aviez vous-même supprimé d'anciens. Si vous avez perdu cet état au \
+                 redémarrage, soit les enregistrements restants ne le contiennent pas, soit vous les avez mal \
+                 rechargés."
             )
         } else {
             translate!(
                 language,
-                "Your `{kind}` promised that before a power cut, which kept all records that you had written by then. \
-                 If you have forgotten it, it was not among them, or you loaded it wrongly.",
-                "Votre `{kind}` l'avait promis avant une coupure, qui a gardé tous les enregistrements écrits \
-                 jusque-là. Si vous l'avez oublié, cela n'en faisait pas partie, ou vous l'avez mal rechargé."
+                "Your `{kind}` had promised that this state was durable. The power cut kept all records that you had \
+                 written by then. If you lost the state in the restart, either these records do not hold it, or you \
+                 loaded them wrongly.",
+                "Votre `{kind}` avait promis que cet état était durable. La coupure a épargné tous les \
+                 enregistrements écrits jusque-là. Si vous avez perdu cet état au redémarrage, soit ils ne le \
+                 contiennent pas, soit vous les avez mal rechargés."
             )
         };
         Some(loss)

@@ -11,10 +11,10 @@ rules! {
         "Un nœud sans nouvelles d'un leader pendant 150 à 300 ms demande leur voix à tous ses pairs, dans un nouveau \
          mandat.";
     WIN = "win":
-        "A candidate with the votes of a majority, its own included, leads and sends `append` at once.",
+        "A candidate with the votes of a majority, its own included, becomes the leader and sends `append` at once.",
         "Un candidat qui a les voix d'une majorité, la sienne comprise, devient leader et envoie aussitôt `append`.";
     HEARTBEAT = "heartbeat":
-        "A leader sends `append` to every peer every 50 ms, so that none starts an election.",
+        "A leader sends `append` to every peer every 50 ms, so that no peer starts an election.",
         "Un leader envoie `append` à chaque pair toutes les 50 ms, pour qu'aucun ne lance d'élection.";
     FOLLOW = "follow":
         "A node follows a leader whose term is at least its own, and does not campaign against it.",
@@ -30,7 +30,7 @@ rules! {
         "A node votes at most once in a term. Otherwise two candidates can both win it.",
         "Un nœud vote au plus une fois par mandat. Sinon, deux candidats peuvent gagner le même mandat.";
     MAJORITY = "majority":
-        "A leader needs votes that a majority of different nodes has granted for its own term.",
+        "To lead a term, a node needs the votes of a majority of distinct nodes, all granted in that term.",
         "Il faut à un leader les voix d'une majorité de nœuds différents, accordées pour son propre mandat.";
     OLD_TERM = "old-term":
         "A node refuses or ignores messages whose term is earlier than its own.",
@@ -39,7 +39,7 @@ rules! {
         "A node that sees a later term in any message adopts it and becomes a follower.",
         "Un nœud qui voit un mandat plus récent, dans n'importe quel message, l'adopte et devient suiveur.";
     REPLICATE = "replicate":
-        "A leader sends its entries until every follower has them, and goes back after a rejection.",
+        "A leader sends its entries until every follower has them, and retries with earlier entries after a rejection.",
         "Un leader envoie ses entrées jusqu'à ce que chaque suiveur les ait, et recule après un rejet.";
     MATCH = "match":
         "A follower accepts entries only if its log has an entry at `prev_index` whose term is `prev_term`.",
@@ -54,12 +54,12 @@ rules! {
          concorde.";
     KEEP_ENTRIES = "keep-entries":
         "A follower stores the entries that it acknowledges, and deletes entries only where they conflict with the \
-         leader's. The leader counts on the others.",
+         leader's. The leader relies on all other entries being kept.",
         "Un suiveur stocke les entrées qu'il acquitte, et n'en supprime que là où elles contredisent celles du \
          leader. Le leader compte sur les autres.";
     COMMIT_LIMIT = "commit-limit":
-        "A follower commits no further than the `commit` of its leader's `append`, and than the last entry that the \
-         same `append` has confirmed.",
+        "A follower commits only up to the `commit` in its leader's `append`, and never beyond the last entry that \
+         this `append` has confirmed.",
         "Un suiveur ne valide rien au-delà du `commit` de l'`append` de son leader, ni de la dernière entrée que le \
          même `append` a confirmée.";
     COMMIT_MAJORITY = "commit-majority":
@@ -67,12 +67,15 @@ rules! {
         "Un leader ne valide une entrée, et ne répond à son client, qu'une fois qu'une majorité l'a acquittée pendant \
          ce mandat.";
     COMMIT_OWN_TERM = "commit-own-term":
-        "A leader counts copies only for entries of its own term. Earlier ones can still be replaced (figure 8).",
+        "A leader counts replicas only for entries of its own term. Entries of earlier terms can still be replaced \
+         (figure 8).",
         "Un leader ne compte les copies que pour les entrées de son mandat. Les plus anciennes peuvent encore être \
          remplacées (figure 8).";
     UP_TO_DATE = "up-to-date":
-        "A node votes only for a log that is as up to date as its own: the last term decides, then the length.",
-        "Un nœud ne vote que pour un journal aussi à jour que le sien : le dernier mandat décide, puis la longueur.";
+        "A node votes only for a candidate whose log is at least as up to date as its own: the last term decides, \
+         then the length.",
+        "Un nœud ne vote que pour un candidat dont le journal est au moins aussi à jour que le sien : le dernier \
+         mandat décide, puis la longueur.";
     DURABLE_VOTE = "durable-vote":
         "The term and the vote are flushed to the disk before a node acts on them, and are loaded after a crash.",
         "Le mandat et la voix sont rendus durables sur le disque avant qu'un nœud s'en serve, et rechargés après une \
@@ -88,7 +91,7 @@ rules! {
         "A follower forwards a request to the leader, and answers the client when it applies that entry.",
         "Un suiveur transmet une requête au leader, et répond au client quand il applique cette entrée.";
     REFUSAL = "refusal":
-        "Error 11 promises that a request has no effect. A request that has been passed on may still have one.",
+        "Error 11 promises that a request has no effect. A request that has been passed on may still take effect.",
         "L'erreur 11 promet qu'une requête reste sans effet. Une requête déjà transmise peut encore en avoir un.";
     FRESH_READ = "fresh-read":
         "A read goes through the log, or waits until a majority has confirmed the leader. Otherwise a node cannot tell \

@@ -91,7 +91,7 @@ impl<'s, 'a, P: Peers> Cluster<'s, 'a, P> {
             let text = abbreviate(&body, 120);
             return tell!(
                 self,
-                "You sent {text}. {dest} ignored that, because its reply needs \"in_reply_to\": 1.",
+                "You sent {text}. {dest} ignored this message, because the reply must contain \"in_reply_to\": 1.",
                 "Vous avez envoyé {text}. {dest} l'a ignoré, car sa réponse doit contenir \"in_reply_to\": 1."
             );
         }

@@ -84,7 +84,7 @@ impl Promise {
         let reason = &violation.sentence;
         let mut sentence = translate!(
             at.language,
-            "But earlier, you had answered {request} of {src} with {reply}. {reason}",
+            "But earlier, you had answered {request} from {src} with {reply}. {reason}",
             "Or, auparavant, vous aviez répondu à {request} de {src} par {reply}. {reason}"
         );
         if self.precedes_power_cut() {
@@ -103,24 +103,26 @@ impl Promise {
                  coupure l'a effacé.",
             ],
             _ if deleted > self.records_before => [
-                "Before the power failed, you had deleted records from that time yourself. Did the remaining ones hold \
-                 this change, were they flushed before you deleted the others, and does your recovery load them?",
+                "Before the power failed, you had deleted records from that time yourself. Did the remaining records \
+                 hold this change, were they flushed before you deleted the others, and does your recovery load them?",
                 "Avant la coupure, vous aviez vous-même supprimé des enregistrements d'alors. Ceux qui restaient \
                  contenaient-ils cette modification, leur flush a-t-il précédé la suppression, et les rechargez-vous ?",
             ],
             true => [
                 "Of the records that you had appended by then, the power cut erased only the last ones. Either your \
-                 recovery did not load this change, or its record was among those.",
+                 recovery did not load this change, or its record was one of the erased records.",
                 "Parmi vos enregistrements d'alors, la coupure n'a effacé que les derniers. Soit votre reprise n'a pas \
                  rechargé cette modification, soit son enregistrement en faisait partie.",
             ],
             false if self.has_survived => [
-                "That had survived one power cut, but not the next. Does a later record hide it from your recovery?",
-                "Cela avait survécu à une coupure, mais pas à la suivante. Un enregistrement ultérieur le cache-t-il \
-                 à votre reprise ?",
+                "This change had survived one power cut, but not the next. Does a later record hide it from your \
+                 recovery?",
+                "Cette modification avait survécu à une coupure, mais pas à la suivante. Un enregistrement ultérieur \
+                 la cache-t-il à votre reprise ?",
             ],
             false if self.appended == self.records_before => [
-                "The power failed since, and you had appended no record between that earlier request and its reply.",
+                "The power has failed since then, and you had appended no record between that earlier request and \
+                 its reply.",
                 "Le courant a été coupé depuis, et vous n'aviez rien enregistré entre cette première requête et sa \
                  réponse.",
             ],

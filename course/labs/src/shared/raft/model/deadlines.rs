@@ -49,8 +49,8 @@ impl State {
             violation = violation.citing([facts.received_event]);
             if timer.follows_lost_election {
                 violation.sentence += facts.language.choose([
-                    " You had been a candidate until a leader's `append` arrived, and had to be a follower from then \
-                     on.",
+                    " You had been a candidate until a leader's `append` arrived, and should have been a follower \
+                     from then on.",
                     " Vous étiez candidat jusqu'à l'arrivée de l'`append` d'un leader, et deviez être suiveur depuis.",
                 ]);
             }
@@ -80,17 +80,18 @@ impl State {
         }
         let violation = missing! {
             Debt::RequestVote(_) => CAMPAIGN:
-                "Your election timeout had ended, but you sent {name} no `request_vote` for term {term}.",
+                "Your election timeout had expired, but you sent {name} no `request_vote` for term {term}.",
                 "Votre délai d'élection était écoulé, mais {name} n'a pas reçu de `request_vote` du mandat {term}.";
             Debt::Grant(_) => GRANT:
-                "Your vote in term {term} was due to {name}, but you sent it no `vote` that grants it.",
+                "You should have voted for {name} in term {term}, but you sent no `vote` that granted its request.",
                 "Votre voix du mandat {term} revenait à {name}, mais aucun `vote` ne la lui a accordée.";
             Debt::Acknowledgement(_, index) => ACKNOWLEDGE:
-                "An `append` of {name} in term {term} fitted your log, but no `appended` confirmed its index {index}.",
+                "An `append` from {name} in term {term} matched your log, but you sent no `appended` that \
+                 acknowledged its index {index}.",
                 "Un `append` de {name} au mandat {term} se raccordait à votre journal, mais aucun `appended` n'a \
                  confirmé son index {index}.";
             Debt::Rejection(_) => REJECT:
-                "An `append` of {name} did not fit your log, but you sent no `appended` that rejects it.",
+                "An `append` from {name} did not match your log, but you sent no `appended` that rejects it.",
                 "Un `append` de {name} ne se raccordait pas, mais aucun `appended` ne l'a rejeté.";
             Debt::FirstAppend(_) => WIN:
                 "A majority had voted for you in term {term}, but you did not send {name} an `append` at once. \
@@ -103,17 +104,21 @@ impl State {
                 "You led term {term}, but {name} got no `append` for more than 100 ms.",
                 "Vous étiez leader du mandat {term}, mais {name} est resté plus de 100 ms sans `append`.";
             Debt::Commit(index) => COMMIT_MAJORITY:
-                "A majority had your entry {index} of term {term}, but your `commit` stayed below it.",
+                "A majority had your entry {index} of term {term}, but your `commit` stayed below that index.",
                 "Une majorité avait votre entrée {index} du mandat {term}, mais votre `commit` est resté en deçà.";
             Debt::Forward(_) => FORWARD:
-                "You had a leader when {name} sent you {body}, but you sent that leader no `forward` with it.",
-                "Vous aviez un leader quand {name} vous a envoyé {body}, mais aucun `forward` ne la lui a transmise.";
+                "You had a leader when {name} sent you {body}, but you sent that leader no `forward` with this \
+                 request.",
+                "Vous aviez un leader quand {name} vous a envoyé {body}, mais aucun `forward` n'a transmis cette \
+                 requête au leader.";
             Debt::Reaction(_) => SERVE:
-                "You had a leader when {name} sent you {body}, but you neither passed it on nor sent error 11.",
+                "You had a leader when {name} sent you {body}, but you neither forwarded the request nor sent error \
+                 11.",
                 "Vous aviez un leader quand {name} vous a envoyé {body}, mais vous n'avez ni transmis cette requête ni \
                  répondu par l'erreur 11.";
             Debt::Result(_, index) => SERVE:
-                "Entry {index} holds the request {body} of {name}. You could commit and apply it, but did not reply.",
+                "Entry {index} holds the request {body} of {name}. You could have committed and applied the entry, \
+                 but did not reply.",
                 "L'entrée {index} contient la requête {body} de {name}. Vous pouviez la valider et l'appliquer, mais \
                  n'avez pas répondu.";
         };

@@ -113,8 +113,8 @@ impl State {
             let violation = violation!(
                 facts,
                 rules::STEP_DOWN,
-                "You asked for votes in term {term}, although you had reached term {own}. A campaign begins the next \
-                 term.",
+                "You asked for votes in term {term}, although you had reached term {own}. A campaign must use the \
+                 next term.",
                 "Vous avez demandé des voix pour le mandat {term}, alors que vous en étiez au mandat {own}. Une \
                  candidature ouvre le mandat suivant."
             );
@@ -132,7 +132,7 @@ impl State {
         let ms = (facts.now_ns + TIMEOUT_MIN_NS - self.timer.earliest_ns) / MILLISECOND_NS;
         let (rule, event) = self.timer.cause.unwrap_or((rules::CAMPAIGN, self.timer.event));
         let cause = facts.language.choose(match rule {
-            rules::FOLLOW => ["an `append` of your leader", "un `append` de votre leader"],
+            rules::FOLLOW => ["an `append` from your leader", "un `append` de votre leader"],
             _ => ["your last campaign", "votre dernière candidature"],
         });
         violation!(
@@ -164,7 +164,7 @@ impl State {
                 let violation = violation!(
                     facts,
                     rule,
-                    "You granted your vote to {peer}, whose request was of an earlier term than your term {own}.",
+                    "You granted your vote to {peer}, whose request came from an earlier term than your term {own}.",
                     "Vous avez accordé votre voix à {peer}, dont la demande précédait votre mandat {own}."
                 );
                 facts.with_term(own, violation.citing([event]))
@@ -219,8 +219,8 @@ impl State {
         let violation = violation!(
             facts,
             rules::GRANT,
-            "You refused your vote to {peer} in term {term}, although you had voted for nobody else in it, and its log \
-             was at least as up to date as yours, which ended at index {index} with term {last_term}.",
+            "You refused to vote for {peer} in term {term}, although you had voted for nobody else in that term. The \
+             candidate's log was at least as up to date as yours, which ended at index {index} with term {last_term}.",
             "Vous avez refusé votre voix à {peer} pour le mandat {term}, alors que vous n'y aviez voté pour personne \
              d'autre, et que son journal était au moins aussi à jour que le vôtre, qui finissait à l'index {index} \
              avec le mandat {last_term}."
@@ -279,7 +279,7 @@ impl State {
                 let violation = violation!(
                     facts,
                     rule,
-                    "You accepted an `append` of {peer} that was of an earlier term than your term {own}.",
+                    "You accepted an `append` from {peer} that carried an earlier term than your term {own}.",
                     "Vous avez accepté de {peer} un `append` qui précédait votre mandat {own}."
                 );
                 facts.with_term(own, violation.citing([event]))
@@ -314,8 +314,8 @@ impl State {
             _ => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You sent {peer} a success with the term {term}, but had accepted no recent `append` of that term from \
-                 it. An answer has the term in which it was decided.",
+                "You sent {peer} a successful `appended` with the term {term}, but had accepted no recent `append` \
+                 of that term from it. A reply must carry the term in which you handled the request.",
                 "Vous avez envoyé à {peer} un succès avec le mandat {term}, sans avoir récemment accepté de lui un \
                  `append` de ce mandat. Une réponse porte le mandat dans lequel elle a été décidée."
             ),
@@ -345,7 +345,7 @@ impl State {
             return Err(Some(violation!(
                 facts,
                 rules::REJECT,
-                "You sent {peer} a rejection, although no `append` had come from it lately.",
+                "You sent {peer} a rejection, although {peer} had not sent you an `append` recently.",
                 "Vous avez envoyé un rejet à {peer}, alors qu'aucun `append` n'était venu de lui récemment."
             )));
         };
@@ -353,16 +353,16 @@ impl State {
             violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You rejected an `append` of {peer} that had your term and `prev_index` 0, which fits every log. It \
-                 and its entries had only the fields that the lab's page lists.",
-                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se raccorde \
-                 à tout journal. Lui et ses entrées n'avaient que les champs cités par la page du TP."
+                "You rejected an `append` from {peer} that had your term and `prev_index` 0, which matches every \
+                 log. The message and its entries had only the fields that the lab's page lists.",
+                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se \
+                 raccorde à tout journal. Ce message et ses entrées n'avaient que les champs cités par la page du TP."
             )
         } else {
             violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You rejected an `append` of {peer} that had your term, `prev_index` {index} and `prev_term` \
+                "You rejected an `append` from {peer} that had your term, `prev_index` {index} and `prev_term` \
                  {previous_term}. You had accepted that entry earlier, and no leader had replaced it, so it must be \
                  in your log.",
                 "Vous avez rejeté un `append` de {peer} qui portait votre mandat, `prev_index` {index} et `prev_term` \
@@ -393,7 +393,7 @@ impl State {
                 facts,
                 self.rule_against_commit(commit, facts),
                 "You announced `commit` {commit}, although no majority had acknowledged an entry of your own term \
-                 {term} at that index or behind it.",
+                 {term} at or after that index.",
                 "Vous avez annoncé `commit` {commit}, alors qu'aucune majorité n'avait acquitté, à cet index ou plus \
                  loin, une entrée de votre propre mandat {term}."
             );
@@ -422,11 +422,11 @@ impl State {
                 let violation = violation!(
                     facts,
                     rules::REPLICATE,
-                    "By your `append`, entry {index} has the term {term}, but your log can have no such entry. Either \
-                     the fields of that message are wrong, or you had stored entries wrongly.",
+                    "According to your `append`, entry {index} has the term {term}, but your log should not contain \
+                     such an entry. Either the fields of that message are wrong, or you had stored entries wrongly.",
                     "D'après votre `append`, l'entrée {index} est du mandat {term}, mais votre journal ne peut pas \
-                     avoir une telle entrée. Soit les champs de ce message sont faux, soit vous aviez mal rangé des \
-                     entrées."
+                     avoir une telle entrée. Soit les champs de ce message sont faux, soit vous aviez mal enregistré \
+                     des entrées."
                 );
                 let own = self.log.at(index).unwrap_or_else(|| self.log.shown_end());
                 let violation = facts.with_stale_entry(entry, &self.log, violation);

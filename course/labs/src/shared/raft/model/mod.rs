@@ -202,8 +202,10 @@ impl Raft {
             Some(violation) if self.states.iter().all(|state| state.is_guess) => {
                 let mut violation = violation.citing([self.facts.event]);
                 violation.sentence += self.facts.language.choose([
-                    " That was a little earlier: until now, an election timeout could have explained it.",
-                    " C'était un peu plus tôt : jusqu'ici, la fin d'un délai d'élection pouvait l'expliquer.",
+                    " This happened a little earlier. The check reports it only now, because until now an election \
+                     timeout could have explained it.",
+                    " Cela s'est produit un peu plus tôt. La vérification ne le signale que maintenant, car \
+                     jusqu'ici l'expiration d'un délai d'élection pouvait l'expliquer.",
                 ]);
                 for state in &mut self.states {
                     state.excused.get_or_insert_with(|| violation.clone());
@@ -300,10 +302,11 @@ impl Raft {
             violation!(
                 self.facts,
                 if *level == Level::Clients { rules::FORWARD } else { rules::FORMAT },
-                "You passed on the `op` {op}. It must have the whole body of a request to you as `request`, its sender \
-                 as `client` and you as `node`, or be the unchanged `op` of a `forward`.",
-                "Vous avez transmis l'`op` {op}. Il y faut le corps entier d'une requête reçue pour `request`, son \
-                 expéditeur pour `client` et vous pour `node`, ou l'`op` inchangée d'un `forward`."
+                "You sent the invalid `op` {op}. For a request that you received, `request` must be its whole body, \
+                 `client` its sender, and `node` your name. An `op` from a `forward` must stay unchanged.",
+                "Vous avez transmis l'`op` invalide {op}. Pour une requête que vous avez reçue, `request` doit être \
+                 son corps entier, `client` son expéditeur et `node` votre nom. Une `op` reçue dans un `forward` \
+                 doit rester inchangée."
             )
         } else if let Some(refusal) =
             request.filter(|request| !request.is_repeated).and_then(|request| request.refused)

@@ -135,8 +135,8 @@ impl State {
             let mut violation = violation!(
                 facts,
                 rule,
-                "You answered the read of {client} with {said} by yourself: it was in no replicated entry, and no \
-                 majority had confirmed since its arrival that your data was current.",
+                "You answered the read of {client} with {said} from your local data. The read was not in any \
+                 replicated entry, and no majority had confirmed since its arrival that your data was current.",
                 "Vous avez répondu de vous-même à la lecture de {client} par {said} : elle n'était dans aucune entrée \
                  répliquée, et aucune majorité n'avait confirmé depuis son arrivée que vos données étaient à jour."
             );
@@ -160,8 +160,8 @@ impl State {
         let violation = violation!(
             facts,
             rule,
-            "You answered the read of {client} with {said}, without an entry. It had to see your log up to index \
-             {floor} at least, and nothing behind the committed index {commit}.",
+            "You answered the read of {client} with {said}, without a log entry. The read should have reflected your \
+             log up to index {floor} at least, and nothing beyond the committed index {commit}.",
             "Vous avez répondu à la lecture de {client} par {said}, sans entrée. Elle devait voir votre journal au \
              moins jusqu'à l'index {floor}, et rien au-delà de l'index validé {commit}."
         );
@@ -184,7 +184,8 @@ impl State {
             let violation = violation!(
                 facts,
                 self.rule_against_commit(first, facts),
-                "You answered {client} with {said}, although you could not yet take its entry {first} for committed.",
+                "You answered {client} with {said}, although entry {first}, which holds its request, was not yet \
+                 known to be committed.",
                 "Vous avez répondu à {client} par {said}, alors que vous ne pouviez pas encore tenir son entrée \
                  {first} pour validée."
             );
@@ -284,7 +285,7 @@ impl State {
         let earlier = original.index;
         violation.sentence += &translate!(
             facts.language,
-            " Your reply is what results if copies take effect again: entry {index}, with {body} of {client}, is a \
+            " Your reply is the result of applying a duplicate request: entry {index}, with {body} of {client}, is a \
              copy of entry {earlier}.",
             " Votre réponse est celle qu'on obtient si les copies prennent de nouveau effet : l'entrée {index}, avec \
              {body} de {client}, est une copie de l'entrée {earlier}."
@@ -316,8 +317,8 @@ impl State {
         violation.rule = rules::COMMIT_LIMIT;
         violation.sentence += &translate!(
             facts.language,
-            " Your reply fits your earlier entry {index} of term {term}, which was replaced. A leader's `commit` had \
-             reached that index, but its `append` had not confirmed that entry.",
+            " Your reply matches your earlier entry {index} of term {term}, which was replaced. A leader's `commit` \
+             had reached that index, but its `append` had not confirmed that entry.",
             " Votre réponse correspond à votre ancienne entrée {index} du mandat {term}, remplacée depuis. Le `commit` \
              d'un leader avait atteint cet index, mais son `append` n'avait pas confirmé cette entrée."
         );

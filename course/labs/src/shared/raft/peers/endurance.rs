@@ -61,7 +61,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         let seconds = self.sit_out(play, ISOLATION_MS)?;
         tell!(
             play,
-            "For {seconds} seconds, you had been cut off.",
+            "You had been cut off for {seconds} seconds.",
             "Vous étiez resté isolé pendant {seconds} secondes."
         );
         self.lead_node(play)?;

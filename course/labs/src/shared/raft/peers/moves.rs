@@ -493,8 +493,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         let last = view(play).end.index;
         let advice = play.language().choose(if has_fitted {
             [
-                "It fitted. After every success, go on behind its `index`.",
-                "Il se raccordait. Après chaque succès, reprenez derrière son `index`.",
+                "The peer accepted it. After every success, continue with the entry after the acknowledged `index`.",
+                "Le pair l'a accepté. Après chaque succès, reprenez à l'entrée qui suit l'`index` acquitté.",
             ]
         } else {
             [

@@ -105,7 +105,7 @@ pub(crate) fn describe_received(stage: &Stage<'_>, peer: &str, body: &Value) -> 
         ),
         Ok(Sent::Vote { term, .. }) => translate!(
             language,
-            "{peer} refused you its vote, with the term {term}.",
+            "{peer} refused to vote for you, and reported term {term}.",
             "{peer} vous a refusé sa voix, avec le mandat {term}."
         ),
         Ok(Sent::Append(append)) => {
@@ -171,7 +171,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 ("answer", to),
                 translate!(
                     language,
-                    "You refused {dest} your vote, with the term {term}.",
+                    "You refused to vote for {dest}, and reported term {term}.",
                     "Vous avez refusé votre voix à {dest}, avec le mandat {term}."
                 ),
             ),
@@ -188,7 +188,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 ("answer", to),
                 translate!(
                     language,
-                    "You rejected an `append` of {dest}, with the term {term}.",
+                    "You rejected an `append` from {dest}, and reported term {term}.",
                     "Vous avez rejeté un `append` de {dest}, avec le mandat {term}."
                 ),
             ),
@@ -196,7 +196,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 let op = describe_op(op, language);
                 let sentence = translate!(
                     language,
-                    "You forwarded to {dest} {op}.",
+                    "You forwarded {op} to {dest}.",
                     "Vous avez transmis à {dest} {op}."
                 );
                 (("forward", 0), sentence)
