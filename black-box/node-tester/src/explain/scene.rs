@@ -89,7 +89,7 @@ impl Narrator<'_> {
                 None => has_begun && (previous..candidate.position).any(has_start_at),
             };
             has_begun |= candidate.is_selected;
-            previous = candidate.position;
+            previous = candidate.position + 1;
         }
 
         for run in candidates.chunk_by_mut(|one, other| one.is_selected == other.is_selected) {
@@ -129,15 +129,15 @@ impl Narrator<'_> {
     fn describe_last_recovery(&self) -> Option<Candidate> {
         let cut =
             self.transcript.iter().rposition(|(_, event)| matches!(event, Event::PowerCut(_)))?;
-        let later = self.transcript.iter().map(|(_, event)| event).enumerate().skip(cut);
-        // A second start is that of another node, with a disk of its own.
-        if later.clone().filter(|(_, event)| matches!(event, Event::Started(_))).count() > 1 {
+        let is_start = |(_, event): &(u64, Event)| matches!(event, Event::Started(_));
+        let position = cut + self.transcript[cut..].iter().position(is_start)?;
+        let later = &self.transcript[position + 1..];
+        // A further start is that of another node, with a disk of its own.
+        if later.iter().any(is_start) {
             return None;
         }
-        let (position, records) = later.clone().find_map(|(position, event)| match event {
-            Event::Received(reply) if reply.src == disk::NAME => {
-                Some((position, reply.body["records"].as_array()?))
-            }
+        let records = later.iter().find_map(|(_, event)| match event {
+            Event::Received(reply) if reply.src == disk::NAME => reply.body["records"].as_array(),
             _ => None,
         })?;
 
@@ -321,6 +321,7 @@ mod tests {
         scene.tell("Start.", true);
         let cut = scene.add(Event::PowerCut(0));
         scene.tell_among_others(cut, "Cut.");
+        scene.add(Event::Started(0));
         scene.add(Event::Received(Message::new("disk", "n0", json!({ "records": [7] }))));
 
         let records = "After the restart, your disk returned:\n    record 1: 7";
