@@ -26,11 +26,11 @@ fn overlap<'a>(one: &'a str, other: &'a str) -> Option<&'a str> {
     shared_edge(one, other).or_else(|| shared_edge(other, one))
 }
 
-/// The longest ending of `first`, of at least two words, with which `second` begins.
+/// The longest ending of `first` with which `second` begins.
 fn shared_edge<'a>(first: &'a str, second: &str) -> Option<&'a str> {
     let mut endings = first.char_indices().map(|(start, _)| &first[start..]);
     let shared = endings.find(|ending| second.starts_with(ending))?;
-    (shared.len() >= OVERLAP_BYTES_MIN && shared.contains(' ')).then_some(shared)
+    (shared.len() >= OVERLAP_BYTES_MIN).then_some(shared)
 }
 
 #[cfg(test)]
