@@ -81,7 +81,7 @@ impl Thread {
     /// Starts the program as a node that has no posts.
     pub(super) fn move_to(&mut self, stage: &mut Stage<'_>, position: usize) -> Result<(), Stop> {
         self.first_own = self.posts.len();
-        self.move_count = self.move_count + 1;
+        self.move_count += 1;
         (self.certain, self.possible, self.shown, self.sent, self.contents) = Default::default();
         stage.continue_as(position)?;
         tell!(

@@ -375,7 +375,7 @@ impl Model for Room {
                     .iter()
                     .all(|open| open.id < request.id || open.text("user") != user);
                 self.readers.entry(client.clone()).and_modify(|reader| {
-                    reader.is_staying = is_last && reader.events[0] == request.id
+                    reader.is_staying = is_last && reader.events[0] == request.id;
                 });
             }
             _ => {}

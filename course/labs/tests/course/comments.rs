@@ -89,5 +89,8 @@ fn only_whole_lines_of_comments_are_translated() {
 #[test]
 fn a_translation_that_would_end_its_comment_is_refused() {
     let error = read("[[comments]]\nen = 'A vote.'\nfr = \"Une\\nvoix.\"").unwrap_err();
-    assert!(error.starts_with("./mine/comments.toml, line 3: Write the text of one"), "{error}");
+    assert!(
+        error.starts_with("./mine/comments.toml, line 3: This comment is empty, or"),
+        "{error}"
+    );
 }
