@@ -126,8 +126,12 @@ impl Decisions {
         let name = request.body["topic"].as_str().unwrap_or_default();
         let topic = self.topics.entry(name.to_owned()).or_default();
         let value = &reply["decided"];
-        let proposal = topic.proposals.iter().find(|(proposed, _)| proposed == value);
-        let Some((_, proposal)) = proposal.filter(|_| reply["type"] == "propose_ok") else {
+        let proposal = if reply["type"] == "propose_ok" {
+            topic.proposals.iter().find(|(proposed, _)| proposed == value)
+        } else {
+            None
+        };
+        let Some((_, proposal)) = proposal else {
             let expected = show(&topic.proposals[0].0);
             let violation = violation!(
                 at,
@@ -195,13 +199,14 @@ fn blame_second_decision(
     let cuts = at.power_cuts.iter().filter(|cut| cut.restarted_ns >= first.at_ns).count();
     let question = at.language.choose(match cuts {
         _ if first.value == "" => [
-            " The empty string is a value like any other. Does a condition take it for no vote?",
+            " The empty string is a value like any other. Does a condition mistake it for a missing vote?",
             " La chaîne vide est une valeur comme une autre. Une condition la prend-elle pour une absence de vote ?",
         ],
         0 => [" The later proposal has replaced the decision.", " La seconde proposition a remplacé la décision."],
         1 => ["", ""],
         _ => [
-            " Does your recovery use every record? A topic has several, and its last one need not contain the vote.",
+            " Does your recovery use every record? A topic has several records, and the last record may not contain \
+             the vote.",
             " Votre reprise utilise-t-elle tous les enregistrements ? Un sujet en a plusieurs, et le dernier ne \
              contient pas toujours le vote.",
         ],
@@ -230,7 +235,8 @@ impl Model for Decisions {
         let (name, call) = match call {
             Some((topic, call)) => (Some(topic.clone()), Some(call.clone())),
             // The request of a node to itself is told where it is sent.
-            None => (self.topic_in(&message.body).filter(|_| message.src != at.name), None),
+            None if message.src == at.name => (None, None),
+            None => (self.topic_in(&message.body), None),
         };
         if let Some(topic) = name.and_then(|name| self.topics.get_mut(&name)) {
             topic.heard.entry(at.name.clone()).or_default().push((at.event, call));

@@ -35,6 +35,8 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
 const REQUESTS_PER_TOPIC: u64 = 4;
 /// How many topics each node is asked about in the end.
 const FINAL_TOPICS: usize = 5;
+/// One proposal in this many has the empty value, which a careless test mistakes for a missing vote.
+const EMPTY_VALUE_PERIOD: u64 = 13;
 const DISHES: [&str; 4] = ["pizza", "sushi", "curry", "tacos"];
 
 struct Agree {
@@ -94,8 +96,8 @@ impl Agree {
         } else {
             translate!(
                 language,
-                "Does it wait for one particular node, or for all of them, or give up after one attempt? In Raft, \
-                 any majority can elect a new leader and continue.",
+                "Does the node wait for one particular node, or for all of them, or give up after one attempt? In \
+                 Raft, any majority can elect a new leader and continue.",
                 "Attend-il un nœud en particulier, ou tous les nœuds, ou renonce-t-il après un essai ? Dans Raft, \
                  toute majorité peut élire un nouveau leader et continuer."
             )
@@ -120,7 +122,9 @@ impl Workload for Agree {
             format!("dinner-{}", (number / REQUESTS_PER_TOPIC).saturating_sub(age))
         };
         let dish = DISHES[(number % DISHES.len() as u64) as usize];
-        json!({ "type": "propose", "topic": topic, "value": format!("{dish}-{number}") })
+        let is_empty = (number + 1).is_multiple_of(EMPTY_VALUE_PERIOD);
+        let value = if is_empty { String::new() } else { format!("{dish}-{number}") };
+        json!({ "type": "propose", "topic": topic, "value": value })
     }
 
     fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
@@ -142,7 +146,10 @@ impl Workload for Agree {
 
     fn final_request(&mut self, client: usize) -> Option<Value> {
         let count = self.final_counts.entry(client).or_default();
-        let topic = self.final_topics.get(*count).filter(|_| client < self.options.node_count)?;
+        if client >= self.options.node_count {
+            return None;
+        }
+        let topic = self.final_topics.get(*count)?;
         *count += 1;
         Some(json!({ "type": "propose", "topic": topic, "value": format!("soup-{client}") }))
     }

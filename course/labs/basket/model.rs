@@ -126,7 +126,9 @@ impl Baskets {
         self.items.values().any(|Item { additions, removals }| {
             let mut own = removals.iter().filter(|removal| removal.view.node == node);
             own.any(|removal| {
-                additions.iter().any(|it| it.view.node != node && removal.view.has_seen(it))
+                additions
+                    .iter()
+                    .any(|addition| addition.view.node != node && removal.view.has_seen(addition))
             })
         })
     }
@@ -135,9 +137,9 @@ impl Baskets {
         let Item { additions, removals } = self.items.entry(request.text("item")).or_default();
         let is_its = |change: &Change| change.view.event == request.id;
         let has_effect = additions.iter().any(is_its)
-            || removals
-                .iter()
-                .any(|it| is_its(it) && additions.iter().any(|added| it.view.has_seen(added)));
+            || removals.iter().any(|removal| {
+                is_its(removal) && additions.iter().any(|added| removal.view.has_seen(added))
+            });
         let changes = if request.kind() == "add" { additions } else { removals };
         if error_code(reply).is_some_and(code::is_definite) {
             changes.retain(|change| !is_its(change));
@@ -182,7 +184,7 @@ impl Baskets {
                     return Err(violation!(
                         at,
                         INVENTED,
-                        "But no addition of {name} can have reached you.",
+                        "But no addition of {name} could have reached you.",
                         "Or aucun ajout de {name} n'a pu vous parvenir."
                     ));
                 }
@@ -201,7 +203,8 @@ impl Baskets {
     /// The events of a change, and of its arrival at a node.
     fn trace(&self, change: &Change, node: &str) -> impl Iterator<Item = usize> + use<> {
         let View { node: origin, event, .. } = &change.view;
-        let arrival = self.gossip.find_arrival(node, origin, *event).filter(|_| origin != node);
+        let arrival =
+            if origin == node { None } else { self.gossip.find_arrival(node, origin, *event) };
         arrival.into_iter().chain([*event])
     }
 
@@ -235,7 +238,8 @@ impl Baskets {
     ) -> RuleViolation {
         let origin = addition.locate(at);
         let certainty = Self::describe_certainty(at, reader, addition);
-        let removals = || self.items[name].removals.iter().filter(|it| reader.may_have_seen(it));
+        let removals =
+            || self.items[name].removals.iter().filter(|removal| reader.may_have_seen(removal));
         let is_own = self.is_last_input(reader, addition);
         let causes = at.language.choose(match removals().next_back() {
             _ if !reader.is_final && !reader.may_have_seen(addition) => [
@@ -247,19 +251,21 @@ impl Baskets {
                 "Un retrait précédent a-t-il annulé un ajout ultérieur, qu'il ne pouvait pas avoir vu ?",
             ],
             Some(_) => [
-                "Either your merge has dropped it, or a removal has cancelled an addition that it had not seen. \
-                 Neither the item's name nor a clock tells additions apart: each needs a tag that no other one has.",
+                "Either your merge has dropped the addition, or a removal has cancelled an addition that it had not \
+                 seen. Neither the item's name nor a clock tells additions apart: each addition needs a unique tag.",
                 "Soit votre fusion l'a perdu, soit un retrait a annulé un ajout qu'il n'avait pas vu. Ni le nom de \
                  l'article ni une horloge ne distingue les ajouts : il faut à chacun une étiquette unique.",
             ],
             None if is_own => ["Nothing had arrived since that addition.", "Rien n'était arrivé depuis cet ajout."],
             None if reader.clock.as_ref().is_some_and(|clock| clock.len() == 1) => [
-                "No gossip had arrived. Has a later change replaced it, for example an addition with the same tag?",
+                "No gossip had arrived. Did a later change overwrite the addition, for example another addition with \
+                 the same tag?",
                 "Aucun envoi n'était arrivé. Une autre modification l'a-t-elle remplacé, comme un ajout de même \
                  étiquette ?",
             ],
             None => [
-                "Has your merge dropped an addition, does the gossip lack it, or have two additions got the same tag?",
+                "Did your merge drop the addition, is the addition missing from the gossip, or do two additions \
+                 share a tag?",
                 "Votre fusion a-t-elle perdu un ajout, manque-t-il dans l'état envoyé, ou deux ajouts ont-ils la même \
                  étiquette ?",
             ],
@@ -267,8 +273,8 @@ impl Baskets {
         let violation = violation!(
             at,
             if is_own && removals().next().is_none() { OWN_CHANGES } else { LOST },
-            "That lacks {name}. But it was added at {origin}, and no removal that had reached you had seen this \
-             addition.{certainty} {causes}",
+            "Your reply is missing {name}. But this item was added at {origin}, and no removal that had reached you \
+             had seen this addition.{certainty} {causes}",
             "Il y manque {name}. Or cet article a été ajouté sur {origin}, et aucun retrait qui vous était parvenu \
              n'avait vu cet ajout.{certainty} {causes}"
         );
@@ -279,8 +285,9 @@ impl Baskets {
     fn describe_return(&self, at: &Moment, reader: &View, name: &str) -> RuleViolation {
         let item = &self.items[name];
         let sources = item.additions.iter().filter(|addition| reader.may_have_seen(addition));
-        let pairs: Vec<_> =
-            sources.filter_map(|it| Some((it, item.find_removal(reader, it)?))).collect();
+        let pairs: Vec<_> = sources
+            .filter_map(|addition| Some((addition, item.find_removal(reader, addition)?)))
+            .collect();
         let last =
             pairs.iter().map(|(_, removal)| *removal).max_by_key(|removal| removal.view.event);
         let last = last.expect("an item that returns has a cancelled addition");
@@ -291,28 +298,28 @@ impl Baskets {
             ["Nothing had arrived since that removal.", "Rien n'était arrivé depuis ce retrait."]
         } else if pairs.iter().all(|(_, removal)| removal.view.node == reader.node) {
             [
-                "Have you forgotten a removal, or has your merge taken a cancelled addition for a new one, as a union \
+                "Did you forget a removal, or does your merge treat a cancelled addition as new, as a plain union \
                  does?",
                 "Avez-vous oublié un retrait, ou votre fusion a-t-elle pris un ajout annulé pour un nouvel ajout, \
                  comme le fait une union ?",
             ]
         } else {
             [
-                "Either the gossip does not say what was removed, or your merge ignores or forgets that.",
+                "Either the gossip does not say what was removed, or your merge ignores or forgets the removals.",
                 "Soit l'état envoyé ne dit pas ce qui a été retiré, soit votre fusion l'ignore ou l'oublie.",
             ]
         });
         let violation = violation!(
             at,
             if is_own { OWN_CHANGES } else { RETURNED },
-            "That contains {name}. But each of its additions that can have reached you was seen and removed, last at \
-             {origin}.{certainty} {causes}",
-            "{name} y figure. Or chacun de ses ajouts qui a pu vous parvenir a été vu, puis retiré, en dernier sur \
-             {origin}.{certainty} {causes}"
+            "Your reply contains {name}. But every addition of this item that could have reached you had been \
+             removed, most recently at {origin}.{certainty} {causes}",
+            "Votre réponse contient {name}. Or tous les ajouts de cet article qui ont pu vous parvenir avaient été \
+             annulés, la dernière fois sur {origin}.{certainty} {causes}"
         );
         pairs.iter().fold(violation, |violation, (addition, removal)| {
             let changes =
-                [addition, removal].into_iter().flat_map(|it| self.trace(it, &reader.node));
+                [addition, removal].into_iter().flat_map(|change| self.trace(change, &reader.node));
             violation.citing(changes).citing(self.trace(addition, &removal.view.node))
         })
     }
@@ -336,7 +343,7 @@ impl Baskets {
             return Ok(());
         };
         let reader = View { clock: Some(self.gossip.clock(at)), ..reader };
-        match request.field(at, (reply, "items"), FORMAT, Value::as_array) {
+        match request.field(at, reply, "items", FORMAT, Value::as_array) {
             Ok(listed) => self.judge_read(at, &reader, listed),
             Err(violation) if at.is_scene() => Err(violation),
             Err(_) => Ok(()),

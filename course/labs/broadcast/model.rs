@@ -83,7 +83,8 @@ impl Node {
 
     /// A value may have waited in the node's queue until now, so the time for the first attempt begins again.
     fn confirm(&mut self, at: &Moment, value: &str) {
-        let Some(known) = self.values.get_mut(value).filter(|it| it.confirmation.is_none()) else {
+        let Some(known) = self.values.get_mut(value).filter(|known| known.confirmation.is_none())
+        else {
             return;
         };
         known.confirmation = Some(at.event);
@@ -96,13 +97,13 @@ impl Node {
     fn known_values(&self, at: &Moment, body: &Value) -> Result<BTreeSet<String>, RuleViolation> {
         let kind = body["type"].as_str().unwrap_or_default();
         let values = values_of(body);
-        let Some(value) = values.iter().find(|it| !self.values.contains_key(*it)) else {
+        let Some(value) = values.iter().find(|value| !self.values.contains_key(*value)) else {
             return Ok(values);
         };
         Err(violation!(
             at,
             INVENTED_VALUE,
-            "Your `{kind}` had the value {value:.60}, which you had never received.",
+            "Your `{kind}` contained the value {value:.60}, which you had never received.",
             "Votre `{kind}` contenait la valeur {value:.60}, que vous n'aviez jamais reçue."
         ))
     }
@@ -145,7 +146,7 @@ impl Node {
             let mut violation = violation!(
                 at,
                 GOSSIP_ENDS,
-                "You sent {sent} to {dest}, which had confirmed {value} more than two seconds earlier.",
+                "You sent {sent} to {dest}, which had acknowledged {value} more than two seconds earlier.",
                 "Vous avez envoyé {sent} à {dest}, qui avait confirmé {value} plus de deux secondes auparavant."
             );
             // Beside other values, it may as well be part of a list that is too long.
@@ -165,8 +166,9 @@ impl Node {
         let peer = &message.src;
         for value in values_of(&message.body) {
             let Some(known) = self.values.get_mut(&value) else { continue };
-            let is_prompt = |it: &Attempt| {
-                at.now_ns <= it.sent_ns + PROMPT_NS && message.body["in_reply_to"] == it.msg_id
+            let is_prompt = |attempt: &Attempt| {
+                at.now_ns <= attempt.sent_ns + PROMPT_NS
+                    && message.body["in_reply_to"] == attempt.msg_id
             };
             if known.attempts.get(peer).is_some_and(is_prompt) {
                 known.attempts.remove(peer);
@@ -190,7 +192,7 @@ impl Node {
         if request.kind() != "read" {
             return Ok(());
         }
-        list_in(at, request, (reply, "messages"))?;
+        list_in(at, request, reply, "messages")?;
         let values = self.known_values(at, reply)?;
         let is_lost = |(value, known): &(&String, &Known)| {
             known.confirmation.is_some_and(|event| event < request.id) && !values.contains(*value)
@@ -199,7 +201,7 @@ impl Node {
         let violation = violation!(
             at,
             LOST_VALUE,
-            "That lacks {value}, which you had received and confirmed.",
+            "Your reply is missing {value}, which you had received and confirmed.",
             "Il y manque {value}, que vous aviez reçu et confirmé."
         );
         Err(violation.citing([known.arrivals[0]]).citing(known.confirmation))
@@ -216,8 +218,8 @@ impl Node {
             let violation = violation!(
                 at,
                 CONFIRM,
-                "Within a second, you sent {src} no `gossip_ok` with {value} in `messages`, so {src} would repeat the \
-                 value forever.",
+                "You did not send {src} a `gossip_ok` with {value} in `messages` within a second, so {src} would \
+                 repeat the value forever.",
                 "En une seconde, vous n'avez envoyé à {src} aucun `gossip_ok` avec {value} dans `messages` : {src} \
                  répéterait la valeur sans fin."
             );
@@ -229,7 +231,10 @@ impl Node {
         }
         let oldest = self.owed.iter().min_by_key(|(_, since_ns)| **since_ns);
         self.next_check_ns = oldest.map_or(at.now_ns, |(_, since_ns)| *since_ns) + RETRY_NS_MAX;
-        let Some(((value, peer), _)) = oldest.filter(|_| at.now_ns > self.next_check_ns) else {
+        if at.now_ns <= self.next_check_ns {
+            return Ok(());
+        }
+        let Some(((value, peer), _)) = oldest else {
             return Ok(());
         };
         let known = &self.values[value];
@@ -237,7 +242,8 @@ impl Node {
             let violation = violation!(
                 at,
                 LOST_VALUE,
-                "For more than five seconds, you sent {peer} no `gossip` with {value}, which it had never confirmed.",
+                "For more than five seconds, you sent {peer} no `gossip` with {value}, although {peer} had never \
+                 acknowledged this value.",
                 "Pendant plus de cinq secondes, vous n'avez envoyé à {peer} aucun `gossip` avec {value}, qu'il n'avait \
                  jamais confirmé."
             );
@@ -247,8 +253,8 @@ impl Node {
         let violation = violation!(
             at,
             LOST_VALUE,
-            "You last sent {value} to {peer} {ms} ms after you had received it, and got no confirmation. Then you did \
-             not try again for more than five seconds.",
+            "Your last attempt to send {value} to {peer} came {ms} ms after you received the value, and was not \
+             acknowledged. You then did not retry for more than five seconds.",
             "Vous avez envoyé {value} à {peer} pour la dernière fois {ms} ms après l'avoir reçu, sans obtenir de \
              confirmation. Ensuite, vous n'avez pas réessayé pendant plus de cinq secondes."
         );
@@ -305,7 +311,8 @@ impl Model for Node {
                 let Some(request) = close_request(&mut self.requests, at, message)? else {
                     return Ok(());
                 };
-                self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it))
+                self.judge_reply(at, &request, body)
+                    .map_err(|violation| request.blame(at, body, violation))
             }
         }
     }

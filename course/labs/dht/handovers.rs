@@ -58,8 +58,8 @@ impl Handover {
         Err(violation!(
             at,
             HANDOVER,
-            "But you had already handed {keys} over to {name}, with a different reply. If that one is lost, {name} \
-             never gets what it contained.",
+            "But you had already handed {keys} over to {name}, with a different reply. If the first reply is lost, \
+             {name} never gets what it contained.",
             "Or vous aviez déjà transféré {keys} à {name}, par une réponse différente. Si elle se perd, {name} n'en \
              recevra jamais le contenu."
         )
@@ -74,18 +74,18 @@ impl Handover {
             return Err(violation!(
                 at,
                 FEW_MOVES,
-                "That moves the key {key}, but {name} takes over {keys}.",
+                "Your reply hands over the key {key}, but {name} takes over {keys}.",
                 "Cela déplace la clé {key}, alors que {name} reprend {keys}."
             ));
         }
         for key in values.keys().chain(self.items.keys().copied()).filter(|key| arc.contains(*key))
         {
             let found = self.items.get(&key);
-            values.check(at, HANDOVER, (key, found), at.event).map_err(|mut violation| {
+            values.check(at, HANDOVER, key, found, at.event).map_err(|mut violation| {
                 if found.is_none() {
                     violation.sentence += &translate!(
                         at.language,
-                        " It is not in `items`, and {name} now owns {keys}, so the value is lost.",
+                        " The key is missing from `items`, and {name} now owns {keys}, so the value is lost.",
                         " Elle manque dans `items`, et {name} possède désormais {keys} : la valeur est perdue."
                     );
                 }
@@ -142,12 +142,14 @@ impl Place {
     pub(super) fn judge_reply(
         &mut self,
         at: &Moment,
-        (request, position): (&Request, u64),
+        request: &Request,
+        position: u64,
         reply: &Value,
         values: &Values,
     ) -> Result<(), RuleViolation> {
         let newcomer = Contact::new(&request.src, position);
-        if let Some(earlier) = self.handovers.iter().find(|it| it.newcomer == newcomer) {
+        if let Some(earlier) = self.handovers.iter().find(|handover| handover.newcomer == newcomer)
+        {
             return earlier.check_repetition(at, reply);
         }
         let is_own = self.arc().contains(position);
@@ -157,8 +159,8 @@ impl Place {
         if !is_own || reply["type"] == "error" {
             return Err(self.blame_arc(at, HANDOVER, position));
         }
-        let predecessor = request.field(at, (reply, "predecessor"), FORMAT, Contact::parse)?;
-        let items = request.field(at, (reply, "items"), FORMAT, parse_items)?;
+        let predecessor = request.field(at, reply, "predecessor", FORMAT, Contact::parse)?;
+        let items = request.field(at, reply, "items", FORMAT, parse_items)?;
         if predecessor != self.predecessor {
             let expected = self.predecessor.to_json();
             return Err(violation!(

@@ -24,15 +24,15 @@ pub(super) struct Echo {
 }
 
 fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViolation> {
-    let returned = request.field(at, (&reply.body, "echo"), REPLY, Some)?;
+    let returned = request.field(at, &reply.body, "echo", REPLY, Some)?;
     if *returned != request.body["echo"] {
         let returned = show(returned);
         let sent = show(&request.body["echo"]);
         return Err(violation!(
             at,
             WRONG_ECHO,
-            "That is {returned} instead of {sent}.",
-            "C'est {returned} au lieu de {sent}."
+            "You returned {returned} instead of {sent}.",
+            "Vous avez renvoyé {returned} au lieu de {sent}."
         ));
     }
     let mut names = reply.body.as_object().into_iter().flat_map(|fields| fields.keys());
@@ -54,8 +54,8 @@ fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViol
     Err(violation!(
         at,
         REPLY,
-        "Its `src` was {src}, but your name was {name}.",
-        "Son `src` était {src}, alors que vous vous appeliez {name}."
+        "The `src` of your reply was {src}, but your name was {name}.",
+        "Le `src` de votre réponse était {src}, alors que vous vous appeliez {name}."
     ))
 }
 
@@ -95,7 +95,9 @@ impl Senders {
         let value = play.pick(items(&values));
         let mut body = json!({ "type": "echo", "echo": value });
         let msg_id = play.pick(&[0_u64, 1 << 40]);
-        if play.rng.ratio(1, 4) && self.clients.open.iter().all(|it| it.body["msg_id"] != msg_id) {
+        if play.rng.ratio(1, 4)
+            && self.clients.open.iter().all(|open| open.body["msg_id"] != msg_id)
+        {
             body["msg_id"] = json!(msg_id);
         }
         self.begin(play, body)

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use node_tester::{
     SECOND_NS,
+    explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     translate, violation,
@@ -144,10 +145,22 @@ impl Replica {
         let state = state.describe(at.language);
         // Without a heartbeat since the power cut, only the disk can have given it another state.
         let last_ns = self.seen.last().map_or(*at_ns, |seen| seen.at_ns);
-        let rule = if at.power_cut_since(last_ns).is_some() { KEEP } else { FOLLOW };
+        if at.power_cut_since(last_ns).is_some() {
+            let violation = violation!(
+                at,
+                KEEP,
+                "But you should have had the state {state}{detail}. If your disk returned that state after the \
+                 restart, the mistake is in your recovery or in what follows it. Otherwise, the state was not saved \
+                 in time, or was deleted.",
+                "Or vous auriez dû avoir l'état {state}{detail}. Si votre disque a renvoyé cet état après le \
+                 redémarrage, l'erreur se trouve dans votre reprise ou dans ce qui la suit. Sinon, cet état n'a pas \
+                 été enregistré à temps, ou a été supprimé."
+            );
+            return violation.citing(*event);
+        }
         violation!(
             at,
-            rule,
+            FOLLOW,
             "But you should have had the state {state}{detail}.",
             "Or vous auriez dû avoir l'état {state}{detail}."
         )
@@ -157,7 +170,7 @@ impl Replica {
     /// True if `state` has the data of `base`, after at most one of the open writes.
     fn has_data_of(&self, state: &State, base: &State) -> bool {
         base.has_same_data(state)
-            || self.requests.of_kind("write").any(|it| base.leads_to(&it.body, state))
+            || self.requests.of_kind("write").any(|write| base.leads_to(&write.body, state))
     }
 
     fn judge_heartbeat(&self, at: &Moment, state: &State) -> Result<(), RuleViolation> {
@@ -165,8 +178,8 @@ impl Replica {
             return Err(violation!(
                 at,
                 HEARTBEAT,
-                "But the `leader` of this state is not you.",
-                "Or le `leader` de cet état, ce n'est pas vous."
+                "But this state does not name you as its `leader`.",
+                "Or cet état ne vous désigne pas comme `leader`."
             ));
         }
         let is_continued = |base: &State| base.leader == at.name && base.epoch == state.epoch;
@@ -226,8 +239,9 @@ impl Replica {
             violation!(
                 at,
                 KEEP,
-                "But you had to keep the `number` {number} and the `values` {values} through the power cut, and no \
-                 write explains the difference. Do you save and load them correctly, and keep them as a leader?",
+                "But you should have kept the `number` {number} and the `values` {values} through the power cut, and \
+                 no write explains the difference. Do you save and load them correctly, and keep them when you \
+                 become the leader?",
                 "Or vous deviez garder le `number` {number} et les `values` {values} malgré la coupure, et aucune \
                  écriture n'explique l'écart. Sont-ils bien enregistrés, rechargés, puis gardés en tant que leader ?"
             )
@@ -235,8 +249,8 @@ impl Replica {
             violation!(
                 at,
                 if was_leader { WRITE } else { NEXT_EPOCH },
-                "Before that, `number` had to be {number} and `values` {values}. Only a write changes them: it sets \
-                 its key, and adds 1 to `number`.",
+                "Your previous state should have had `number` {number} and `values` {values}. Only a write changes \
+                 them: it sets its key, and adds 1 to `number`.",
                 "Juste avant, `number` devait valoir {number} et `values` {values}. Seule une écriture les change : \
                  elle modifie sa clé, et ajoute 1 à `number`."
             )
@@ -266,32 +280,69 @@ impl Replica {
     }
 
     fn arrival_count(&self, write: &Value) -> usize {
-        self.writes.iter().filter(|it| is_same_write(it, write)).count()
+        self.writes.iter().filter(|other| is_same_write(other, write)).count()
     }
 
     /// The events in which this write was forwarded and not refused, unless it has arrived more often than that.
     fn forwards_in_effect(&self, write: &Value) -> Option<Vec<usize>> {
-        let forwards = self.forwards.iter().filter(|it| {
-            is_same_write(&it.message.body, write)
-                && !error_code(&it.reply).is_some_and(code::is_definite)
+        let forwards = self.forwards.iter().filter(|forward| {
+            is_same_write(&forward.message.body, write)
+                && !error_code(&forward.reply).is_some_and(code::is_definite)
         });
-        let events: Vec<usize> = forwards.map(|it| it.event).collect();
+        let events: Vec<usize> = forwards.map(|forward| forward.event).collect();
         (events.len() >= self.arrival_count(write).max(1)).then_some(events)
+    }
+
+    /// Adds to a violation what has become of a write, if the node has forwarded it.
+    fn with_forward(
+        &self,
+        at: &Moment,
+        request: &Request,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
+        if request.kind() != "write" {
+            return violation;
+        }
+        let is_of_request = |forward: &&Forward| {
+            forward.event > request.id && is_same_write(&forward.message.body, &request.body)
+        };
+        let forwards: Vec<&Forward> = self.forwards.iter().filter(is_of_request).collect();
+        // Equal writes cannot be told apart, so the story then only quotes all their forwards.
+        let ([forward], 1) = (&forwards[..], self.arrival_count(&request.body)) else {
+            return violation.citing(forwards.iter().map(|forward| forward.event));
+        };
+
+        let dest = &forward.message.dest;
+        violation.sentence += &if forward.reply.is_null() {
+            translate!(
+                at.language,
+                " You had forwarded this write to {dest}, and no reply had reached you.",
+                " Vous aviez transmis cette écriture à {dest}, et aucune réponse ne vous était parvenue."
+            )
+        } else {
+            let reply = format_body(&forward.reply);
+            translate!(
+                at.language,
+                " You had forwarded this write to {dest}, which had answered {reply}.",
+                " Vous aviez transmis cette écriture à {dest}, qui avait répondu {reply}."
+            )
+        };
+        violation.citing([forward.event])
     }
 
     /// A write goes to the leader, and not again if a leader may have applied it.
     fn judge_forward(&self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         if let Some(earlier) = self.forwards_in_effect(&message.body) {
             return Err(violation!(at, WRITE,
-                "But you had already forwarded it, and it had not been refused. A leader may apply both, and so undo a \
-                 write in between.",
+                "But you had already forwarded this write, and it had not been refused. A leader may apply both \
+                 copies, and so undo another write that came between them.",
                 "Or vous l'aviez déjà transmise, et elle n'avait pas été refusée. Un leader peut appliquer les deux, \
                  et annuler ainsi une écriture faite entre-temps.").citing(earlier));
         }
         let request =
-            self.requests.of_kind("write").find(|it| is_same_write(&it.body, &message.body));
-        match request.map(|it| self.arrivals[&it.id].reached) {
-            Some(bound) if self.states_from(bound).all(|it| it.leader != message.dest) => {
+            self.requests.of_kind("write").find(|open| is_same_write(&open.body, &message.body));
+        match request.map(|request| self.arrivals[&request.id].reached) {
+            Some(bound) if self.states_from(bound).all(|state| state.leader != message.dest) => {
                 let Seen { state: State { leader, .. }, event, .. } = &self.seen[bound];
                 Err(violation!(
                     at,
@@ -315,29 +366,31 @@ impl Replica {
         };
         let causes: Vec<&Request> = self.requests.of_kind("write").filter(is_cause).collect();
         let forwards: Option<Vec<_>> =
-            causes.iter().map(|it| self.forwards_in_effect(&it.body)).collect();
+            causes.iter().map(|write| self.forwards_in_effect(&write.body)).collect();
         if let Some(forwards) = forwards {
             return Err(violation!(at, WRITE,
-                "That applies a write which you had forwarded, and which had not been refused. So it may take effect \
-                 twice.",
+                "This state includes a write which you had forwarded, and which had not been refused. So the write \
+                 may take effect twice.",
                 "Cela applique une écriture que vous aviez transmise, et qui n'avait pas été refusée. Elle peut donc \
                  prendre effet deux fois.").citing(forwards.concat()));
         }
         // A write that has reached a follower may come back from its leader after later ones.
         let may_be_late = |write: &&Request| {
-            self.states_from(self.arrivals[&write.id].reached).any(|it| it.leader != at.name)
+            self.states_from(self.arrivals[&write.id].reached).any(|state| state.leader != at.name)
         };
         if causes.iter().any(may_be_late) {
             return Ok(());
         }
-        let Some(next) = causes.iter().find(|it| Some(it.id) > self.last_applied) else {
+        let Some(next) = causes.iter().find(|write| Some(write.id) > self.last_applied) else {
             let violation = violation!(
                 at,
                 SERVE,
                 "But you had already applied that write, or one that had arrived after it.",
                 "Or vous aviez déjà appliqué cette écriture, ou une autre arrivée après elle."
             );
-            return Err(violation.citing(causes.iter().map(|it| it.id)).citing(self.last_applied));
+            return Err(violation
+                .citing(causes.iter().map(|write| write.id))
+                .citing(self.last_applied));
         };
         self.last_applied = Some(next.id);
         Ok(())
@@ -436,7 +489,7 @@ impl Replica {
     ) -> Result<(), RuleViolation> {
         let found = match error_code(reply) {
             Some(code::KEY_DOES_NOT_EXIST) => None,
-            _ => Some(request.field(at, (reply, "value"), FORMAT, Some)?),
+            _ => Some(request.field(at, reply, "value", FORMAT, Some)?),
         };
         if self.states_from(bound).any(|state| state.value_for(&request.body) == found) {
             return Ok(());
@@ -466,10 +519,11 @@ impl Replica {
             "write" => self.judge_write(at, request, reply, arrival),
             "read" => self.judge_read(at, request, reply, bound),
             _ => {
-                let epoch = request.field(at, (reply, "epoch"), FORMAT, integer)?;
-                let leader = request.field(at, (reply, "leader"), FORMAT, Value::as_str)?;
-                let is_right =
-                    self.states_from(bound).any(|it| it.epoch == epoch && it.leader == leader);
+                let epoch = request.field(at, reply, "epoch", FORMAT, integer)?;
+                let leader = request.field(at, reply, "leader", FORMAT, Value::as_str)?;
+                let is_right = self
+                    .states_from(bound)
+                    .any(|state| state.epoch == epoch && state.leader == leader);
                 if is_right { Ok(()) } else { Err(self.lacks(at, bound, "")) }
             }
         }
@@ -481,8 +535,10 @@ impl Model for Replica {
         match message.kind() {
             "heartbeat" => {
                 // A leader may send its heartbeats to itself too.
-                let Some(state) = State::parse(&message.body).filter(|_| message.src != at.name)
-                else {
+                if message.src == at.name {
+                    return;
+                }
+                let Some(state) = State::parse(&message.body) else {
                     return;
                 };
                 if !state.is_behind(self.state(self.reached)) {
@@ -498,7 +554,7 @@ impl Model for Replica {
             _ => {
                 let mut forwards = self.forwards.iter_mut();
                 if let Some(forward) =
-                    forwards.rfind(|it| answers(message, &at.name, &it.message.body))
+                    forwards.rfind(|forward| answers(message, &at.name, &forward.message.body))
                 {
                     forward.reply = message.body.clone();
                 }
@@ -509,15 +565,19 @@ impl Model for Replica {
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let body = &message.body;
         if let Some(request) = self.requests.close(message) {
-            return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
+            return self.judge_reply(at, &request, body).map_err(|violation| {
+                self.with_forward(at, &request, request.blame(at, body, violation))
+            });
         }
         match message.kind() {
             "heartbeat" => {
                 self.check_timers(at)?;
-                self.send_heartbeat(at, message).map_err(|it| it.about_sent(at, message))
+                self.send_heartbeat(at, message)
+                    .map_err(|violation| violation.about_sent(at, message))
             }
             "write" => {
-                self.judge_forward(at, message).map_err(|it| it.about_sent(at, message))?;
+                self.judge_forward(at, message)
+                    .map_err(|violation| violation.about_sent(at, message))?;
                 self.forwards.push(Forward {
                     event: at.event,
                     message: message.clone(),
@@ -530,11 +590,18 @@ impl Model for Replica {
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        self.requests.check_delays(at, SERVE, |_| true)?;
+        if let Err(violation) = self.requests.check_delays(at, SERVE, |_| true) {
+            let is_cited = |request: &&Request| violation.citations.contains_key(&request.id);
+            return Err(match self.requests.open.iter().find(is_cited) {
+                Some(late) => self.with_forward(at, late, violation),
+                None => violation,
+            });
+        }
         if !is_timed(at) {
             return Ok(());
         }
-        while self.seen.get(self.aged_count).is_some_and(|it| it.at_ns + SECOND_NS < at.now_ns) {
+        while self.seen.get(self.aged_count).is_some_and(|seen| seen.at_ns + SECOND_NS < at.now_ns)
+        {
             self.saved = self.raise(self.saved, self.aged_count);
             self.aged_count += 1;
         }
@@ -543,7 +610,8 @@ impl Model for Replica {
     }
 
     fn restart(&mut self, at: &Moment) {
-        (self.reached, self.aged_count) = (self.saved, self.seen.len());
+        self.reached = self.saved;
+        self.aged_count = self.seen.len();
         self.requests.open.clear();
         self.arrivals.clear();
         self.forwards.clear();

@@ -24,7 +24,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     HEARTBEAT = "heartbeat":
-        "Only a leader sends heartbeats. Each peer gets one after each change, and at least twice a second.",
+        "Only a leader sends heartbeats. Each peer gets a heartbeat after each change, and at least twice a second.",
         "Seul un leader envoie des battements de cœur. Chaque pair en reçoit un à chaque changement, et au moins deux \
          par seconde.";
     TIMEOUT = "election-timeout":
@@ -35,15 +35,16 @@ rules! {
         "A follower that takes over adds 1 to the epoch, and keeps its data. A leader stays in its epoch.",
         "Un suiveur qui prend le relais ajoute 1 à l'époque, et garde ses données. Un leader reste dans son époque.";
     FOLLOW = "follow":
-        "A node ignores a heartbeat whose state is behind its own, and takes the state of any other.",
+        "A node ignores a heartbeat whose state is behind its own, and adopts the state of every other heartbeat.",
         "Un nœud ignore un battement de cœur dont l'état est en retard sur le sien, et adopte l'état de tout autre.";
     WRITE = "write":
         "A leader applies a write and adds 1 to `number`. A follower forwards it, and passes on the reply.",
         "Un leader applique l'écriture et ajoute 1 à `number`. Un suiveur la transmet, puis relaie la réponse.";
     KEEP = "keep":
-        "A node saves each new state within a second, and a leader does so before it confirms a write.",
+        "A node saves each new state within a second, and a leader does so before it confirms a write. After a \
+         restart, a node recovers the last state that it saved.",
         "Un nœud enregistre chaque nouvel état en moins d'une seconde, et un leader le fait avant de confirmer une \
-         écriture.";
+         écriture. Après un redémarrage, un nœud recharge le dernier état enregistré.";
     DISAGREE = "nodes-disagree":
         "Ten seconds after the last fault, all running nodes have the same leader and the same values.",
         "Dix secondes après la dernière panne, tous les nœuds en marche ont le même leader et les mêmes valeurs.";

@@ -61,9 +61,11 @@ impl Timers {
     /// The node sends a heartbeat.
     pub(super) fn send(&mut self, at: &Moment, dest: &str, was_leader: bool, is_change: bool) {
         for (name, owed_ns) in at.names.iter().zip(&mut self.owed_ns) {
-            let since_ns =
-                owed_ns.filter(|_| was_leader).or_else(|| is_change.then_some(at.now_ns));
-            *owed_ns = since_ns.filter(|_| name != dest && *name != at.name);
+            if name == dest || *name == at.name {
+                *owed_ns = None;
+            } else if !was_leader || owed_ns.is_none() {
+                *owed_ns = is_change.then_some(at.now_ns);
+            }
         }
         self.earliest_start_ns = at.now_ns;
         self.latest_start_ns = at.now_ns;
@@ -123,8 +125,8 @@ impl Timers {
         Err(violation!(
             at,
             TIMEOUT,
-            "For more than 3 seconds, no heartbeat came that you could accept. You should have taken over, but you \
-             sent no heartbeat of your own.",
+            "For more than 3 seconds, you received no acceptable heartbeat. You should have taken over, but you sent \
+             no heartbeat of your own.",
             "Pendant plus de 3 secondes, aucun battement de cœur acceptable n'est arrivé. Vous auriez dû prendre le \
              relais, mais vous n'en avez envoyé aucun vous-même."
         )

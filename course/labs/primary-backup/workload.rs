@@ -72,8 +72,11 @@ impl PrimaryBackup {
     }
 
     fn final_reads<'a>(&self, history: &'a [Operation]) -> Vec<Read<'a>> {
-        let is_read =
-            |it: &Operation| it.is_final && it.kind() == "read" && is_answered(&self.options, it);
+        let is_read = |operation: &Operation| {
+            operation.is_final
+                && operation.kind() == "read"
+                && is_answered(&self.options, operation)
+        };
         let reads = history.iter().enumerate().filter(|(_, operation)| is_read(operation));
         let found = |read| reply(self.options.workload, read).map(|body| &body["value"]);
         reads.map(|(index, read)| (index, found(read))).collect()
@@ -115,7 +118,7 @@ impl PrimaryBackup {
             let cited = writes.map(|(index, _)| index).chain([first, *index]);
             let summary = translate!(
                 language,
-                "After ten quiet seconds, a read of {key} finds {other} at n{one}, and {found} at n{two}.",
+                "After ten seconds without faults, a read of {key} finds {other} at n{one}, and {found} at n{two}.",
                 "Après dix secondes de calme, une lecture de {key} trouve {other} sur n{one}, et {found} sur n{two}."
             );
             Some(broken(&self.options, DISAGREE, summary, cited))
@@ -168,7 +171,7 @@ impl PrimaryBackup {
                 }
                 ("read", _) if is_answered(&self.options, operation) => {
                     let found =
-                        reply(self.options.workload, operation).map(|it| bytes(&it["value"]));
+                        reply(self.options.workload, operation).map(|body| bytes(&body["value"]));
                     (OpInput::Read, EventKind::Ok(OpOutput::Found(found)))
                 }
                 _ => continue,
@@ -196,7 +199,7 @@ impl PrimaryBackup {
         let names = Some(names.join(", ")).filter(|names| !names.is_empty())?;
         Some(translate!(
             language,
-            "The strongest consistency that this run is shown to have: {names}.",
+            "The strongest consistency verified for this run: {names}.",
             "La cohérence la plus forte établie pour cette exécution : {names}."
         ))
     }

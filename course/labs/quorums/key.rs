@@ -105,10 +105,12 @@ impl Key {
         &mut self,
         at: &Moment,
         rank: Rank,
-        (request, older_records): (&Request, usize),
+        request: &Request,
+        older_records: usize,
         reply: &Value,
     ) {
-        let is_implied = self.replica.promise.as_ref().is_some_and(|it| it.request.kind() != "set");
+        let is_implied =
+            self.replica.promise.as_ref().is_some_and(|promise| promise.request.kind() != "set");
         if rank > self.replica.promised
             || rank == self.replica.promised && is_implied && request.kind() == "set"
         {
@@ -120,7 +122,10 @@ impl Key {
     }
 
     fn describe(&self, rank: &Rank) -> String {
-        self.versions.get(rank).map_or_else(Item::default, |it| it.item.clone()).to_string()
+        self.versions
+            .get(rank)
+            .map_or_else(Item::default, |version| version.item.clone())
+            .to_string()
     }
 
     /// Takes the version and the value of a message that the node receives.
@@ -128,7 +133,9 @@ impl Key {
     /// # Errors
     /// If the node has given this version to another value.
     pub(super) fn learn(&mut self, at: &Moment, body: &Value) -> Result<(), RuleViolation> {
-        let Some(rank) = rank_of(body).filter(|it| *it != Rank::default()) else { return Ok(()) };
+        let Some(rank) = rank_of(body).filter(|rank| *rank != Rank::default()) else {
+            return Ok(());
+        };
         let known =
             self.versions.entry(rank).or_insert_with(|| Version::new(at, Item::of(body), false));
         known.last_set = (body["type"] == "set").then_some(at.event).or(known.last_set);
@@ -144,8 +151,8 @@ impl Key {
             return Err(violation!(
                 at,
                 FORMAT,
-                "Its `version` must be a list of a number and a text, such as [3, \"a\"].",
-                "Sa `version` doit être une liste d'un nombre et d'un texte, comme [3, \"a\"]."
+                "The `version` is not a list of a number and a string, such as [3, \"a\"].",
+                "La `version` n'est pas une liste formée d'un nombre et d'une chaîne, comme [3, \"a\"]."
             ));
         };
         let item = Item::of(body);
@@ -180,12 +187,12 @@ impl Key {
                 "But you had not received this value with this version, and no client was writing it.",
                 "Or vous n'aviez pas reçu cette valeur avec cette version, et aucun client ne l'écrivait."
             )
-            .citing(self.versions_of(&value).last().map(|(_, it)| it.event))),
+            .citing(self.versions_of(&value).last().map(|(_, version)| version.event))),
         }
     }
 
     fn versions_of<'a>(&'a self, value: &'a str) -> impl Iterator<Item = (&'a Rank, &'a Version)> {
-        self.versions.iter().filter(move |(_, it)| text(&it.item.value) == value)
+        self.versions.iter().filter(move |(_, version)| text(&version.item.value) == value)
     }
 
     /// Judges a `get_ok`. `own` is the replica as the `get` has found it.
@@ -228,14 +235,15 @@ impl Key {
     ) -> RuleViolation {
         let newer = self.describe(&own.promised);
         let kind = promise.request.kind();
-        let late_set = older.and_then(|it| it.last_set).filter(|event| *event > promise.request.id);
+        let late_set =
+            older.and_then(|version| version.last_set).filter(|event| *event > promise.request.id);
         let is_lost = promise.may_be_erased() || promise.precedes_power_cut() && late_set.is_none();
         let rule_of_replica = if is_lost { DURABLE_SET } else { KEEP_NEWEST };
         if kind == "set" {
             let violation = violation!(
                 at,
                 rule_of_replica,
-                "After that, your replica had to keep {newer}, which is newer.",
+                "After that, your replica should have kept {newer}, which is newer.",
                 "Après cela, votre réplique devait garder {newer}, qui est plus récente."
             );
             return promise.explain(at, violation).citing(late_set);
@@ -246,15 +254,16 @@ impl Key {
         let mut violation = violation!(
             at,
             rule_of_replica,
-            "A majority of {total} is {majority}, and of the other nodes only {names} had reported or acknowledged \
-             {newer} by then. So that `{kind}` had to store it on one more node, and wait for that.",
+            "A majority of {total} nodes is {majority}, and of the other nodes only {names} had reported or \
+             acknowledged {newer} by then. So that `{kind}` should have stored the value on one more node before you \
+             replied.",
             "La majorité de {total} est de {majority}, et les seuls autres nœuds à avoir alors annoncé ou acquitté \
              {newer} étaient : {names}. Ce `{kind}` devait donc la stocker sur un nœud de plus, et l'attendre."
         );
         violation = violation.citing(own.holders.iter().map(|(_, event)| *event));
         if own.has_had_promised || promise.may_be_on_disk() {
             violation.sentence += at.language.choose([
-                " If that node was your own, its replica had to keep the value.",
+                " If that node was your own, its replica should have kept the value.",
                 " Si ce nœud était le vôtre, sa réplique devait garder la valeur.",
             ]);
             return promise.explain(at, violation).citing(late_set);
@@ -282,8 +291,8 @@ impl Key {
 
     /// The replies to the `get` messages that were sent after a request had arrived, the latest first.
     fn reports_for(&self, request: &Request) -> impl Iterator<Item = &Report> {
-        let recent = self.reports.iter().rev().take_while(|it| it.event > request.id);
-        recent.filter(|it| it.asked > request.id)
+        let recent = self.reports.iter().rev().take_while(|report| report.event > request.id);
+        recent.filter(|report| report.asked > request.id)
     }
 
     fn finish_write(&mut self, value: &str) {
@@ -300,7 +309,7 @@ impl Key {
     ) -> Result<(), RuleViolation> {
         let value = request.text("value");
         if request.kind() == "write" && code::is_definite(error) {
-            if let Some((_, sent)) = self.versions_of(&value).find(|(_, it)| it.is_own) {
+            if let Some((_, sent)) = self.versions_of(&value).find(|(_, version)| version.is_own) {
                 let violation = violation!(
                     at,
                     UNKNOWN_OUTCOME,
@@ -320,7 +329,7 @@ impl Key {
         Err(violation!(
             at,
             FORMAT,
-            "A request that fails gets error 0 or 11, or no reply.",
+            "A request that fails must get error 0 or 11, or no reply.",
             "Une requête qui échoue reçoit l'erreur 0 ou 11, ou aucune réponse."
         ))
     }
@@ -329,7 +338,8 @@ impl Key {
     pub(super) fn judge_client(
         &mut self,
         at: &Moment,
-        (request, own): (&Request, &Replica),
+        request: &Request,
+        own: &Replica,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let is_write = request.kind() == "write";
@@ -342,7 +352,7 @@ impl Key {
                 self.finish_write(&request.text("value"));
                 Some(request.text("value"))
             }
-            None => Some(text(request.field(at, (reply, "value"), FORMAT, Some)?)),
+            None => Some(text(request.field(at, reply, "value", FORMAT, Some)?)),
         };
         // A value can have several versions. The lowest has the most holders.
         let ranks: Vec<Rank> = value.map_or_else(
@@ -352,26 +362,32 @@ impl Key {
         let find = |own: &Rank| {
             ranks.iter().find(|rank| {
                 let fits = |other: &Rank| if is_write { other < rank } else { other <= rank };
-                let peers =
-                    self.reports_for(request).filter(|it| fits(&it.rank)).map(|it| &it.peer);
+                let peers = self
+                    .reports_for(request)
+                    .filter(|report| fits(&report.rank))
+                    .map(|report| &report.peer);
                 peers.collect::<BTreeSet<_>>().len() + usize::from(fits(own)) >= majority
             })
         };
         let Some(rank) = find(&own.promised) else {
             // The coordinator may have asked its own replica, unless that is known to have the version.
-            let doubted =
-                own.promise.as_ref().filter(|it| !own.has_had_promised || it.precedes_power_cut());
+            let doubted = own
+                .promise
+                .as_ref()
+                .filter(|promise| !own.has_had_promised || promise.precedes_power_cut());
             let mut chosen = ranks.iter().filter_map(|rank| self.versions.get(rank));
-            let chosen = chosen.rfind(|it| is_write && it.event > request.id);
-            return Err(match doubted.filter(|_| find(&Rank::default()).is_some()) {
-                Some(promise) => self.describe_broken_promise(at, promise, own, None),
-                None if is_write && chosen.is_none() => violation!(
+            let chosen = chosen.rfind(|version| is_write && version.event > request.id);
+            return Err(match doubted {
+                Some(promise) if find(&Rank::default()).is_some() => {
+                    self.describe_broken_promise(at, promise, own, None)
+                }
+                _ if is_write && chosen.is_none() => violation!(
                     at,
                     WRITE_QUORUM,
                     "But you had sent no `set` with a new version for this write.",
                     "Or vous n'aviez envoyé aucun `set` avec une nouvelle version pour cette écriture."
                 ),
-                None => self.describe_first_round(at, request, own, chosen),
+                _ => self.describe_first_round(at, request, own, chosen),
             });
         };
         let holders = self.holders(rank);
@@ -385,7 +401,7 @@ impl Key {
         }
         // A read may find a version that the replica has stored before.
         let older_records = if is_write { own.records } else { self.versions[rank].older_records };
-        self.promise(at, rank.clone(), (request, older_records), reply);
+        self.promise(at, rank.clone(), request, older_records, reply);
         Ok(())
     }
 
@@ -399,12 +415,13 @@ impl Key {
     ) -> RuleViolation {
         let majority = at.names.len() / 2 + 1;
         let total = at.names.len();
-        let reports =
-            self.reports_for(request).filter(|it| chosen.is_none_or(|sent| it.event < sent.event));
-        let reports: BTreeMap<_, _> = reports.map(|it| (&it.peer, it)).collect();
+        let reports = self
+            .reports_for(request)
+            .filter(|report| chosen.is_none_or(|sent| report.event < sent.event));
+        let reports: BTreeMap<_, _> = reports.map(|report| (&report.peer, report)).collect();
         let mut heard: Vec<String> = reports
             .iter()
-            .map(|(peer, it)| format!("{peer} {}", self.describe(&it.rank)))
+            .map(|(peer, report)| format!("{peer} {}", self.describe(&report.rank)))
             .collect();
         let promised = self.describe(&own.promised);
         heard.push(translate!(
@@ -418,38 +435,40 @@ impl Key {
             Some(item) if count < majority => violation!(
                 at,
                 HIGHER_VERSION,
-                "But when you sent {item}, you had the versions of only {count} of the {total} nodes for this write: \
-                 {heard}. A majority is {majority}, and the others may have confirmed a higher version.",
+                "But when you sent {item}, only {count} of the {total} nodes had reported their versions for this \
+                 write: {heard}. A majority is {majority}, and the others may have confirmed a higher version.",
                 "Or, en envoyant {item}, vous n'aviez pour cette écriture que les versions de {count} nœuds sur \
                  {total} : {heard}. La majorité est de {majority}, et les autres ont pu en confirmer une plus haute."
             ),
             Some(item) => violation!(
                 at,
                 HIGHER_VERSION,
-                "But you sent {item}, which is not above all that the nodes had: {heard}. A replica keeps the higher \
-                 version, so the confirmed write is lost there.",
+                "But you sent {item}, whose version is not higher than every version that the nodes reported: \
+                 {heard}. A replica keeps the higher version, so the confirmed write is lost there.",
                 "Or vous avez envoyé {item}, qui ne dépasse pas tout ce qu'avaient les nœuds : {heard}. Une réplique \
                  garde la plus haute version, et l'écriture confirmée y est donc perdue."
             ),
             None if count < majority => violation!(
                 at,
                 READ_QUORUM,
-                "But you had the values of only {count} of the {total} nodes for this read: {heard}. A majority is \
-                 {majority}, and the others may have confirmed a newer value.",
+                "But only {count} of the {total} nodes had reported their values for this read: {heard}. A majority \
+                 is {majority}, and the others may have confirmed a newer value.",
                 "Or vous n'aviez pour cette lecture que les valeurs de {count} nœuds sur {total} : {heard}. La \
                  majorité est de {majority}, et les autres ont pu en confirmer une plus récente."
             ),
             None => violation!(
                 at,
                 READ_QUORUM,
-                "But that is not the newest value of any {majority} of the nodes that had answered for this read: \
-                 {heard}.",
+                "But your reply is not the newest value in any group of {majority} nodes that had answered for this \
+                 read: {heard}.",
                 "Or ce n'est la valeur la plus récente d'aucun groupe de {majority} nœuds, parmi ceux qui avaient \
                  répondu pour cette lecture : {heard}."
             ),
         };
-        let violation = violation.citing(own.promise.as_ref().map(|it| it.request.id));
-        violation.citing(reports.values().map(|it| it.event)).citing(chosen.map(|it| it.event))
+        let violation = violation.citing(own.promise.as_ref().map(|promise| promise.request.id));
+        violation
+            .citing(reports.values().map(|report| report.event))
+            .citing(chosen.map(|version| version.event))
     }
 }
 
@@ -463,7 +482,7 @@ fn describe_collision(
         at,
         UNIQUE_VERSION,
         "The two writes {item} and {other} have the same version, and each replica keeps whichever arrives first. \
-         The text of a version must tell these writes apart.",
+         The string in a version must tell these writes apart.",
         "Les deux écritures {item} et {other} ont la même version, et chaque réplique garde la première arrivée. \
          Le texte de la version doit distinguer ces écritures."
     );
@@ -483,8 +502,8 @@ fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]
         violation!(
             at,
             WRITE_QUORUM,
-            "But of the other nodes, {names} had acknowledged this value, and a majority of {total} is {majority}. A \
-             read that asks the rest can miss it.",
+            "But of the other nodes, {names} had acknowledged this value, and a majority of {total} nodes is \
+             {majority}. A read that asks the remaining nodes can miss the value.",
             "Or, parmi les autres nœuds, ceux qui avaient acquitté cette valeur étaient : {names}. La majorité de \
              {total} est de {majority}, et une lecture qui interroge le reste peut la manquer."
         )
@@ -493,11 +512,11 @@ fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]
             at,
             WRITE_BACK,
             "But of the other nodes, {names} had reported or acknowledged this value with its newest version. You \
-             answered before you had written the value back to {majority} of the {total} nodes, so a read that asks \
-             the rest goes back in time.",
+             answered before you had written the value back to {majority} of the {total} nodes, so a later read from \
+             the remaining nodes can return an older value.",
             "Or, parmi les autres nœuds, ceux qui avaient annoncé ou acquitté cette valeur avec sa dernière version \
              étaient : {names}. Vous avez répondu avant de l'avoir réécrite sur {majority} nœuds sur {total} : une \
-             lecture qui interroge le reste revient en arrière."
+             lecture qui interroge les nœuds restants peut renvoyer une valeur plus ancienne."
         )
     };
     violation.citing(holders.iter().map(|(_, event)| *event))

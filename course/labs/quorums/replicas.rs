@@ -157,14 +157,14 @@ pub(crate) fn require_result(
     request: &Value,
     reply: &Value,
 ) -> Result<(), Stop> {
-    if !reply.is_null() && error_code(reply).is_none_or(|it| it == code::KEY_DOES_NOT_EXIST) {
+    if !reply.is_null() && error_code(reply).is_none_or(|error| error == code::KEY_DOES_NOT_EXIST) {
         return Ok(());
     }
     let request = format_body(request);
     Err(fail!(
         stage,
         SERVE,
-        "You reached a majority, but the request {request} did not succeed within a second.",
+        "You could reach a majority, but the request {request} did not succeed within a second.",
         "Vous pouviez joindre une majorité, mais la requête {request} n'a pas réussi en une seconde."
     ))
 }

@@ -80,28 +80,31 @@ impl Store {
         let show = |part: Option<&Value>| {
             part.map_or_else(
                 || at.language.choose(["nothing", "rien"]).to_owned(),
-                |it| abbreviate(it, 80),
+                |value| abbreviate(value, 80),
             )
         };
         let mut keys = self.values.keys().chain(due.values.keys());
         let key = keys.find(|key| self.values.get(*key) != due.values.get(*key));
         let mut clients = due.sessions.keys().chain(self.sessions.keys());
-        let client =
-            clients.find(|it| !is_same_session(self.sessions.get(*it), due.sessions.get(*it)));
+        let client = clients
+            .find(|client| !is_same_session(self.sessions.get(*client), due.sessions.get(*client)));
         let (rule, field, name, [sent, due]) = match (key, client) {
             (Some(key), _) => {
-                (SNAPSHOT, "values", key, [self, due].map(|it| show(it.values.get(key))))
+                (SNAPSHOT, "values", key, [self, due].map(|store| show(store.values.get(key))))
             }
-            (_, Some(client)) => {
-                (SESSIONS, "sessions", client, [self, due].map(|it| show(it.sessions.get(client))))
-            }
+            (_, Some(client)) => (
+                SESSIONS,
+                "sessions",
+                client,
+                [self, due].map(|store| show(store.sessions.get(client))),
+            ),
             _ => return Ok(()),
         };
         Err(violation!(
             at,
             rule,
-            "You sent {dest} a `snapshot` with `last_index` {index}. For {name:.60}, its `{field}` had {sent}, but \
-             applying the log up to that index gives {due}.",
+            "You sent {dest} a `snapshot` with `last_index` {index}. For {name:.60}, its `{field}` contained {sent}, \
+             but applying the log up to that index gives {due}.",
             "Vous avez envoyé à {dest} un `snapshot` avec `last_index` {index}. Contenu de `{field}` pour {name:.60} : \
              {sent}. Contenu attendu en appliquant le journal jusqu'à cet index : {due}."
         ))

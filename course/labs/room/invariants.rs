@@ -29,6 +29,8 @@ pub(super) struct Room {
     texts: BTreeMap<String, Text>,
     /// By the id as JSON: the number in the first reply, with the events of the request and of that reply.
     confirmed: BTreeMap<String, (u64, [usize; 2])>,
+    /// By the id as JSON: the event in which a post has last reached a node.
+    last_arrivals: BTreeMap<String, usize>,
     /// By their clients.
     readers: BTreeMap<String, Reader>,
     /// By the name as JSON: the event of a user's last `join` or `leave`.
@@ -68,13 +70,23 @@ pub(super) struct Reader {
 impl Room {
     /// A user of this node who lacks a message up to `last`.
     pub(super) fn lagging_reader(&self, node: &str, last: u64) -> Option<&Reader> {
-        self.readers.values().find(|it| it.node == node && it.is_staying && it.next <= last)
+        self.readers
+            .values()
+            .find(|reader| reader.node == node && reader.is_staying && reader.next <= last)
     }
 
-    /// The event in which the text of this message has last arrived in a `post`.
+    /// The event in which the post with this number has last arrived, if it is certain which post that is.
     fn last_post_of(&self, number: u64) -> Option<usize> {
-        let text = self.messages.get(&number)?.text.to_string();
-        self.texts.get(&text)?.arrivals.last().copied()
+        if let Some((id, _)) =
+            self.confirmed.iter().find(|(_, (confirmed, _))| *confirmed == number)
+        {
+            return self.last_arrivals.get(id).copied();
+        }
+        let posts = self.texts.get(&self.messages.get(&number)?.text.to_string())?;
+        if posts.ids.len() > 1 {
+            return None;
+        }
+        posts.arrivals.last().copied()
     }
 
     /// A node tells somebody that a number stands for a text.
@@ -94,7 +106,7 @@ impl Room {
             );
             return Err(violation.citing([first.event]));
         }
-        let posted = self.texts.get_mut(&text.to_string()).filter(|it| !it.ids.is_empty());
+        let posted = self.texts.get_mut(&text.to_string()).filter(|posts| !posts.ids.is_empty());
         let Some(Text { ids, arrivals, numbers }) = posted else {
             return Err(violation!(
                 at,
@@ -103,16 +115,28 @@ impl Room {
                 "Vous avez envoyé le message {number} avec le texte {found}, que personne n'avait publié."
             ));
         };
+        // If several posts have this text, nothing shows which of them has got a second number.
+        if ids.len() > 1 && numbers.len() >= ids.len() {
+            let count = ids.len();
+            let violation = violation!(
+                at,
+                ONE_NUMBER,
+                "You gave the text {found} the number {number}. Only {count} different posts had this text, and it \
+                 already had the numbers {numbers:?}. So a post has two numbers, or a wrong text.",
+                "Vous avez donné le numéro {number} au texte {found}. Seuls {count} messages différents avaient ce \
+                 texte, qui portait déjà les numéros {numbers:?}. Un message a donc deux numéros, ou un texte erroné."
+            );
+            return Err(violation.citing(arrivals.iter().copied()));
+        }
         if let Some(other) = numbers.last()
             && numbers.len() >= ids.len()
         {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
-                "The text {found} now has both the numbers {other} and {number}, so it has more numbers than clients \
-                 have sent posts with it.",
-                "Le texte {found} porte maintenant les numéros {other} et {number} : il a plus de numéros que les \
-                 clients n'ont publié de messages avec ce texte."
+                "The text {found} now has both the numbers {other} and {number}, although only one post had this text.",
+                "Le texte {found} porte maintenant les numéros {other} et {number}, alors qu'un seul message avait \
+                 ce texte."
             );
             return Err(violation
                 .citing(arrivals.iter().copied())
@@ -141,18 +165,18 @@ impl Room {
     ) -> Result<(), RuleViolation> {
         let (id, Some(number)) = (post.text("id"), reply["number"].as_u64()) else { return Ok(()) };
         let mut confirmed = self.confirmed.iter();
-        let violation = match confirmed.find(|(other, it)| (**other == id) != (it.0 == number)) {
+        let violation = match confirmed.find(|(other, first)| (**other == id) != (first.0 == number)) {
             Some((other, (first, events))) if *other == id => violation!(
                 at,
                 ONE_NUMBER,
-                "You gave the post {id} the number {number}. It had got the number {first} before.",
+                "You gave the post {id} the number {number}. You had already given this post the number {first}.",
                 "Vous avez donné au message {id} le numéro {number}. Il avait déjà reçu le numéro {first}."
             )
             .citing(*events),
             Some((other, (_, events))) => violation!(
                 at,
                 ONE_NUMBER,
-                "You gave the post {id} the number {number}, which the post {other} has.",
+                "You gave the post {id} the number {number}, which already belongs to the post {other}.",
                 "Vous avez donné au message {id} le numéro {number}, qui est celui du message {other}."
             )
             .citing(*events),
@@ -168,7 +192,12 @@ impl Room {
         let client = &message.dest;
         let body = &message.body;
         let number = show(&message.body["number"]);
-        let post = body["number"].as_u64().and_then(|number| self.last_post_of(number));
+        let is_repeated =
+            |number: &u64| self.readers.get(client).is_some_and(|reader| *number < reader.next);
+        let post = body["number"]
+            .as_u64()
+            .filter(is_repeated)
+            .and_then(|number| self.last_post_of(number));
         let Some(reader) = self.readers.get_mut(client) else {
             // The client of a run may have given up its request, so nothing says in which order they were handled.
             if !at.is_scene() {
@@ -186,7 +215,7 @@ impl Room {
         let user = &reader.user;
         let next = reader.next;
         let known = self.messages.get(&reader.next);
-        let is_other_text = known.map_or_else(|| at.is_scene(), |it| it.text != body["text"]);
+        let is_other_text = known.map_or_else(|| at.is_scene(), |known| known.text != body["text"]);
         let violation = match body["number"].as_u64() {
             Some(found) if found < next => violation!(
                 at,
@@ -202,7 +231,7 @@ impl Room {
                 "Vous avez envoyé à {user} le message {number}, en sautant le message {next}."
             ),
             Some(_) if at.name == SEQUENCER || !is_other_text => {
-                (reader.next, reader.events[1]) = (next + 1, at.event);
+reader.next = next + 1; reader.events[1] = at.event;
                 return self.announce(at, &body["number"], &body["text"]);
             }
             _ => {
@@ -210,12 +239,14 @@ impl Room {
                 violation!(
                     at,
                     IN_ORDER,
-                    "You sent {user} {found}. It should have the `number` {next} and the `text` that n0 has for it.",
-                    "Vous avez envoyé {found} à {user}. Il fallait le `number` {next}, et le `text` qu'il a chez n0."
+                    "You sent {found} to {user}. The message should have had the `number` {next}, and the `text` \
+                     that n0 stores under that number.",
+                    "Vous avez envoyé {found} à {user}. Il fallait le `number` {next}, et le `text` que n0 associe à \
+                     ce numéro."
                 )
             }
         };
-        Err(violation.citing(reader.events).citing(known.map(|it| it.event)))
+        Err(violation.citing(reader.events).citing(known.map(|known| known.event)))
     }
 
     /// The reply has all messages that were announced before the `fetch` arrived.
@@ -227,38 +258,40 @@ impl Room {
     ) -> Result<(), RuleViolation> {
         let after = fetch.body["after"].as_u64().unwrap_or_default();
         let sent = items(&reply["messages"]);
-        let earlier = self.messages.iter().rfind(|(_, it)| it.event < fetch.id);
+        let earlier = self.messages.iter().rfind(|(_, known)| known.event < fetch.id);
         let last = earlier.map_or(0, |(number, _)| *number);
-        let is_gapless = sent.iter().zip(after + 1..).all(|(it, due)| it["number"] == due);
+        let is_gapless = sent.iter().zip(after + 1..).all(|(item, due)| item["number"] == due);
         if is_gapless && after + sent.len() as u64 >= last {
             return Ok(());
         }
         let violation = violation!(
             at,
             ONE_NUMBER,
-            "The reply needs exactly the messages that follow {after}, in order. You had announced up to {last}.",
+            "The reply should have listed exactly the messages after number {after}, in order. You had announced \
+             messages up to {last}.",
             "Il fallait exactement les messages qui suivent {after}, dans l'ordre. Vous en aviez annoncé jusqu'à \
              {last}."
         );
-        Err(fetch.blame(at, reply, violation).citing(earlier.map(|(_, it)| it.event)))
+        Err(fetch.blame(at, reply, violation).citing(earlier.map(|(_, known)| known.event)))
     }
 
     /// At the end of a run, every node lists the users of all nodes.
     fn judge_final_who(&self, at: &Moment, reply: &Value) -> Result<(), RuleViolation> {
         let listed: Vec<String> = items(&reply["users"]).iter().map(Value::to_string).collect();
-        let mut staying = self.readers.values().filter(|it| it.is_staying);
+        let mut staying = self.readers.values().filter(|reader| reader.is_staying);
         if let Some(Reader { user, node, events, .. }) =
-            staying.find(|it| !listed.contains(&it.user))
+            staying.find(|reader| !listed.contains(&reader.user))
         {
             let violation = violation!(
                 at,
                 PRESENCE,
                 "After ten seconds without faults, you did not list {user}, who had joined at {node} and stayed.",
-                "Après dix secondes sans panne, vous ne citiez pas {user}, toujours dans le salon par {node}."
+                "Après dix secondes sans panne, vous ne citiez pas {user}, qui avait rejoint le salon par {node} et \
+                 s'y trouvait toujours."
             );
             return Err(violation.citing([events[0]]));
         }
-        let is_gone = |user: &&String| self.readers.values().all(|it| it.user != **user);
+        let is_gone = |user: &&String| self.readers.values().all(|reader| reader.user != **user);
         let Some(user) = listed.iter().find(is_gone) else { return Ok(()) };
         let violation = violation!(
             at,
@@ -279,12 +312,16 @@ impl Model for Room {
             let text = self.texts.entry(body["text"].to_string()).or_default();
             text.ids.extend(is_from_lab.then(|| body["id"].to_string()));
             text.arrivals.push(at.event);
+            self.last_arrivals.insert(body["id"].to_string(), at.event);
         }
         if !is_from_lab {
             return;
         }
         let user = body["user"].to_string();
-        self.readers.values_mut().filter(|it| it.user == user).for_each(|it| it.is_staying = false);
+        self.readers
+            .values_mut()
+            .filter(|reader| reader.user == user)
+            .for_each(|reader| reader.is_staying = false);
         self.last_requests.insert(user.clone(), at.event);
         match message.kind() {
             "join" => {
@@ -298,8 +335,9 @@ impl Model for Room {
             _ => {
                 let numbered = items(&body["messages"])
                     .iter()
-                    .filter_map(|it| Some((it["number"].as_u64()?, it)));
-                return numbered.for_each(|(number, it)| self.add_message(at, number, &it["text"]));
+                    .filter_map(|item| Some((item["number"].as_u64()?, item)));
+                return numbered
+                    .for_each(|(number, item)| self.add_message(at, number, &item["text"]));
             }
         }
         self.requests.receive(at, message);
@@ -313,7 +351,7 @@ impl Model for Room {
             "message" if !at.names.contains(client) => return self.judge_push(at, message),
             "publish" | "fetch_ok" if at.name == SEQUENCER => {
                 let mut messages = items(&body["messages"]).iter();
-                messages.try_for_each(|it| self.announce(at, &it["number"], &it["text"]))?;
+                messages.try_for_each(|item| self.announce(at, &item["number"], &item["text"]))?;
             }
             _ => {}
         }
@@ -321,22 +359,24 @@ impl Model for Room {
         let user = request.body["user"].to_string();
         match (request.kind(), message.kind()) {
             ("post", "post_ok") => {
-                self.confirm_post(at, &request, body).map_err(|it| it.citing([request.id]))?;
+                self.confirm_post(at, &request, body)
+                    .map_err(|violation| violation.citing([request.id]))?;
             }
             ("fetch", "fetch_ok") => self.judge_fetch(at, &request, body)?,
             ("who", "who_ok") if at.setting == Setting::FinalPhase => {
                 self.judge_final_who(at, body)?;
             }
             ("join", "join_ok") | ("leave", "leave_ok") => {
-                self.readers.retain(|_, it| it.user != user || it.events[0] >= request.id);
+                self.readers
+                    .retain(|_, reader| reader.user != user || reader.events[0] >= request.id);
                 let is_last = self
                     .requests
                     .open
                     .iter()
-                    .all(|it| it.id < request.id || it.text("user") != user);
-                self.readers
-                    .entry(client.clone())
-                    .and_modify(|it| it.is_staying = is_last && it.events[0] == request.id);
+                    .all(|open| open.id < request.id || open.text("user") != user);
+                self.readers.entry(client.clone()).and_modify(|reader| {
+                    reader.is_staying = is_last && reader.events[0] == request.id;
+                });
             }
             _ => {}
         }
@@ -344,9 +384,11 @@ impl Model for Room {
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        let mut messages =
-            self.messages.iter().rev().take_while(|_| at.setting == Setting::FinalPhase);
-        let settled = messages.find(|(_, it)| it.announced_ns + SETTLING_NS <= at.now_ns);
+        if at.setting != Setting::FinalPhase {
+            return Ok(());
+        }
+        let mut messages = self.messages.iter().rev();
+        let settled = messages.find(|(_, known)| known.announced_ns + SETTLING_NS <= at.now_ns);
         let lagging = settled.and_then(|(last, _)| self.lagging_reader(&at.name, *last));
         let Some(Reader { user, next, events, .. }) = lagging else { return Ok(()) };
         let violation = violation!(
@@ -355,7 +397,7 @@ impl Model for Room {
             "After ten seconds without faults, your user {user} still lacked message {next}.",
             "Après dix secondes sans panne, il manquait encore le message {next} à votre utilisateur {user}."
         );
-        Err(violation.citing(*events).citing(self.messages.get(next).map(|it| it.event)))
+        Err(violation.citing(*events).citing(self.messages.get(next).map(|known| known.event)))
     }
 
     fn restart(&mut self, at: &Moment) {

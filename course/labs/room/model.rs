@@ -58,6 +58,9 @@ pub(super) struct Node {
 }
 
 struct Post {
+    text: Value,
+    /// When the last copy of the post has arrived, if any has.
+    repeated_ns: Option<u64>,
     /// The events in which it has arrived first and last.
     arrivals: [usize; 2],
     /// The records on the disk when it first arrived. Only a later one can contain it.
@@ -89,27 +92,55 @@ fn names(list: &[Value]) -> Names {
 }
 
 impl Node {
-    /// n0 tells somebody a number.
-    fn judge_number(&mut self, at: &Moment, number: &Value) -> Result<(), RuleViolation> {
-        let Some(number) = number.as_u64().filter(|it| !(1..=self.announced).contains(it)) else {
+    /// Judges a `number` that n0 announces, with or without its `text`.
+    fn judge_number(&mut self, at: &Moment, numbered: &Value) -> Result<(), RuleViolation> {
+        let Some(number) =
+            numbered["number"].as_u64().filter(|number| !(1..=self.announced).contains(number))
+        else {
             return Ok(());
         };
+        // Several posts may have the same text, so a story cites every post that the number may stand for.
+        let has_text = |post: &&Post| numbered.get("text").is_none_or(|text| *text == post.text);
+        let was_just_repeated =
+            |post: &&Post| post.repeated_ns.is_some_and(|ns| at.now_ns <= ns + SECOND_NS);
+        let repeated = self.posts.values().filter(has_text).filter(was_just_repeated);
+        let repetitions: Vec<usize> = repeated.flat_map(|post| post.arrivals).collect();
+
         let count = self.posts.len();
         if !(1..=count as u64).contains(&number) {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
-                "You announced the number {number}, but the posts so far need only the numbers 1 to {count}: the id \
-                 alone says whether a post is new.",
+                "You announced the number {number}, but the posts so far need only the numbers 1 to {count}. Only \
+                 the id decides whether a post is new.",
                 "Vous avez annoncé le numéro {number}, alors que les messages reçus ne demandent que les numéros 1 à \
                  {count} : seul l'id indique si un message est nouveau."
             );
-            let last = self.posts.values().max_by_key(|post| post.arrivals[1]);
-            return Err(violation.citing(last.into_iter().flat_map(|post| post.arrivals)));
+            let last = self.posts.values().filter(has_text).max_by_key(|post| post.arrivals[1]);
+            return Err(violation
+                .citing(repetitions)
+                .citing(last.into_iter().flat_map(|post| post.arrivals)));
         }
         let unflushed: Vec<_> =
-            self.posts.values().filter(|it| it.records_before >= at.durable).collect();
-        if number > (count - unflushed.len()) as u64 {
+            self.posts.values().filter(|post| post.records_before >= at.durable).collect();
+        let flushed_count = count - unflushed.len();
+        if number > flushed_count as u64 && !repetitions.is_empty() {
+            let violation = violation!(
+                at,
+                ONE_NUMBER,
+                "You announced the number {number}, but at most {flushed_count} different posts were on your disk. \
+                 Either you gave a repeated post a new number, or you announced message {number} before it was \
+                 flushed.",
+                "Vous avez annoncé le numéro {number}, alors que votre disque contenait au plus {flushed_count} \
+                 messages différents. Soit vous avez donné un nouveau numéro à un message répété, soit vous avez \
+                 annoncé le message {number} avant son `flush`."
+            );
+            let candidates = unflushed.into_iter().filter(has_text);
+            return Err(violation
+                .citing(repetitions)
+                .citing(candidates.flat_map(|post| post.arrivals)));
+        }
+        if number > flushed_count as u64 {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
@@ -141,7 +172,7 @@ impl Node {
             let violation = violation!(
                 at,
                 PRESENCE,
-                "That lacks {user}, who had joined at your node.",
+                "Your reply is missing {user}, who had joined at your node.",
                 "Il y manque {user}, qui avait rejoint le salon par votre nœud."
             );
             return Err(violation.citing([stay.event]));
@@ -156,19 +187,20 @@ impl Node {
                 let violation = violation!(
                     at,
                     PRESENCE,
-                    "That lacks {user}, who is in the last report of {peer}. It was less than two seconds old.",
+                    "Your reply is missing {user}, who is in the last report of {peer}. That report was less than \
+                     two seconds old.",
                     "Il y manque {user}, qui figure dans la dernière annonce de {peer}, vieille de moins de deux \
                      secondes."
                 );
                 return Err(violation.citing([*event]));
             }
         }
-        let may_count = |it: &Report| {
-            asked_ns < it.arrived_ns + REPORT_NS_MAX
-                && it.replaced_ns.is_none_or(|ns| asked_ns < ns + SLACK_NS)
+        let may_count = |report: &Report| {
+            asked_ns < report.arrived_ns + REPORT_NS_MAX
+                && report.replaced_ns.is_none_or(|ns| asked_ns < ns + SLACK_NS)
         };
         let reports_of = |user: &String| {
-            Vec::from_iter(self.reports.iter().filter(|it| it.users.contains(user)))
+            Vec::from_iter(self.reports.iter().filter(|report| report.users.contains(user)))
         };
         let is_gone = |user: &&String| {
             !self.was_user(user, asked_ns) && !reports_of(user).into_iter().any(may_count)
@@ -177,13 +209,14 @@ impl Node {
         let violation = violation!(
             at,
             PRESENCE,
-            "That still lists {user:.60}, who is neither your own user, nor in the last report of a peer that is at \
-             most five seconds old.",
-            "On y trouve encore {user:.60} : ce n'est pas l'un de vos utilisateurs, et il ne figure dans la dernière \
-             annonce d'aucun pair qui date de cinq secondes au plus."
+            "Your reply still lists {user:.60}, who is not one of your own users. No peer's latest report from the \
+             past five seconds lists this user either.",
+            "Votre réponse cite encore {user:.60}, qui n'est pas l'un de vos utilisateurs. Ce nom ne figure pas non \
+             plus dans la dernière annonce d'un pair reçue depuis moins de cinq secondes."
         );
         let last = reports_of(user).pop();
-        let newest = last.and_then(|last| self.reports.iter().rfind(|it| it.peer == last.peer));
+        let newest =
+            last.and_then(|last| self.reports.iter().rfind(|report| report.peer == last.peer));
         let reports = last.into_iter().chain(newest).map(|report| report.event);
         Err(violation.citing(reports).citing(self.users.get(user).map(|stay| stay.event)))
     }
@@ -200,9 +233,9 @@ impl Node {
         request.expect_ok(at, reply, FORMAT)?;
         let stay = self.users.get_mut(&request.body["user"].to_string());
         match (request.kind(), stay) {
-            ("post", _) => _ = request.field(at, (reply, "number"), FORMAT, Value::as_u64)?,
+            ("post", _) => _ = request.field(at, reply, "number", FORMAT, Value::as_u64)?,
             ("who", _) => {
-                let listed = names(list_in(at, request, (reply, "users"))?);
+                let listed = names(list_in(at, request, reply, "users")?);
                 self.judge_who(at, request.arrived_ns, &listed)?;
             }
             ("join", Some(stay)) => _ = stay.since_ns.get_or_insert(at.now_ns),
@@ -235,7 +268,11 @@ impl Node {
             "You sent a `present` with {user:.60}, who is not one of your own users.",
             "Vous avez envoyé un `present` avec {user:.60}, qui n'est pas l'un de vos propres utilisateurs."
         );
-        let report = self.reports.iter().rfind(|it| it.users.contains(user)).map(|it| it.event);
+        let report = self
+            .reports
+            .iter()
+            .rfind(|report| report.users.contains(user))
+            .map(|report| report.event);
         Err(violation.citing(report).citing(self.users.get(user).map(|stay| stay.event)))
     }
 
@@ -274,8 +311,17 @@ impl Model for Node {
         let Message { src, body, .. } = message;
         let kind = message.kind();
         if kind == "post" && at.name == SEQUENCER {
-            let post = Post { arrivals: [at.event; 2], records_before: at.appended };
-            self.posts.entry(body["id"].to_string()).or_insert(post).arrivals[1] = at.event;
+            let post = Post {
+                text: body["text"].clone(),
+                repeated_ns: None,
+                arrivals: [at.event; 2],
+                records_before: at.appended,
+            };
+            let note_copy = |known: &mut Post| {
+                known.arrivals[1] = at.event;
+                known.repeated_ns = Some(at.now_ns);
+            };
+            self.posts.entry(body["id"].to_string()).and_modify(note_copy).or_insert(post);
         }
         if !at.is_scene() || *src == at.name {
             return;
@@ -294,10 +340,13 @@ impl Model for Node {
                 stay.left_ns = None;
             }
             "leave" => {
-                _ = self.users.entry(user).and_modify(|it| (it.event, it.since_ns) = (event, None));
+                if let Some(stay) = self.users.get_mut(&user) {
+                    stay.event = event;
+                    stay.since_ns = None;
+                }
             }
             "present" => {
-                if let Some(last) = self.reports.iter_mut().rfind(|it| it.peer == *src) {
+                if let Some(last) = self.reports.iter_mut().rfind(|report| report.peer == *src) {
                     last.replaced_ns = Some(at.now_ns);
                 }
                 let peer = src.clone();
@@ -323,12 +372,10 @@ impl Model for Node {
         match message.kind() {
             _ if message.dest == at.name => return Ok(()),
             "message" | "post_ok" if at.name == SEQUENCER => {
-                self.judge_number(at, &body["number"])?;
+                self.judge_number(at, body)?;
             }
             "publish" | "fetch_ok" if at.name == SEQUENCER => {
-                items(&body["messages"])
-                    .iter()
-                    .try_for_each(|it| self.judge_number(at, &it["number"]))?;
+                items(&body["messages"]).iter().try_for_each(|item| self.judge_number(at, item))?;
             }
             "fetch" if at.is_scene() && message.dest == SEQUENCER => {
                 self.fetches.push((body["msg_id"].clone(), at.now_ns));

@@ -159,10 +159,15 @@ fn pick_peer(play: &mut Play<'_, '_>) -> String {
 /// can tell that, because the `publish` may have been lost.
 pub(super) fn expect_delivery(stage: &mut Stage<'_>, last: u64, seconds: u64) -> Result<(), Stop> {
     let lagging = stage.model::<Room>().and_then(|room| room.lagging_reader(stage.name(), last));
-    let Some((user, next)) = lagging.map(|it| (it.user.clone(), it.next)) else { return Ok(()) };
+    let Some((user, next)) = lagging.map(|reader| (reader.user.clone(), reader.next)) else {
+        return Ok(());
+    };
     let source = stage.language().choose(match stage.name() {
         SEQUENCER => ["which you had announced", "que vous aviez annoncé"],
-        _ => ["which n0 returns to any `fetch`", "que n0 fournit sur un `fetch`"],
+        _ => [
+            "which n0 would have returned on any `fetch`",
+            "que n0 aurait fourni en réponse à un `fetch`",
+        ],
     });
     Err(fail!(
         stage,
@@ -198,7 +203,10 @@ impl Visitors {
     /// A new post, or new messages of n0.
     fn write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_sequencer(play) {
-            let id = self.posts.len().to_string();
+            let id = match self.posts.len() {
+                1 => String::new(),
+                count => count.to_string(),
+            };
             let text = play.pick(&TEXTS);
             self.posts.push(json!({ "type": "post", "id": id, "text": text }));
             self.send_post(play, self.posts.len() - 1);
@@ -305,8 +313,12 @@ impl Visitors {
 
     fn report(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let peer = pick_peer(play);
-        let users: Vec<_> =
-            USERS.into_iter().chain(["Eve", "Max"]).filter(|_| play.rng.ratio(1, 4)).collect();
+        let mut users = Vec::new();
+        for user in USERS.into_iter().chain(["Eve", "Max"]) {
+            if play.rng.ratio(1, 4) {
+                users.push(user);
+            }
+        }
         let report = self.reports.entry(peer.clone()).or_default();
         if report.is_null() || play.rng.ratio(2, 3) {
             *report = json!({ "type": "present", "users": users });

@@ -65,13 +65,15 @@ impl Shard {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let nodes = &request.body["nodes"];
-        let node = request.field(at, (reply, "node"), FORMAT, Some)?;
-        let Some(owner) = node.as_str().filter(|_| items(nodes).contains(node)) else {
+        let node = request.field(at, reply, "node", FORMAT, Some)?;
+        let Some(owner) =
+            node.as_str().filter(|name| items(nodes).iter().any(|listed| listed == name))
+        else {
             return Err(violation!(
                 at,
                 FORMAT,
-                "`node` must be one of the names in `nodes`.",
-                "`node` doit être l'un des noms de `nodes`."
+                "`node` is not one of the names in `nodes`.",
+                "`node` n'est pas l'un des noms de `nodes`."
             ));
         };
         self.owners.insert((request.text("key"), nodes.to_string()), (owner.to_owned(), at.event));
@@ -94,7 +96,7 @@ impl Shard {
             let violation = violation!(
                 at,
                 FORWARD,
-                "You passed {sent} on to {dest}, but you had placed this key on {owner}.",
+                "You forwarded {sent} to {dest}, but you had placed this key on {owner}.",
                 "Vous avez transmis {sent} à {dest}, alors que vous aviez placé cette clé sur {owner}."
             );
             return Err(violation.citing([placed]).citing(received.last().copied()));
@@ -102,14 +104,17 @@ impl Shard {
         // With a field of its own, or the same `msg_id`, a program can let the owner recognise a repetition.
         let is_plain =
             |name: &String| ["type", "msg_id", "key", "value", "from", "to"].contains(&&**name);
-        if message.kind() != "read" && body.as_object().is_some_and(|it| it.keys().all(is_plain)) {
+        if message.kind() != "read"
+            && body.as_object().is_some_and(|fields| fields.keys().all(is_plain))
+        {
             ids.insert(format!("{src} {}", body["msg_id"]), at.event);
         }
         if ids.len() > received.len() {
             return Err(violation!(
                 at,
                 FORWARD,
-                "You passed {sent} on a second time. {dest} may carry out both, and so undo a change in between.",
+                "You forwarded {sent} a second time. {dest} may carry out both copies, and so undo a change that \
+                 came between them.",
                 "Vous avez transmis {sent} une seconde fois. {dest} peut exécuter les deux, et annuler ainsi une \
                  modification faite entre-temps."
             ).citing(received.iter().chain(ids.values()).copied()));
@@ -118,7 +123,7 @@ impl Shard {
         let open = &mut self.store.requests.open;
         // With the client's name as `src`, the owner answers the client itself.
         open.retain(|request| request.src != *src || request.body["msg_id"] != body["msg_id"]);
-        self.forwards.retain(|it| open.iter().any(|request| it.serves(request)));
+        self.forwards.retain(|forward| open.iter().any(|request| forward.serves(request)));
         let message = message.clone();
         let event = at.event;
         self.forwards.push(Forward { message, event, sent_ns: at.now_ns, reply: None });
@@ -142,15 +147,16 @@ impl Shard {
         }
         self.store.disown(&text(key));
         let forwards: Vec<&Forward> =
-            self.forwards.iter().filter(|it| it.serves(request)).collect();
+            self.forwards.iter().filter(|forward| forward.serves(request)).collect();
         let replies = || forwards.iter().filter_map(|forward| forward.reply.as_ref());
         // A node may give up on a silent owner, but not before a reply can have come.
-        let is_impatient =
-            |it: &&Forward| it.is_answered_promptly() || at.now_ns < it.sent_ns + PROMPT_NS;
+        let is_impatient = |forward: &&Forward| {
+            forward.is_answered_promptly() || at.now_ns < forward.sent_ns + PROMPT_NS
+        };
         let kind = request.kind();
         let is_definite = error_code(reply).is_some_and(code::is_definite);
         let violation = if replies()
-            .any(|(it, ..)| Answer::parse(at, request, it).is_ok_and(|it| it == answer))
+            .any(|(body, ..)| Answer::parse(at, request, body).is_ok_and(|parsed| parsed == answer))
             || !(answer.is_result() || at.is_scene())
         {
             return Ok(());
@@ -158,14 +164,14 @@ impl Shard {
             violation!(
                 at,
                 FORWARD,
-                "But you had placed this key on {owner}, and did not pass the `{kind}` on.",
+                "But you had placed this key on {owner}, and did not forward the `{kind}`.",
                 "Or vous aviez placé cette clé sur {owner}, et vous n'avez pas transmis le `{kind}`."
             )
         } else if answer.is_result() || forwards.iter().all(is_impatient) {
             violation!(
                 at,
                 FORWARD,
-                "But you had passed it on to the owner {owner}, which had not given you this reply.",
+                "But you had forwarded the request to the owner {owner}, which had not given you this reply.",
                 "Or vous aviez transmis la requête au propriétaire {owner}, qui ne vous avait pas donné cette réponse."
             )
         } else if is_definite && kind != "read" {
@@ -179,7 +185,7 @@ impl Shard {
             return Ok(());
         };
         let exchanges =
-            forwards.iter().map(|it| it.event).chain(replies().map(|(.., event)| *event));
+            forwards.iter().map(|forward| forward.event).chain(replies().map(|(.., event)| *event));
         Err(violation.citing(exchanges.chain([placed])))
     }
 }
@@ -204,9 +210,10 @@ impl Model for Shard {
             self.counts.entry(content(&message.body)).or_default().0.push(at.event);
             self.store.receive(at, message);
         } else {
-            let mut unanswered = self.forwards.iter_mut().filter(|it| it.reply.is_none());
-            let is_answered = |it: &&mut Forward| {
-                it.message.dest == message.src && answers(message, &at.name, &it.message.body)
+            let mut unanswered = self.forwards.iter_mut().filter(|forward| forward.reply.is_none());
+            let is_answered = |forward: &&mut Forward| {
+                forward.message.dest == message.src
+                    && answers(message, &at.name, &forward.message.body)
             };
             if let Some(forward) = unanswered.find(is_answered) {
                 forward.reply = Some((message.body.clone(), at.now_ns, at.event));
@@ -236,7 +243,10 @@ impl Model for Shard {
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.questions.check_delays(at, SERVE, |_| true)?;
         self.store.requests.check_delays(at, SERVE, |request| {
-            self.forwards.iter().filter(|it| it.serves(request)).all(Forward::is_answered_promptly)
+            self.forwards
+                .iter()
+                .filter(|forward| forward.serves(request))
+                .all(Forward::is_answered_promptly)
         })
     }
 

@@ -43,9 +43,9 @@ impl World {
         play: &mut Play<'_, '_>,
         animals: &BTreeSet<String>,
     ) -> Result<(), Stop> {
-        let is_used = |name: &str| self.orders.iter().any(|it| it["order"] == name);
+        let is_used = |name: &str| self.orders.iter().any(|request| request["order"] == name);
         let order = new_name(play, "o", self.orders.len(), is_used);
-        let card = play.pick(&["ada", "bob", "eve", "zoe"]);
+        let card = play.pick(&["ada", "bob", "eve", ""]);
         let request = json!({ "type": "order", "order": order, "animals": animals, "card": card });
         self.orders.push(request.clone());
         self.begin_with_copy(play, request)
@@ -55,6 +55,10 @@ impl World {
     fn order(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let animals = (0..play.pick(&[1, 1, 2, 3])).map(|_| {
             let number = self.orders.len() / 2 + play.pick(&[0, 1, 2, 3, 4]);
+            // The empty string is a name too. Several of the first orders compete for this animal.
+            if number == 4 {
+                return String::new();
+            }
             format!("{}{}", ANIMALS[number % ANIMALS.len()], number / ANIMALS.len() + 1)
         });
         let animals = animals.collect();
@@ -62,8 +66,10 @@ impl World {
     }
 
     fn draw_number(&self, play: &mut Play<'_, '_>) -> Value {
-        let known = pick_recent(play, &self.orders).filter(|_| play.rng.ratio(9, 10));
-        known.map_or_else(|| json!("unknown"), |request| request["order"].clone())
+        match pick_recent(play, &self.orders) {
+            Some(request) if play.rng.ratio(9, 10) => request["order"].clone(),
+            _ => json!("unknown"),
+        }
     }
 
     fn status(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -121,7 +127,7 @@ impl Peers for World {
 
     fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         promise(message, self.clients.request_of(message))
-            .is_some_and(|it| !self.promises.contains(&it))
+            .is_some_and(|promise| !self.promises.contains(&promise))
     }
 
     fn may_repeat(message: &Message) -> bool {

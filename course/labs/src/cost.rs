@@ -56,7 +56,7 @@ const MEASURES: [Measure; 5] = [
         label: ["bytes written to disk", "octets écrits sur disque"],
         decimals: 0,
         question: Some([
-            "Does a node save its whole state where the change would do?",
+            "Does a node save its whole state when saving only the change would be enough?",
             "Un nœud enregistre-t-il tout son état là où le changement suffirait ?",
         ]),
     },
@@ -133,7 +133,8 @@ impl SolutionCosts {
             let table = whole.table(&[&keys[..], &[Self::SHORT_KEY]].concat())?;
             Ok(Self {
                 long: Some(CostFigures::read(&table)?),
-                short: table.read(Self::SHORT_KEY, |it| CostFigures::read(&it.table(&keys)?))?,
+                short: table
+                    .read(Self::SHORT_KEY, |field| CostFigures::read(&field.table(&keys)?))?,
             })
         })
     }
@@ -163,7 +164,7 @@ impl Grade {
         let has_our_runs = !plan.is_real_time && *plan.seeds.as_ref()?.start() == 1;
         (self.is_solved() && self.seeds_passed > 0).then(|| CostTable {
             yours: CostFigures::of(&self.cost),
-            ours: plan.lab.cost.get(plan.is_short).filter(|_| has_our_runs),
+            ours: if has_our_runs { plan.lab.cost.get(plan.is_short) } else { None },
             has_requests: self.cost.requests > 0,
             language: plan.language,
         })
@@ -198,12 +199,13 @@ impl CostTable {
         let language = self.language;
         let remark = |(index, measure): (usize, &Measure)| {
             let ours = Some(self.ours?.0[index]).filter(|ours| *ours > 0.0)?;
-            let factor = Some(self.yours.0[index] / ours).filter(|it| *it >= REMARK_FACTOR)?;
+            let factor =
+                Some(self.yours.0[index] / ours).filter(|factor| *factor >= REMARK_FACTOR)?;
             let label = language.choose(measure.label);
             let question = language.choose(measure.question?);
             Some(translate!(
                 language,
-                "The number of {label} is {factor:.0} times ours, which breaks no rule. {question}",
+                "The number of {label} is {factor:.0} times that of our solution, which is allowed. {question}",
                 "Le total des {label} vaut {factor:.0} fois le nôtre, ce qui ne viole aucune règle. {question}"
             ))
         };

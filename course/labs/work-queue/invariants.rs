@@ -103,7 +103,7 @@ pub(super) fn describe_reply(language: Language, reply: &Message) -> String {
         "dead_letters_ok" => translate!(
             language,
             "You listed the dead letters {tasks}.",
-            "Vous avez donné les lettres mortes {tasks}."
+            "Vous avez listé les lettres mortes {tasks}."
         ),
         _ => translate!(
             language,
@@ -169,7 +169,10 @@ impl Queue {
         // Each of the other open requests may have got one.
         let rivals = self.requests.of_kind("take").count();
         let Some((name, task)) = waiting.get(rivals) else {
-            let names = exhausted.into_iter().filter(|_| rivals == 0).map(|(name, _)| name.clone());
+            if rivals > 0 {
+                return Ok(());
+            }
+            let names = exhausted.into_iter().map(|(name, _)| name.clone());
             for name in names.collect::<Vec<_>>() {
                 self.tasks.entry(name).or_default().is_exhausted = true;
             }
@@ -201,12 +204,12 @@ impl Queue {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let known = |name| Some(text(name)).filter(|name| self.tasks.contains_key(name));
-        let name = request.field(at, (reply, "task"), REPLY, known)?;
-        let token = request.field(at, (reply, "token"), REPLY, |it| {
-            (it.is_number() || it.is_string()).then(|| text(it))
+        let name = request.field(at, reply, "task", REPLY, known)?;
+        let token = request.field(at, reply, "token", REPLY, |token| {
+            (token.is_number() || token.is_string()).then(|| text(token))
         })?;
         let task = self.tasks.entry(name.clone()).or_default();
-        let holder = task.deliveries.last().filter(|_| task.is_leased(at.now_ns));
+        let holder = if task.is_leased(at.now_ns) { task.deliveries.last() } else { None };
         let twin = task.deliveries.iter().find(|earlier| earlier.token == token);
         let violation = if task.done_ns.is_some() {
             violation!(
@@ -220,20 +223,20 @@ impl Queue {
             violation!(
                 at,
                 LEASE,
-                "But {worker} had got it only {ms} ms earlier, so its lease had not ended.",
+                "But {worker} had received the task only {ms} ms earlier, so its lease had not ended.",
                 "Or {worker} ne l'avait reçue que {ms} ms plus tôt : son bail n'avait pas expiré."
             )
         } else if task.deliveries.len() >= ATTEMPTS_MAX {
             violation!(
                 at,
                 ATTEMPTS,
-                "That was its fourth delivery. It should have become a dead letter.",
+                "That was the task's fourth delivery. It should have become a dead letter.",
                 "C'était sa quatrième livraison. Elle aurait dû devenir une lettre morte."
             )
         } else if let Some(Delivery { worker, .. }) = twin {
             let question = at.language.choose(match self.restarted_ns {
                 Some(_) => [
-                    " Do your tokens begin anew after a power cut?",
+                    " Do your tokens start over after a power cut?",
                     " Vos jetons repartent-ils de zéro après une coupure ?",
                 ],
                 None => ["", ""],
@@ -241,8 +244,10 @@ impl Queue {
             let violation = violation!(
                 at,
                 NEW_TOKEN,
-                "But {worker} has the same token for it, so you cannot tell the two apart.{question}",
-                "Or {worker} a le même jeton pour elle : vous ne pouvez donc pas les distinguer.{question}"
+                "But {worker} received the same token for this task, so you cannot tell the two workers \
+                 apart.{question}",
+                "Or {worker} a reçu le même jeton pour cette tâche : vous ne pouvez donc pas distinguer les deux \
+                 workers.{question}"
             );
             return Err(violation.citing(task.events.iter().copied()));
         } else {
@@ -298,7 +303,8 @@ impl Queue {
             "But you had never issued the token {token} for the task {name}.",
             "Or vous n'aviez jamais émis le jeton {token} pour la tâche {name}."
         );
-        Err(violation.citing(self.tasks.get(&name).into_iter().flat_map(|it| it.events.clone())))
+        Err(violation
+            .citing(self.tasks.get(&name).into_iter().flat_map(|task| task.events.clone())))
     }
 
     /// A queue may refuse the token of a task that is done.
@@ -318,7 +324,7 @@ impl Queue {
                 let violation = violation!(
                     at,
                     TOKEN,
-                    "But it was the token of the last delivery, and the lease had not ended.",
+                    "But the worker sent the token of the last delivery, and the lease had not ended.",
                     "Or c'était le jeton de la dernière livraison, et le bail n'avait pas expiré."
                 );
                 Err(task.explain(at, violation))
@@ -333,8 +339,9 @@ impl Queue {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let listed = request.field(at, (reply, "tasks"), REPLY, |tasks| {
-            let (tasks, names) = (tasks.as_array()?, tasks.as_array()?.iter().map(text));
+        let listed = request.field(at, reply, "tasks", REPLY, |tasks| {
+            let tasks = tasks.as_array()?;
+            let names = tasks.iter().map(text);
             Some(names.collect::<BTreeSet<_>>()).filter(|names| names.len() == tasks.len())
         })?;
         // A dead letter whose late `complete` was accepted may stay in the list.
@@ -347,7 +354,7 @@ impl Queue {
         {
             let task = self.tasks.get(name);
             let reason = at.language.choose(match task {
-                None => ["nobody had put it", "personne ne l'avait déposée"],
+                None => ["nobody had put it in the queue", "personne ne l'avait déposée"],
                 Some(task) if task.done_ns.is_some() => ["it was done", "elle était finie"],
                 Some(task) if task.deliveries.len() < ATTEMPTS_MAX => {
                     ["it had attempts left", "il lui restait des tentatives"]
@@ -362,7 +369,7 @@ impl Queue {
                 "But {name} was not dead: {reason}.",
                 "Or {name} n'était pas morte : {reason}."
             );
-            return Err(violation.citing(task.into_iter().flat_map(|it| it.events.clone())));
+            return Err(violation.citing(task.into_iter().flat_map(|task| task.events.clone())));
         }
         let is_dead = |task: &Task| task.deliveries.len() == ATTEMPTS_MAX || task.is_exhausted;
         let mut dead = self.idle_tasks(at, request).filter(|(_, task)| is_dead(task));
@@ -425,7 +432,7 @@ impl Model for Queue {
                 task.unseen_ns = Some(at.now_ns);
             }
             task.may_be_done |=
-                self.requests.of_kind("complete").any(|it| it.text("task") == *name);
+                self.requests.of_kind("complete").any(|open| open.text("task") == *name);
         }
         self.requests.open.retain(|request| request.node != at.name);
         self.restarted_ns = Some(at.now_ns);

@@ -28,7 +28,7 @@ pub(crate) fn text(value: &Value) -> String {
 /// A name from a message for a sentence: a plain word as it is, and anything else as JSON.
 pub(crate) fn show_name(name: &Value) -> String {
     let is_plain = |word: &&str| {
-        (1..=20).contains(&word.len()) && word.bytes().all(|it| it.is_ascii_alphanumeric())
+        (1..=20).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_alphanumeric())
     };
     name.as_str().filter(is_plain).map_or_else(|| abbreviate(name, 60), str::to_owned)
 }
@@ -40,8 +40,10 @@ pub(crate) fn is_from_client(message: &Message) -> bool {
 
 /// The code, if this body is an error.
 pub(crate) fn error_code(body: &Value) -> Option<i64> {
-    node_tester::message::code::of(body)
-        .or_else(|| integer(&body["code"]).filter(|_| body["type"] == "error"))
+    match node_tester::message::code::of(body) {
+        None if body["type"] == "error" => integer(&body["code"]),
+        code => code,
+    }
 }
 
 /// True if `reply` answers the request that `src` has sent with this body.
@@ -122,7 +124,8 @@ impl Request {
     pub(crate) fn field<'a, T>(
         &self,
         at: &Moment,
-        (reply, name): (&'a Value, &str),
+        reply: &'a Value,
+        name: &str,
         rule: Rule,
         parse: impl FnOnce(&'a Value) -> Option<T>,
     ) -> Result<T, RuleViolation> {
@@ -131,8 +134,8 @@ impl Request {
             violation!(
                 at,
                 rule,
-                "Its field `{name}` is missing, or is not what the lab's page describes.",
-                "Son champ `{name}` manque, ou n'est pas ce que décrit la page du TP."
+                "The reply's field `{name}` is missing, or is not what the lab's page describes.",
+                "Le champ `{name}` de la réponse manque, ou n'est pas ce que décrit la page du TP."
             )
         })
     }
@@ -164,7 +167,8 @@ impl Requests {
         if !is_reply(reply) {
             return None;
         }
-        let index = self.open.iter().position(|it| answers(reply, &it.src, &it.body))?;
+        let index =
+            self.open.iter().position(|request| answers(reply, &request.src, &request.body))?;
         Some(self.open.remove(index))
     }
 
@@ -173,9 +177,12 @@ impl Requests {
     }
 
     fn check_backlog(&self, at: &Moment) -> Result<(), RuleViolation> {
-        let recent = self.open.partition_point(|it| it.arrived_ns + BACKLOG_NS < at.now_ns);
+        let recent =
+            self.open.partition_point(|request| request.arrived_ns + BACKLOG_NS < at.now_ns);
         let recent = &self.open[recent..];
-        let is_of_peer = |it: &&Request| !it.src.starts_with('c') && it.body["msg_id"].is_number();
+        let is_of_peer = |request: &&Request| {
+            !request.src.starts_with('c') && request.body["msg_id"].is_number()
+        };
         if recent.len() <= BACKLOG_MAX {
             return Ok(());
         }
@@ -185,10 +192,10 @@ impl Requests {
         Err(violation!(
             at,
             ENDLESS,
-            "More than {BACKLOG_MAX} requests of nodes were waiting for your reply. One of them was {request}, from \
-             {src}. Do the nodes pass requests on in a circle?",
-            "Plus de {BACKLOG_MAX} requêtes de nœuds attendaient votre réponse. L'une était {request}, de \
-             {src}. Les nœuds se transmettent-ils des requêtes en rond ?"
+            "More than {BACKLOG_MAX} requests from other nodes were waiting for your reply. One of them was \
+             {request}, from {src}. Do the nodes pass requests on in a circle?",
+            "Plus de {BACKLOG_MAX} requêtes de nœuds attendaient votre réponse. L'une était {request}, de {src}. Les \
+             nœuds se transmettent-ils des requêtes en boucle ?"
         )
         .citing([last.id]))
     }
@@ -204,7 +211,7 @@ impl Requests {
         self.check_backlog(at)?;
         let is_old =
             |request: &&Request| at.is_scene() && at.now_ns > request.arrived_ns + SECOND_NS;
-        let Some(late) = self.open.iter().take_while(is_old).find(|it| is_due(it)) else {
+        let Some(late) = self.open.iter().take_while(is_old).find(|request| is_due(request)) else {
             return Ok(());
         };
         let src = &late.src;
@@ -232,24 +239,27 @@ pub(crate) fn explain_loss(
     let was_unflushed = cut.erased_since_ns.is_some_and(|ns| ns <= promised_ns);
     violation.sentence += at.language.choose(if was_unflushed {
         [
-            " The power cut erased records that were not flushed when you said so. Had your message waited for the \
-             flush?",
-            " La coupure a effacé des enregistrements qui attendaient encore un flush quand vous l'avez annoncé. \
-             Votre message l'avait-il attendu ?",
+            " The power cut erased records that were not flushed when you confirmed this change. Did your \
+             confirmation wait for the flush? If the change did reach your disk, check your recovery.",
+            " La coupure a effacé des enregistrements qui attendaient encore un flush quand vous avez confirmé cette \
+             modification. Votre confirmation a-t-elle attendu le flush ? Si la modification figure bien sur le \
+             disque, vérifiez votre reprise.",
         ]
     } else if at.power_cuts.last().is_some_and(|last| last.deleted > 0) {
         [
             " The power cut erased no record from that time, but you had deleted records yourself. Did the remaining \
-             ones hold this, were they flushed before you deleted the others, and do you load them correctly?",
-            " La coupure n'a effacé aucun enregistrement de ce moment-là, mais vous en aviez supprimé vous-même. Ceux \
-             qui restaient contenaient-ils cela, leur flush a-t-il précédé la suppression, et les rechargez-vous ?",
+             records hold this change, were they flushed before you deleted the others, and do you load them \
+             correctly?",
+            " La coupure n'a effacé aucun enregistrement de ce moment-là, mais vous en aviez supprimé vous-même. \
+             Ceux qui restaient contenaient-ils cette modification, leur flush a-t-il précédé la suppression, et les \
+             rechargez-vous ?",
         ]
     } else {
         [
-            " The power cut erased no record from that time, so this was not on your disk, or was not loaded \
-             correctly.",
-            " La coupure n'a effacé aucun enregistrement de ce moment-là : cela n'était donc pas sur le disque, ou a \
-             été mal rechargé.",
+            " The power cut erased no record from that time. If you lost this change in the restart, it was not on \
+             your disk, or was not loaded correctly.",
+            " La coupure n'a effacé aucun enregistrement de ce moment-là. Si vous avez perdu cette modification au \
+             redémarrage, elle n'était pas sur le disque, ou a été mal rechargée.",
         ]
     });
     violation

@@ -20,16 +20,21 @@ pub(crate) fn close_request(
     reply: &Message,
 ) -> Result<Option<Request>, RuleViolation> {
     let kind = reply.kind().strip_suffix("_ok");
-    let mut open = requests.open.iter().filter(|_| at.is_scene() && reply.in_reply_to().is_none());
-    let Some(request) = open.find(|it| it.src == reply.dest && Some(it.kind()) == kind) else {
+    if !at.is_scene() || reply.in_reply_to().is_some() {
+        return Ok(requests.close(reply));
+    }
+    let mut open = requests.open.iter();
+    let Some(request) =
+        open.find(|request| request.src == reply.dest && Some(request.kind()) == kind)
+    else {
         return Ok(requests.close(reply));
     };
     let msg_id = &request.body["msg_id"];
     let violation = violation!(
         at,
         FORMAT,
-        "The reply needs `in_reply_to` with {msg_id}, the `msg_id` of the request.",
-        "La réponse doit avoir `in_reply_to` à {msg_id}, le `msg_id` de la requête."
+        "The reply has no `in_reply_to`. Set this field to {msg_id}, the `msg_id` of the request.",
+        "Il manque `in_reply_to` dans la réponse. Ce champ doit valoir {msg_id}, le `msg_id` de la requête."
     );
     Err(request.blame(at, &reply.body, violation))
 }
@@ -38,15 +43,16 @@ pub(crate) fn close_request(
 pub(crate) fn list_in<'a>(
     at: &Moment,
     request: &Request,
-    (reply, name): (&'a Value, &str),
+    reply: &'a Value,
+    name: &str,
 ) -> Result<&'a [Value], RuleViolation> {
     request.expect_ok(at, reply, FORMAT)?;
     reply.get(name).filter(|list| list.is_array() || list.is_null()).map(items).ok_or_else(|| {
         violation!(
             at,
             FORMAT,
-            "The reply needs a list in the field `{name}`.",
-            "La réponse doit avoir une liste dans le champ `{name}`."
+            "The field `{name}` of the reply is missing, or is not a list.",
+            "Le champ `{name}` de la réponse manque, ou n'est pas une liste."
         )
     })
 }

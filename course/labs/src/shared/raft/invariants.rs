@@ -80,7 +80,8 @@ impl Invariants {
     fn check_vote(&self, at: &Moment, term: u64, candidate: &str) -> Judged {
         let key = (term, at.name.clone());
         let earlier = self.votes.0.get(&key).map(|(vote, _)| vote);
-        let campaign = self.campaigns.0.get(&key).filter(|_| at.setting != Setting::Served);
+        let campaign =
+            if at.setting == Setting::Served { None } else { self.campaigns.0.get(&key) };
         let first = earlier.map(|vote| &vote.candidate).or_else(|| campaign.map(|_| &at.name));
         let Some(first) = first.filter(|first| *first != candidate) else { return Ok(()) };
         let violation = if candidate == at.name {
@@ -94,8 +95,8 @@ impl Invariants {
             violation!(
                 at,
                 rules::ONE_VOTE,
-                "You gave {candidate} your vote in term {term}, although you had campaigned in it, which is a vote for \
-                 yourself.",
+                "You gave {candidate} your vote in term {term}, although you had campaigned in that term, and so had \
+                 voted for yourself.",
                 "Vous avez donné votre voix à {candidate} pour le mandat {term}, alors que vous vous y étiez présenté, \
                  ce qui revient à voter pour vous."
             )
@@ -113,7 +114,7 @@ impl Invariants {
         let violation = violation.citing(self.first_appends.get(&key).copied());
         Err(match (earlier, self.power_cuts.get(&at.name)) {
             (Some(vote), Some(cuts)) => {
-                cuts.explain((vote.promise, rules::DURABLE_VOTE), violation, at.language)
+                cuts.explain(vote.promise, rules::DURABLE_VOTE, violation, at.language)
             }
             _ => violation.citing(earlier.map(|vote| vote.promise.event)),
         })
@@ -135,8 +136,8 @@ impl Invariants {
             let violation = violation!(
                 at,
                 rules::ONE_LEADER,
-                "You sent `append` as the leader of term {term}, and so had {first}. One of you had no majority, or a \
-                 node voted twice.",
+                "You sent `append` as the leader of term {term}, but {first} had done so too. One of you had no \
+                 majority, or a node voted twice.",
                 "Vous avez envoyé `append` en tant que leader du mandat {term}, tout comme {first}. L'un de vous \
                  n'avait pas de majorité, ou un nœud a voté deux fois."
             );
@@ -183,9 +184,9 @@ impl Invariants {
         let LogEnd { term: last_term, index: last_index } = end;
         let sentence = translate!(
             at.language,
-            "You became the leader of term {term} without it: you had campaigned with `last_index` {last_index} and \
-             `last_term` {last_term}.",
-            "Vous êtes devenu leader du mandat {term} sans elle : vous vous étiez présenté avec `last_index` \
+            "You became the leader of term {term} without that entry: you had campaigned with `last_index` \
+             {last_index} and `last_term` {last_term}.",
+            "Vous êtes devenu leader du mandat {term} sans cette entrée : vous vous étiez présenté avec `last_index` \
              {last_index} et `last_term` {last_term}."
         );
         Err(lost_commit(at, index, first, &sentence).citing([*event]))
@@ -222,14 +223,14 @@ impl Invariants {
         for (place, op) in append.places() {
             let op_hash = op.map_or(0, hash_op);
             let is_same =
-                |it: &SentEntry| (it.previous_term, it.op_hash) == (previous_term, op_hash);
+                |sent: &SentEntry| (sent.previous_term, sent.op_hash) == (previous_term, op_hash);
             if !self.entries.0.get(&place).is_some_and(|(known, _)| is_same(known)) {
                 let sender = leader.to_owned();
                 let op_text = describe_op(op);
                 let entry = SentEntry { sender, previous_term, op_hash, op_text };
                 let (first, event) = self.entries.first(at, place, entry.clone());
                 if !is_same(&first) {
-                    return Err(mismatch(at, place, &entry, (&first, event)));
+                    return Err(mismatch(at, place, &entry, &first, event));
                 }
             }
             previous_term = place.term;
@@ -343,12 +344,13 @@ fn mismatch(
     at: &Moment,
     LogEnd { term, index }: LogEnd,
     entry: &SentEntry,
-    (first, event): (&SentEntry, usize),
+    first: &SentEntry,
+    event: usize,
 ) -> RuleViolation {
     let describe = |SentEntry { sender, previous_term, op_text, .. }: &SentEntry| {
         translate!(
             at.language,
-            "{sender} sends entry {index} of term {term}, behind an entry of term {previous_term}, with {op_text}.",
+            "{sender} sends entry {index} of term {term}, after an entry of term {previous_term}, with {op_text}.",
             "{sender} envoie l'entrée {index} du mandat {term}, après une entrée du mandat {previous_term}, avec \
              {op_text}."
         )
@@ -360,8 +362,8 @@ fn mismatch(
     violation!(
         at,
         rules::LOG_MATCHING,
-        "You sent entry {index} of term {term} with the `op` {op_text}, behind an entry of term {previous_term}. \
-         {sender} had sent it with {first_op_text}, behind an entry of term {first_previous_term}.",
+        "You sent entry {index} of term {term} with the `op` {op_text}, after an entry of term {previous_term}. \
+         {sender} had sent it with {first_op_text}, after an entry of term {first_previous_term}.",
         "Vous avez envoyé l'entrée {index} du mandat {term} avec l'`op` {op_text}, après une entrée du mandat \
          {previous_term}. {sender} l'avait envoyée avec {first_op_text}, après une entrée du mandat \
          {first_previous_term}."

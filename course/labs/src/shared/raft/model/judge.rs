@@ -47,7 +47,9 @@ impl State {
 
     pub(super) fn send_request_vote(
         &mut self,
-        (to, term, end): (usize, u64, LogEnd),
+        to: usize,
+        term: u64,
+        end: LogEnd,
         facts: &Facts,
     ) -> Judged {
         // A flush or a power cut can hide a campaign, whose term the model must then be able to guess.
@@ -89,6 +91,7 @@ impl State {
             "Dans votre `request_vote` suivant, votre journal finissait à l'index {index} avec le mandat {term}, et \
              non à l'index {own_index} avec le mandat {own_term}."
         );
+        let violation = facts.with_stale_entry(LogEnd { term, index }, &self.log, violation);
         facts.with_entry(own, violation.citing(facts.last_append_event))
     }
 
@@ -110,8 +113,8 @@ impl State {
             let violation = violation!(
                 facts,
                 rules::STEP_DOWN,
-                "You asked for votes in term {term}, although you had reached term {own}. A campaign begins the next \
-                 term.",
+                "You asked for votes in term {term}, although you had reached term {own}. A campaign must use the \
+                 next term.",
                 "Vous avez demandé des voix pour le mandat {term}, alors que vous en étiez au mandat {own}. Une \
                  candidature ouvre le mandat suivant."
             );
@@ -129,7 +132,7 @@ impl State {
         let ms = (facts.now_ns + TIMEOUT_MIN_NS - self.timer.earliest_ns) / MILLISECOND_NS;
         let (rule, event) = self.timer.cause.unwrap_or((rules::CAMPAIGN, self.timer.event));
         let cause = facts.language.choose(match rule {
-            rules::FOLLOW => ["an `append` of your leader", "un `append` de votre leader"],
+            rules::FOLLOW => ["an `append` from your leader", "un `append` de votre leader"],
             _ => ["your last campaign", "votre dernière candidature"],
         });
         violation!(
@@ -161,7 +164,7 @@ impl State {
                 let violation = violation!(
                     facts,
                     rule,
-                    "You granted your vote to {peer}, whose request was of an earlier term than your term {own}.",
+                    "You granted your vote to {peer}, whose request came from an earlier term than your term {own}.",
                     "Vous avez accordé votre voix à {peer}, dont la demande précédait votre mandat {own}."
                 );
                 facts.with_term(own, violation.citing([event]))
@@ -192,22 +195,20 @@ impl State {
 
     /// A node whose term has changed during a flush may turn a yes into a no.
     pub(super) fn send_refusal(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
-        let permit = self.find_permit(|permit| match *permit {
-            Permit::Refusal { to: peer, term: of, .. } => (peer == to && of <= term).then_some(()),
-            Permit::Grant { to: peer, term: of } => {
-                (peer == to && of <= term && of < self.term).then_some(())
-            }
-            _ => None,
+        let is_permitted = self.permits.iter().any(|permit| match permit.item {
+            Permit::Refusal { to: peer, term: of, .. } => peer == to && of <= term,
+            Permit::Grant { to: peer, term: of } => peer == to && of <= term && of < self.term,
+            _ => false,
         });
-        if permit.is_some() && term <= self.term {
+        if is_permitted && term <= self.term {
             self.stored.promise_ballot((term, None));
             return Ok(());
         }
         self.check_term("vote", term, facts)?;
         let peer = &facts.names[to];
         let end @ LogEnd { term: last_term, index } = self.log.first_end();
-        let request = self.find_permit(|it| (*it == Permit::Grant { to, term }).then_some(()));
-        let Some(((), event)) = request else {
+        let request = self.permits.iter().rfind(|permit| permit.item == Permit::Grant { to, term });
+        let Some(event) = request.map(|permit| permit.event) else {
             return Err(Some(violation!(
                 facts,
                 rules::GRANT,
@@ -218,8 +219,8 @@ impl State {
         let violation = violation!(
             facts,
             rules::GRANT,
-            "You refused your vote to {peer} in term {term}, although you had voted for nobody else in it, and its log \
-             was at least as up to date as yours, which ended at index {index} with term {last_term}.",
+            "You refused to vote for {peer} in term {term}, although you had voted for nobody else in that term. The \
+             candidate's log was at least as up to date as yours, which ended at index {index} with term {last_term}.",
             "Vous avez refusé votre voix à {peer} pour le mandat {term}, alors que vous n'y aviez voté pour personne \
              d'autre, et que son journal était au moins aussi à jour que le vôtre, qui finissait à l'index {index} \
              avec le mandat {last_term}."
@@ -229,7 +230,9 @@ impl State {
 
     pub(super) fn send_acknowledgement(
         &mut self,
-        (to, term, index): (usize, u64, usize),
+        to: usize,
+        term: u64,
+        index: usize,
         facts: &Facts,
     ) -> Judged {
         let accepted = |index_min| {
@@ -252,13 +255,15 @@ impl State {
             return Ok(());
         }
         let highest = accepted(0).map(|((highest, _), event)| (highest, event));
-        Err(Some(self.explain_acknowledgement((to, term, index), highest, facts)))
+        Err(Some(self.explain_acknowledgement(to, term, index, highest, facts)))
     }
 
     /// `highest` is the last index of the recent `append` messages of this term that have fitted, with an event.
     fn explain_acknowledgement(
         &self,
-        (to, term, index): (usize, u64, usize),
+        to: usize,
+        term: u64,
+        index: usize,
         highest: Option<(usize, usize)>,
         facts: &Facts,
     ) -> RuleViolation {
@@ -274,7 +279,7 @@ impl State {
                 let violation = violation!(
                     facts,
                     rule,
-                    "You accepted an `append` of {peer} that was of an earlier term than your term {own}.",
+                    "You accepted an `append` from {peer} that carried an earlier term than your term {own}.",
                     "Vous avez accepté de {peer} un `append` qui précédait votre mandat {own}."
                 );
                 facts.with_term(own, violation.citing([event]))
@@ -293,6 +298,8 @@ impl State {
                      {previous} et `prev_term` {previous_term}. "
                 );
                 violation.sentence += &describe_mismatch(own, previous, facts);
+                let claimed = LogEnd { term: previous_term, index: previous };
+                let violation = violation.citing(facts.ledger.event_of(claimed));
                 facts.with_entry(own, violation.citing([event]))
             }
             (_, Some((highest, event))) => violation!(
@@ -307,8 +314,8 @@ impl State {
             _ => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You sent {peer} a success with the term {term}, but had accepted no recent `append` of that term from \
-                 it. An answer has the term in which it was decided.",
+                "You sent {peer} a successful `appended` with the term {term}, but had accepted no recent `append` \
+                 of that term from it. A reply must carry the term in which you handled the request.",
                 "Vous avez envoyé à {peer} un succès avec le mandat {term}, sans avoir récemment accepté de lui un \
                  `append` de ce mandat. Une réponse porte le mandat dans lequel elle a été décidée."
             ),
@@ -316,16 +323,14 @@ impl State {
     }
 
     pub(super) fn send_rejection(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
-        let permit = self.find_permit(|permit| match *permit {
-            Permit::Rejection { to: peer, term: of, .. } => {
-                (peer == to && of <= term).then_some(())
-            }
+        let is_permitted = self.permits.iter().any(|permit| match permit.item {
+            Permit::Rejection { to: peer, term: of, .. } => peer == to && of <= term,
             Permit::Acknowledgement { to: peer, term: of, .. } => {
-                (peer == to && of <= term && of < self.term).then_some(())
+                peer == to && of <= term && of < self.term
             }
-            _ => None,
+            _ => false,
         });
-        if permit.is_some() && term <= self.term {
+        if is_permitted && term <= self.term {
             self.stored.promise_ballot((term, None));
             self.settle(|debt| *debt == Debt::Rejection(to));
             return Ok(());
@@ -340,7 +345,7 @@ impl State {
             return Err(Some(violation!(
                 facts,
                 rules::REJECT,
-                "You sent {peer} a rejection, although no `append` had come from it lately.",
+                "You sent {peer} a rejection, although {peer} had not sent you an `append` recently.",
                 "Vous avez envoyé un rejet à {peer}, alors qu'aucun `append` n'était venu de lui récemment."
             )));
         };
@@ -348,16 +353,16 @@ impl State {
             violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You rejected an `append` of {peer} that had your term and `prev_index` 0, which fits every log. It \
-                 and its entries had only the fields that the lab's page lists.",
-                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se raccorde \
-                 à tout journal. Lui et ses entrées n'avaient que les champs cités par la page du TP."
+                "You rejected an `append` from {peer} that had your term and `prev_index` 0, which matches every \
+                 log. The message and its entries had only the fields that the lab's page lists.",
+                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se \
+                 raccorde à tout journal. Ce message et ses entrées n'avaient que les champs cités par la page du TP."
             )
         } else {
             violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You rejected an `append` of {peer} that had your term, `prev_index` {index} and `prev_term` \
+                "You rejected an `append` from {peer} that had your term, `prev_index` {index} and `prev_term` \
                  {previous_term}. You had accepted that entry earlier, and no leader had replaced it, so it must be \
                  in your log.",
                 "Vous avez rejeté un `append` de {peer} qui portait votre mandat, `prev_index` {index} et `prev_term` \
@@ -365,6 +370,7 @@ impl State {
                  donc figurer dans votre journal."
             )
         };
+        let violation = violation.citing(facts.ledger.events_of_rivals(previous));
         Err(Some(facts.with_entry(previous, violation.citing([event]))))
     }
 
@@ -387,7 +393,7 @@ impl State {
                 facts,
                 self.rule_against_commit(commit, facts),
                 "You announced `commit` {commit}, although no majority had acknowledged an entry of your own term \
-                 {term} at that index or behind it.",
+                 {term} at or after that index.",
                 "Vous avez annoncé `commit` {commit}, alors qu'aucune majorité n'avait acquitté, à cet index ou plus \
                  loin, une entrée de votre propre mandat {term}."
             );
@@ -416,13 +422,14 @@ impl State {
                 let violation = violation!(
                     facts,
                     rules::REPLICATE,
-                    "By your `append`, entry {index} has the term {term}, but your log can have no such entry. Either \
-                     the fields of that message are wrong, or you had stored entries wrongly.",
+                    "According to your `append`, entry {index} has the term {term}, but your log should not contain \
+                     such an entry. Either the fields of that message are wrong, or you had stored entries wrongly.",
                     "D'après votre `append`, l'entrée {index} est du mandat {term}, mais votre journal ne peut pas \
-                     avoir une telle entrée. Soit les champs de ce message sont faux, soit vous aviez mal rangé des \
-                     entrées."
+                     avoir une telle entrée. Soit les champs de ce message sont faux, soit vous aviez mal enregistré \
+                     des entrées."
                 );
                 let own = self.log.at(index).unwrap_or_else(|| self.log.shown_end());
+                let violation = facts.with_stale_entry(entry, &self.log, violation);
                 return Err(Some(facts.with_entry(own, violation)));
             }
             self.log.confirm(entry);
@@ -449,7 +456,7 @@ impl State {
         facts: &Facts,
     ) -> RuleViolation {
         let violation =
-            violation.citing(self.log.at(index).and_then(|it| facts.ledger.event_of(it)));
+            violation.citing(self.log.at(index).and_then(|entry| facts.ledger.event_of(entry)));
         match self.role {
             Role::Leader => facts.with_acknowledgements(self.term, violation),
             _ => violation.citing(facts.last_append_event),

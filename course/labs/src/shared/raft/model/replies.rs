@@ -59,7 +59,8 @@ impl State {
         let request = ledger.requests.get(id);
         let may_take_effect = request.is_none_or(|request| request.forwarded.is_some())
             || !ledger.places(id).iter().all(is_lost);
-        let is_binding = code::is_definite(code) && request.is_none_or(|it| !it.is_repeated);
+        let is_binding =
+            code::is_definite(code) && request.is_none_or(|request| !request.is_repeated);
         if is_binding && may_take_effect && facts.level >= Level::Leaders {
             let violation = violation!(
                 facts,
@@ -70,7 +71,9 @@ impl State {
                  `append` ou un `forward`, et pouvait encore prendre effet."
             );
             let entries = ledger.places(id).iter().filter_map(|entry| ledger.event_of(*entry));
-            return Err(violation.citing(entries).citing(request.and_then(|it| it.forwarded)));
+            return Err(violation
+                .citing(entries)
+                .citing(request.and_then(|request| request.forwarded)));
         }
         Ok(())
     }
@@ -84,7 +87,8 @@ impl State {
         let client = &id.0;
         let said = format_body(reply);
         let ledger = &facts.ledger;
-        let in_log = ledger.places(id).iter().filter(|it| self.log.at(it.index) == Some(**it));
+        let in_log =
+            ledger.places(id).iter().filter(|entry| self.log.at(entry.index) == Some(**entry));
         let mut indexes: Vec<usize> = in_log.map(|entry| entry.index).collect();
         indexes.sort_unstable();
         let read = ledger.requests.get(id).filter(|request| request.body["type"] == "read");
@@ -92,7 +96,7 @@ impl State {
             indexes.first().and_then(|index| Some((*index, ledger.op_at(&self.log, *index)?)))
         else {
             return match read {
-                Some(read) => self.check_read_index((client, read), 0, reply, facts),
+                Some(read) => self.check_read_index(client, read, 0, reply, facts),
                 None => Err(violation!(
                     facts,
                     rules::SERVE,
@@ -103,11 +107,10 @@ impl State {
             };
         };
         indexes.retain(|index| *index <= self.commit);
-        if let Err(violation) = self.check_entry((op, first), &indexes, reply, facts) {
+        if let Err(violation) = self.check_entry(op, first, &indexes, reply, facts) {
             // A node that has fallen back on the log may still finish ReadIndex first.
             let floor = indexes.first().copied().unwrap_or(0);
-            let result =
-                read.map(|read| self.check_read_index((client, read), floor, reply, facts));
+            let result = read.map(|read| self.check_read_index(client, read, floor, reply, facts));
             return result.and_then(Result::ok).ok_or(violation);
         }
         self.count_own_copy(first, facts);
@@ -118,7 +121,8 @@ impl State {
     /// committed entries up to `floor` at least.
     fn check_read_index(
         &self,
-        (client, read): (&str, &Request),
+        client: &str,
+        read: &Request,
         floor: usize,
         reply: &Value,
         facts: &Facts,
@@ -131,8 +135,8 @@ impl State {
             let mut violation = violation!(
                 facts,
                 rule,
-                "You answered the read of {client} with {said} by yourself: it was in no replicated entry, and no \
-                 majority had confirmed since its arrival that your data was current.",
+                "You answered the read of {client} with {said} from your local data. The read was not in any \
+                 replicated entry, and no majority had confirmed since its arrival that your data was current.",
                 "Vous avez répondu de vous-même à la lecture de {client} par {said} : elle n'était dans aucune entrée \
                  répliquée, et aucune majorité n'avait confirmé depuis son arrivée que vos données étaient à jour."
             );
@@ -156,8 +160,8 @@ impl State {
         let violation = violation!(
             facts,
             rule,
-            "You answered the read of {client} with {said}, without an entry. It had to see your log up to index \
-             {floor} at least, and nothing behind the committed index {commit}.",
+            "You answered the read of {client} with {said}, without a log entry. The read should have reflected your \
+             log up to index {floor} at least, and nothing beyond the committed index {commit}.",
             "Vous avez répondu à la lecture de {client} par {said}, sans entrée. Elle devait voir votre journal au \
              moins jusqu'à l'index {floor}, et rien au-delà de l'index validé {commit}."
         );
@@ -167,7 +171,8 @@ impl State {
     /// The entry `first` holds the `op`. The entries at these indexes hold it or a copy, and are committed.
     fn check_entry(
         &self,
-        (op, first): (&Op, usize),
+        op: &Op,
+        first: usize,
         indexes: &[usize],
         reply: &Value,
         facts: &Facts,
@@ -179,7 +184,8 @@ impl State {
             let violation = violation!(
                 facts,
                 self.rule_against_commit(first, facts),
-                "You answered {client} with {said}, although you could not yet take its entry {first} for committed.",
+                "You answered {client} with {said}, although entry {first}, which holds its request, was not yet \
+                 known to be committed.",
                 "Vous avez répondu à {client} par {said}, alors que vous ne pouviez pas encore tenir son entrée \
                  {first} pour validée."
             );
@@ -249,7 +255,12 @@ impl State {
         if applies_copies {
             return Err(self.with_copy(request, indexes[indexes.len() - 1], violation, facts));
         }
-        Err(self.with_unconfirmed((request, reply), first, violation, facts))
+        // The value that the node has read or compared may come from an entry that it should have dropped.
+        let found = reply.get("value").or_else(|| request.get("from"));
+        let stale =
+            found.and_then(|value| ledger.event_of_stale_write(&self.log, &request["key"], value));
+        let violation = violation.citing(stale);
+        Err(self.with_unconfirmed(request, reply, first, violation, facts))
     }
 
     /// Names the last entry up to this index that repeats a request for the same key.
@@ -263,8 +274,9 @@ impl State {
         let ledger = &facts.ledger;
         let copy = self.log.through(index).rev().find_map(|copy| {
             let op = ledger.op_of(copy).filter(|op| may_change_key(op, request))?;
-            let is_original =
-                |it: &&LogEnd| it.index < copy.index && self.log.at(it.index) == Some(**it);
+            let is_original = |entry: &&LogEnd| {
+                entry.index < copy.index && self.log.at(entry.index) == Some(**entry)
+            };
             Some((op, copy, *ledger.places(&id_of(op)).iter().find(is_original)?))
         });
         let Some((Op { client, request, .. }, copy, original)) = copy else { return violation };
@@ -273,7 +285,7 @@ impl State {
         let earlier = original.index;
         violation.sentence += &translate!(
             facts.language,
-            " Your reply is what results if copies take effect again: entry {index}, with {body} of {client}, is a \
+            " Your reply is the result of applying a duplicate request: entry {index}, with {body} of {client}, is a \
              copy of entry {earlier}.",
             " Votre réponse est celle qu'on obtient si les copies prennent de nouveau effet : l'entrée {index}, avec \
              {body} de {client}, est une copie de l'entrée {earlier}."
@@ -285,7 +297,8 @@ impl State {
     /// entry at this index may show that.
     fn with_unconfirmed(
         &self,
-        (request, reply): (&Value, &Value),
+        request: &Value,
+        reply: &Value,
         index: usize,
         mut violation: RuleViolation,
         facts: &Facts,
@@ -293,16 +306,19 @@ impl State {
         let ledger = &facts.ledger;
         let entries = || self.log.through(index - 1);
         let replaced =
-            |entry: LogEnd| ledger.unconfirmed.get(&entry.index).filter(|it| it.0 != entry);
+            |entry: LogEnd| ledger.unconfirmed.get(&entry.index).filter(|old| old.0 != entry);
         let applied = entries().map(|entry| replaced(entry).map_or(entry, |old| old.0));
         let fits = has_fields(reply, &ledger.result(applied, request, true));
-        let last = entries().rev().find_map(replaced).filter(|_| fits);
+        if !fits {
+            return violation;
+        }
+        let last = entries().rev().find_map(replaced);
         let Some(&(old @ LogEnd { term, index }, event)) = last else { return violation };
         violation.rule = rules::COMMIT_LIMIT;
         violation.sentence += &translate!(
             facts.language,
-            " Your reply fits your earlier entry {index} of term {term}, which was replaced. A leader's `commit` had \
-             reached that index, but its `append` had not confirmed that entry.",
+            " Your reply matches your earlier entry {index} of term {term}, which was replaced. A leader's `commit` \
+             had reached that index, but its `append` had not confirmed that entry.",
             " Votre réponse correspond à votre ancienne entrée {index} du mandat {term}, remplacée depuis. Le `commit` \
              d'un leader avait atteint cet index, mais son `append` n'avait pas confirmé cette entrée."
         );

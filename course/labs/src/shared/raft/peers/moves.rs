@@ -1,6 +1,7 @@
 //! The steps of a generated scene.
 
 use node_tester::{
+    explain::format_body,
     fail,
     scenes::{Peers, Play, Stop},
     tell, translate,
@@ -181,8 +182,9 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         for peer in peers {
             let index = self.acknowledged.get(&term).map_or(0, |indexes| indexes[peer]);
-            for index in [index, index.saturating_sub(1)].into_iter().filter(|_| index > 0) {
+            if index > 0 {
                 self.deliver(play, peer, appended(term, true, index));
+                self.deliver(play, peer, appended(term, true, index - 1));
             }
         }
         self.wait(play, 4 * HEARTBEAT_MS)
@@ -384,10 +386,11 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 break;
             }
             let peer = NAMES[from];
+            let text = format_body(&body);
             let sentence = translate!(
                 play.language(),
-                "90 ms later, a copy of that message of {peer} arrived.",
-                "90 ms plus tard, une copie de ce message de {peer} est arrivée."
+                "90 ms later, a copy of a message from {peer} arrived: {text}.",
+                "90 ms plus tard, une copie d'un message de {peer} est arrivée : {text}."
             );
             play.stage.send_told(peer, body.clone(), sentence);
         }
@@ -490,8 +493,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         let last = view(play).end.index;
         let advice = play.language().choose(if has_fitted {
             [
-                "It fitted. After every success, go on behind its `index`.",
-                "Il se raccordait. Après chaque succès, reprenez derrière son `index`.",
+                "The peer accepted it. After every success, continue with the entry after the acknowledged `index`.",
+                "Le pair l'a accepté. Après chaque succès, reprenez à l'entrée qui suit l'`index` acquitté.",
             ]
         } else {
             [
