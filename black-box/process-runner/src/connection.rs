@@ -65,7 +65,9 @@ impl Stream {
         self.buffer.drain(..self.line_start);
         self.searched -= mem::take(&mut self.line_start);
         let count = self.pipe.as_mut().and_then(|pipe| pipe.read(&mut self.buffer));
-        self.pipe.take_if(|_| count.is_none());
+        if count.is_none() {
+            self.pipe = None;
+        }
         count.unwrap_or(0)
     }
 
@@ -219,7 +221,10 @@ impl Connection {
     }
 
     pub(crate) fn write_unsent(&mut self) {
-        let Some(stdin) = self.stdin.as_mut().filter(|_| !self.unsent.is_empty()) else { return };
+        if self.unsent.is_empty() {
+            return;
+        }
+        let Some(stdin) = &mut self.stdin else { return };
         match stdin.write(self.unsent.make_contiguous()) {
             Some(count) => {
                 self.unsent.drain(..count);
@@ -241,7 +246,7 @@ impl Connection {
 
     /// The pipes for which it is worth waiting.
     pub(crate) fn interests(&self) -> impl Iterator<Item = Interest<'_>> {
-        let stdin = self.stdin.as_ref().filter(|_| !self.unsent.is_empty());
+        let stdin = if self.unsent.is_empty() { None } else { self.stdin.as_ref() };
         let readable = [&self.stdout.pipe, &self.stderr.pipe].into_iter().flatten();
         readable.map(Reader::interest).chain(stdin.map(Writer::interest))
     }
@@ -407,7 +412,8 @@ impl Connection {
             misbehaviour.sentence = format!("n{} {}", self.node, blame::crashed(language));
         } else if status.success() && !self.has_sent_message {
             let advice = language.choose(advice::RUN_IS_MISSING);
-            let renamed = self.program.toolchain().map(|it| it.language.rename(advice));
+            let renamed =
+                self.program.toolchain().map(|toolchain| toolchain.language.rename(advice));
             misbehaviour.sentence += &format!(" {}", renamed.as_deref().unwrap_or(advice));
         }
         misbehaviour

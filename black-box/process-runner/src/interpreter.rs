@@ -62,7 +62,11 @@ impl Interpreter {
             return Err(format!("{}.", cause.trim().trim_end_matches('.')));
         }
         let interpreter = Self::parse(toolchain, &output);
-        known().extend(interpreter.clone().filter(|it| it.loads_shim).map(|it| (key, it)));
+        if let Some(interpreter) = &interpreter
+            && interpreter.loads_shim
+        {
+            known().insert(key, interpreter.clone());
+        }
         Ok(interpreter)
     }
 
@@ -79,7 +83,7 @@ impl Interpreter {
             version,
             executable,
             loads_shim,
-            redirects_to: base.filter(|_| cfg!(windows)),
+            redirects_to: if cfg!(windows) { base } else { None },
         })
     }
 

@@ -103,7 +103,7 @@ impl Nodes for Lockstep {
         self.kill(node);
         let program = &self.programs[node];
         let with_shim = program.command_with_shim(seed, clock);
-        let shim = program.toolchain().filter(|_| with_shim.is_some());
+        let shim = if with_shim.is_some() { program.toolchain() } else { None };
         let command = with_shim.unwrap_or_else(|| {
             let mut command = program.command_in_real_time();
             command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
@@ -148,8 +148,10 @@ impl Nodes for Lockstep {
         message: Option<&Message>,
     ) -> Result<Output, Misbehaviour> {
         let others = self.nodes[..node].iter().chain(&self.nodes[node + 1..]).flatten();
-        let others_overrun =
-            others.filter(|it| it.turn_count > WARM_UP_TURNS).map(|it| it.overrun.time).sum();
+        let others_overrun = others
+            .filter(|other| other.turn_count > WARM_UP_TURNS)
+            .map(|other| other.overrun.time)
+            .sum();
         let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
         running.others_overrun = others_overrun;
         running.begin_turn(node, clock, message);
@@ -174,7 +176,9 @@ impl Nodes for Lockstep {
         if !self.programs[node].is_module_with_shim() {
             return None;
         }
-        let running = self.nodes[node].as_mut().filter(|it| it.is_idle && it.shim.is_some())?;
+        let running = self.nodes[node]
+            .as_mut()
+            .filter(|running| running.is_idle && running.shim.is_some())?;
         running.connection.send("?", None);
         let output = running.finish_turn();
         running.is_idle = output.is_ok();

@@ -101,7 +101,7 @@ impl Program {
         let head = read_head(&file);
         // With such a first line, a file in Go is a script that starts itself.
         let is_script =
-            ["#!", "//usr/", "///usr/"].iter().any(|it| head.starts_with(it.as_bytes()));
+            ["#!", "//usr/", "///usr/"].iter().any(|prefix| head.starts_with(prefix.as_bytes()));
         let build = (go::is_source(&file) && !is_script).then(|| Build::run(&file, target));
         let build = build.transpose()?.map(Arc::new);
         let (runnable, is_module) = match &build {
@@ -223,7 +223,7 @@ impl Program {
     pub fn interpreter_version(&self) -> Option<(u32, u32)> {
         self.build
             .as_ref()
-            .map(|it| it.version)
+            .map(|build| build.version)
             .or_else(|| Some(self.interpreter.as_ref()?.version))
     }
 
@@ -345,8 +345,10 @@ impl Program {
 
     /// The command for virtual time through a shim, if the interpreter has one.
     pub(crate) fn command_with_shim(&self, seed: u64, clock: Clock) -> Option<Command> {
-        let interpreter =
-            self.interpreter.as_ref().filter(|_| !self.takes_turns && self.obstacle().is_none())?;
+        if self.takes_turns || self.obstacle().is_some() {
+            return None;
+        }
+        let interpreter = self.interpreter.as_ref()?;
         let mut command = if self.is_module {
             self.command_in_real_time()
         } else {

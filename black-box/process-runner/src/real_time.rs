@@ -215,7 +215,10 @@ impl Node {
         let Some((_, stall)) = &mut self.silence else { return Ok(()) };
         stall.extend(usage);
         // Later requests may stay unanswered, for example during a partition. `init` may not.
-        let Some(what) = stall.beyond(limit).filter(|_| !self.has_written) else { return Ok(()) };
+        if self.has_written {
+            return Ok(());
+        }
+        let Some(what) = stall.beyond(limit) else { return Ok(()) };
         Err(self.explain_silence().unwrap_or_else(|| {
             let advice = "It must answer `init`, and flush standard output after each message.";
             self.connection.blame("no-init", &format!("{what} without writing a message. {advice}"))
@@ -241,7 +244,10 @@ impl Node {
         if !unfinished.is_empty() {
             return Some(self.connection.blame_missing_line_break(&unfinished));
         }
-        let (_, stall) = self.silence.as_ref().filter(|_| !self.connection.is_stdout_closed())?;
+        if self.connection.is_stdout_closed() {
+            return None;
+        }
+        let (_, stall) = self.silence.as_ref()?;
         if stall.computing >= SILENCE_MIN && stall.computing > stall.blocked {
             return Some(self.blame_hang("computes without answering"));
         }

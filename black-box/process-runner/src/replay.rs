@@ -60,10 +60,10 @@ impl Replay {
     /// A sentence that says why the program cannot be replayed.
     pub fn new(program: &Program) -> Result<Self, String> {
         let language = program.explains_in;
-        if let Some(toolchain) = program.toolchain().filter(|it| it.is_compiled) {
+        if let Some(toolchain) = program.toolchain().filter(|toolchain| toolchain.is_compiled) {
             return Err(language.choose(toolchain.debugger_advice).to_owned());
         }
-        let script = program.script().filter(|_| program.can_be_replayed());
+        let script = if program.can_be_replayed() { program.script() } else { None };
         let Some((script, toolchain)) = script.zip(program.toolchain()) else {
             return Err(translate!(
                 language,

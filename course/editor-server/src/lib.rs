@@ -174,8 +174,11 @@ impl Machine {
             }
             "continue" => {
                 let id = text("id")?;
-                let pipes =
-                    self.lock().iter().find(|it| it.id == id).map(|it| Arc::clone(&it.pipes));
+                let pipes = self
+                    .lock()
+                    .iter()
+                    .find(|worker| worker.id == id)
+                    .map(|worker| Arc::clone(&worker.pipes));
                 let Some(pipes) = pipes else { return Ok(ended()) };
                 return Ok(exchange(&pipes, &fields["request"]).await);
             }

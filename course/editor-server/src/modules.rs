@@ -75,10 +75,10 @@ fn is_module(folder: &LearnerFolder, code_language: CodeLanguage, name: &str) ->
     let is_plain = |part: &str| {
         !part.is_empty()
             && !part.starts_with('.')
-            && !part.contains(|it: char| it.is_control() || "\\:".contains(it))
+            && !part.contains(|letter: char| letter.is_control() || "\\:".contains(letter))
     };
-    let is_code =
-        Toolchain::of_file(Path::new(name)).is_some_and(|it| it.language == code_language);
+    let is_code = Toolchain::of_file(Path::new(name))
+        .is_some_and(|toolchain| toolchain.language == code_language);
     let is_main = name.to_lowercase().rsplit_once('.').is_some_and(|(stem, _)| stem == "main");
     name.split('/').all(is_plain)
         && ((is_code && !is_main) || is_json(Path::new(name)))

@@ -37,7 +37,8 @@ pub fn run(progress: &ProgressFile) {
     for (index, line) in received.into_iter().enumerate() {
         let request: Value = serde_json::from_str(&line).unwrap_or_default();
         // Only the first request comes with a file that the server has chosen.
-        let response = match (request["ask"].as_str().filter(|_| index == 0), &mut player) {
+        let action = if index == 0 { request["ask"].as_str() } else { None };
+        let response = match (action, &mut player) {
             (Some("check"), player) => check(&request, player, progress),
             (Some("run"), _) => run_program(&request),
             (Some("carry-over"), _) => PageLab::of(&request).map(|lab| lab.carry_over(&request)),

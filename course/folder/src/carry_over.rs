@@ -72,7 +72,8 @@ impl Earlier {
     pub fn near(
         target: &Path,
         lab: &Lab,
-        (code_language, starter): (CodeLanguage, Version),
+        code_language: CodeLanguage,
+        starter: Version,
     ) -> Option<Self> {
         let folders = folders_near(target);
         let programs = folders.filter_map(|folder| Self::of(&folder, lab, Language::English).ok());
@@ -108,7 +109,7 @@ impl Earlier {
         let carried = lab.carry_over(self.lab, &own, (*code_language, starter), language);
         let carried = carried.expect("the lab continues the earlier one in this language");
         let mut sources = Sources::new(*code_language, carried.program.clone());
-        sources.starter = Some(starter).filter(|it| *it == Version::ShortStarter);
+        sources.starter = Some(starter).filter(|version| *version == Version::ShortStarter);
         let mut outdated = Vec::new();
         for (name, content) in LearnerFolder::at(main).modules(language)? {
             match code_language.companions().iter().find(|(known, _)| *known == name) {
@@ -121,8 +122,9 @@ impl Earlier {
             }
         }
         // A learner may take up the offer to continue after the starter has been written.
-        let replaceable =
-            [Version::Starter, starter].map(|it| lab.starter_texts(*code_language, it)).concat();
+        let replaceable = [Version::Starter, starter]
+            .map(|version| lab.starter_texts(*code_language, version))
+            .concat();
         Ok((target.create(lab, &sources, &replaceable, reader)?, carried, outdated))
     }
 }

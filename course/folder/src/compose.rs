@@ -93,7 +93,7 @@ impl LearnerFolder {
 
 /// Of the comments that begin with `en:` or `fr:`, keeps those in this language, without that mark.
 pub(crate) fn choose_comments(text: &str, language: Language) -> String {
-    let [own, other] = [language, language.other()].map(|it| format!("{}:", it.tag()));
+    let [own, other] = [language, language.other()].map(|language| format!("{}:", language.tag()));
     let choose = |line: &str| {
         let (sign, words) =
             line.split_at(line.len() - line.trim_start_matches([' ', '#', '/']).len());

@@ -27,8 +27,11 @@ pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'stat
     if let Some(project) = Project::named(name) {
         return Err(only_for_labs(project, language));
     }
-    let projects =
-        projects::projects().iter().map(|it| it.name.as_str()).collect::<Vec<_>>().join(", ");
+    let projects = projects::projects()
+        .iter()
+        .map(|project| project.name.as_str())
+        .collect::<Vec<_>>()
+        .join(", ");
     let names = labs::labs().map(|lab| lab.name.as_str()).collect::<Vec<_>>().join(", ");
     Err(CourseError::from(translate!(
         language,
@@ -43,7 +46,10 @@ pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'stat
 #[must_use]
 pub fn find_project(name: &str) -> Option<&'static Project> {
     let path = Path::new(name);
-    Project::named(name).filter(|_| !is_lab(path) || defines_a_project(path))
+    if is_lab(path) && !defines_a_project(path) {
+        return None;
+    }
+    Project::named(name)
 }
 
 /// True if this is a folder in `course/projects`, or a copy of one.
@@ -85,7 +91,7 @@ pub fn read(files: &LabFolder) -> CourseResult<&'static Lab> {
 /// # Errors
 /// If there is no such folder, or a file cannot be read.
 pub fn read_files(path: &Path, language: Language) -> CourseResult<LabFolder> {
-    let path = path.parent().filter(|_| path.ends_with(MANIFEST)).unwrap_or(path);
+    let path = if path.ends_with(MANIFEST) { path.parent().unwrap_or(path) } else { path };
     // With a slash, a command does not take the path for the name of a lab.
     let is_bare = path.components().count() < 2 && !path.has_root() && !path.starts_with(".");
     let path = if is_bare && path != Path::new("..") { &Path::new(".").join(path) } else { path };
@@ -133,11 +139,12 @@ pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
 /// a path that does not exist there.
 #[must_use]
 pub fn name_from_anywhere(lab: &Lab) -> String {
-    let path = dunce::canonicalize(&lab.argument).ok().filter(|_| lab.listing.is_none());
-    path.map_or_else(
-        || lab.argument.clone(),
-        |path| path.to_string_lossy().replace(MAIN_SEPARATOR, "/"),
-    )
+    if lab.listing.is_none()
+        && let Ok(path) = dunce::canonicalize(&lab.argument)
+    {
+        return path.to_string_lossy().replace(MAIN_SEPARATOR, "/");
+    }
+    lab.argument.clone()
 }
 
 /// True if the value in a `lab.toml` means this lab, wherever its folder is.

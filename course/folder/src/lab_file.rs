@@ -80,7 +80,7 @@ pub(crate) fn parse_command(
     let words: Option<Vec<String>> = match table.get("command") {
         None => return Ok(None),
         Some(toml::Value::Array(words)) => {
-            words.iter().map(|it| it.as_str().map(str::to_owned)).collect()
+            words.iter().map(|word| word.as_str().map(str::to_owned)).collect()
         }
         Some(line) => line.as_str().and_then(chaos::split_words),
     };

@@ -51,9 +51,9 @@ pub fn second_folder_names(
 
 /// All names that we give to the folders of a lab.
 pub fn all_folder_names(lab: &Lab) -> impl Iterator<Item = String> {
-    let names = CodeLanguage::ALL.into_iter().flat_map(|it| {
-        let second = |starter| second_folder_names(lab, it, starter);
-        [folder_names(lab, it), second(Version::Starter), second(Version::ShortStarter)]
+    let names = CodeLanguage::ALL.into_iter().flat_map(|code_language| {
+        let second = |starter| second_folder_names(lab, code_language, starter);
+        [folder_names(lab, code_language), second(Version::Starter), second(Version::ShortStarter)]
     });
     names.flatten()
 }
@@ -67,7 +67,10 @@ impl LearnerFolder {
     /// What a user has named: a folder that exists, or a program in one.
     #[must_use]
     pub fn at(given: &Path) -> Self {
-        let Some(parent) = given.parent().filter(|_| !given.is_dir()) else {
+        if given.is_dir() {
+            return Self::new(given);
+        }
+        let Some(parent) = given.parent() else {
             return Self::new(given);
         };
         let path = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
@@ -153,7 +156,7 @@ impl LearnerFolder {
         let file = self.path.join(LAB_FILE);
         // A wrong command makes the whole file unreadable.
         if self.lab_name().is_none()
-            && fs::read(&file).is_ok_and(|it| crate::text::decode(&it).contains("command"))
+            && fs::read(&file).is_ok_and(|bytes| crate::text::decode(&bytes).contains("command"))
         {
             self.command(language)?;
         }
@@ -391,7 +394,7 @@ impl LearnerFolder {
         language: Language,
     ) -> CourseResult<()> {
         let main = self.main(language)?;
-        let starter = new.starter_to_note(lab).filter(|_| self.noted_starter().is_none());
+        let starter = if self.noted_starter().is_none() { new.starter_to_note(lab) } else { None };
         let lab_file = starter.zip(self.lab_name()).map(|(starter, name)| {
             (LAB_FILE.to_owned(), lab_file::text(&name, Some(starter)).into_bytes())
         });

@@ -28,7 +28,9 @@ impl LearnerFolder {
         let is_module = |path: &Path| path.extension().is_some_and(|end| end == COMPILED);
         if self.has_lab_file() && !files.iter().any(|file| is_module(file)) {
             let entries = folder_listing::read_dir(self.path()).into_iter().flatten().flatten();
-            files.extend(entries.map(|it| self.file(it.file_name())).filter(|it| is_module(it)));
+            files.extend(
+                entries.map(|entry| self.file(entry.file_name())).filter(|file| is_module(file)),
+            );
         }
         prefer(&mut files, |file| !self.is_starter(file));
         prefer(&mut files, |file| !go::is_source(file) || go::compiler().is_some());
@@ -41,7 +43,7 @@ impl LearnerFolder {
         Toolchain::of_file(file).zip(self.lab_name().and_then(find)).is_some_and(|(own, lab)| {
             let text = decode(&fs::read(file).unwrap_or_default());
             let starters = [Version::Starter, Version::ShortStarter];
-            starters.into_iter().any(|it| lab.has_code_of(&text, own.language, it))
+            starters.into_iter().any(|starter| lab.has_code_of(&text, own.language, starter))
         })
     }
 }

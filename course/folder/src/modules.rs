@@ -29,7 +29,8 @@ impl LearnerFolder {
             && self.has_lab_file()
         {
             let is_own = |path: &Path| {
-                Toolchain::of_file(path).is_some_and(|it| it.language == code_language)
+                Toolchain::of_file(path)
+                    .is_some_and(|toolchain| toolchain.language == code_language)
             };
             names.extend(self.file_names(&is_own));
         }
@@ -45,7 +46,8 @@ impl LearnerFolder {
     /// The names of the modules and packages that the program imports, with slashes. In Go, those of its module.
     #[must_use]
     pub fn imported_files(&self) -> BTreeSet<String> {
-        let Some(main) = self.main(Language::English).ok().filter(|it| go::is_source(it)) else {
+        let Some(main) = self.main(Language::English).ok().filter(|file| go::is_source(file))
+        else {
             return imported(self.path(), &self.text());
         };
         let mut names = BTreeSet::from_iter(go::package_files(&main));
@@ -67,7 +69,7 @@ fn names_below(folder: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) -
     let mut names = BTreeSet::new();
     for path in entries(folder) {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let is_foreign = Toolchain::all().any(|it| it.packages_folder == Some(&name))
+        let is_foreign = Toolchain::all().any(|toolchain| toolchain.packages_folder == Some(&name))
             || ["pyvenv.cfg", LAB_FILE].iter().any(|file| path.join(file).exists());
         if path.is_dir() && depth > 1 && !is_foreign {
             let inner = names_below(&path, depth - 1, is_wanted).into_iter();

@@ -60,7 +60,10 @@ impl LearnerFolder {
     pub fn command(&self, language: Language) -> CourseResult<Option<Vec<String>>> {
         let file = self.file(LAB_FILE);
         let applies = self.given() == self.path() || self.given().ends_with(LAB_FILE);
-        let Some(bytes) = fs::read(&file).ok().filter(|_| applies) else { return Ok(None) };
+        if !applies {
+            return Ok(None);
+        }
+        let Ok(bytes) = fs::read(&file) else { return Ok(None) };
         lab_file::parse_command(&bytes, language)
             .map_err(|error| self.in_lab_file(&error, language).into())
     }
@@ -132,8 +135,10 @@ impl LearnerFolder {
             return false;
         };
         let name = lab.variant_of.as_ref().unwrap_or(&lab.name);
-        let last_short =
-            needed.continues.iter().find(|it| Lab::named(it).is_some_and(Lab::has_short_starter));
+        let last_short = needed
+            .continues
+            .iter()
+            .find(|name| Lab::named(name).is_some_and(Lab::has_short_starter));
         *name == needed.name
             || lab.continues.contains(&needed.name)
             || (last_short == Some(name) && self.starter(lab) == Version::ShortStarter)
@@ -197,10 +202,10 @@ impl LearnerFolder {
             fs::metadata(folder.main(Language::English).ok()?).ok()?.modified().ok()
         };
         crate::carry_over::folders_near(self.path())
-            .filter(|it| {
-                it.has_lab_for(project)
-                    && it.code_language() == Some(code_language)
-                    && is_finished(it)
+            .filter(|folder| {
+                folder.has_lab_for(project)
+                    && folder.code_language() == Some(code_language)
+                    && is_finished(folder)
             })
             .max_by_key(saved_at)
     }
@@ -248,11 +253,13 @@ impl LearnerFolder {
         let page = readme::of_project(
             project,
             code_language,
-            (command.unwrap_or_default(), &words),
+            command.unwrap_or_default(),
+            &words,
             language,
         );
         let readme = ("README.md", adapt(&page));
         self.write_new(Staging::default(), files, vec![readme], false, language)?;
-        Ok(self.file(code_language.map_or_else(|| LAB_FILE.to_owned(), |it| project.own_file(it))))
+        Ok(self
+            .file(code_language.map_or_else(|| LAB_FILE.to_owned(), |code| project.own_file(code))))
     }
 }

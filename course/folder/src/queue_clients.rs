@@ -27,8 +27,10 @@ pub(crate) const fn programs(code: CodeLanguage) -> [(&'static str, &'static str
 /// The programs and their Dockerfile, with comments in both languages.
 pub(crate) fn files(queue: &Toolchain, image: Option<&str>) -> Vec<(&'static str, String)> {
     let toolchain = of_clients(queue);
-    let base_image =
-        image.filter(|_| toolchain.language == queue.language).unwrap_or(toolchain.image);
+    let base_image = match image {
+        Some(image) if toolchain.language == queue.language => image,
+        _ => toolchain.image,
+    };
     let dockerfile = format!(
         "#en: The image of the producer and the workers.
 #fr: L'image du producteur et des workers.

@@ -75,7 +75,8 @@ fn about_go(lab: &Lab, code_language: CodeLanguage, language: Language) -> Strin
 pub(crate) fn of_project(
     project: &Project,
     code_language: Option<CodeLanguage>,
-    (command, words): (&str, &[String]),
+    command: &str,
+    words: &[String],
     language: Language,
 ) -> String {
     let page = match code_language {
@@ -88,8 +89,11 @@ pub(crate) fn of_project(
         "\n\nLes exemples de cette page sont en Python. En Go, `go run .` lance votre serveur : voyez \
          `archipel learn queue-labs/go`.\n\n",
     ]);
-    let page =
-        page.replacen("\n\n", note, usize::from(code_language.is_some_and(|it| !it.is_in_book())));
+    let page = page.replacen(
+        "\n\n",
+        note,
+        usize::from(code_language.is_some_and(|code| !code.is_in_book())),
+    );
     with_commands_for_links(&page, book::project_page(project).location())
 }
 
@@ -111,7 +115,7 @@ fn with_commands_for_links(mut page: &str, address: &str) -> String {
     let mut text = String::new();
     while let Some((before, after)) = page.split_once("](") {
         let (link, rest) = after.split_once(')').unwrap_or((after, ""));
-        let target = link.split_once(".md").filter(|_| !link.contains("://"));
+        let target = if link.contains("://") { None } else { link.split_once(".md") };
         if let Some(((outside, label), (path, _))) = before.rsplit_once('[').zip(target) {
             let chapter = address.split_once('/').map_or("", |(chapter, _)| chapter);
             let target =

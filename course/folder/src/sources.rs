@@ -51,14 +51,15 @@ impl Sources {
                 "Ce TP n'est pas proposé en {name} : son dossier ne contient pas de solution.{extension}."
             )
         })?;
-        let starter = Some(version).filter(|it| *it == Version::ShortStarter);
+        let starter = Some(version).filter(|version| *version == Version::ShortStarter);
         Ok(Self { starter, ..Self::new(code_language, program) })
     }
 
     /// What `lab.toml` must say about the starter, so that it is known whatever becomes of the comment at the top.
     pub(crate) fn starter_to_note(&self, lab: &Lab) -> Option<Version> {
-        self.starter
-            .filter(|it| *it == Version::ShortStarter || *it != lab.starter_of(&self.program))
+        self.starter.filter(|starter| {
+            *starter == Version::ShortStarter || *starter != lab.starter_of(&self.program)
+        })
     }
 
     /// All files, the program first.

@@ -57,7 +57,8 @@ impl LearnerFolder {
         let is_program = |file: &str| {
             let path = self.file(file);
             // Any other file in Go is a part of the learner's own program.
-            let is_apart = || fs::read_to_string(&path).is_ok_and(|it| it.contains("func main("));
+            let is_apart =
+                || fs::read_to_string(&path).is_ok_and(|source| source.contains("func main("));
             path.is_file() && (!process_runner::go::is_source(Path::new(file)) || is_apart())
         };
         if let Some(command) = commands.find(|command| is_program(&command[0])) {

@@ -110,7 +110,8 @@ impl Check {
         others: Vec<(usize, Program)>,
         wish: TimeWish,
     ) -> Self {
-        plan.code_language = own.toolchain().map_or(plan.code_language, |it| it.language);
+        plan.code_language =
+            own.toolchain().map_or(plan.code_language, |toolchain| toolchain.language);
         own.limits.turn_average = Some(TURN_AVERAGE);
         let programs: Vec<Program> =
             others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
@@ -294,8 +295,10 @@ impl Check {
 fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize, Program)>> {
     let load = |name: &str| {
         let lab = Lab::named(name).expect("a manifest names only labs of the course");
-        let load_in =
-            |it| Sources::of_lab(lab, it, Version::Solution, plan.language)?.load(plan.language);
+        let load_in = |code_language| {
+            Sources::of_lab(lab, code_language, Version::Solution, plan.language)?
+                .load(plan.language)
+        };
         match lab.outlined_from(code_language) {
             Some(other) => load_in(other).or_else(|_| load_in(CodeLanguage::TypeScript)),
             None => load_in(code_language),
@@ -303,8 +306,9 @@ fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize
     };
     let mut programs: Vec<(usize, Program)> = Vec::new();
     for (node, name) in &plan.lab.supplied {
-        let loaded = plan.lab.supplied.iter().zip(&programs).find(|((_, it), _)| it == name);
-        let program = loaded.map_or_else(|| load(name), |(_, (_, it))| Ok(it.clone()))?;
+        let loaded =
+            plan.lab.supplied.iter().zip(&programs).find(|((_, earlier), _)| earlier == name);
+        let program = loaded.map_or_else(|| load(name), |(_, (_, program))| Ok(program.clone()))?;
         programs.push((*node, program));
     }
     Ok(programs)

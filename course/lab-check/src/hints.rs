@@ -162,10 +162,12 @@ pub fn stage_hint(
     };
     let stage = &project.stages[index];
     let place = index + 1;
-    let step = progress.load().current_step(project).filter(|_| named.is_none());
-    let step = step.filter(|_| stage.hints.iter().any(|hint| hint.step == step));
-    let hints =
-        stage.hints.iter().filter(|it| step.is_none() || it.step.is_none() || it.step == step);
+    let step = if named.is_none() { progress.load().current_step(project) } else { None };
+    let step = step.filter(|step| stage.hints.iter().any(|hint| hint.step == Some(*step)));
+    let hints = stage
+        .hints
+        .iter()
+        .filter(|hint| step.is_none() || hint.step.is_none() || hint.step == step);
     let hints: Vec<_> = hints.map(|hint| hint.text.get(language)).collect();
     let suffix = step.map(|step| format!(".{step}")).unwrap_or_default();
     let count = hints.len();

@@ -92,20 +92,24 @@ impl ProgressFile {
     pub fn failed_scene(&self, lab: &'static Lab, program: &Path) -> Option<&'static Scene> {
         let progress = self.load();
         let failed = &progress.0.get(&progress_key(lab))?["failed"];
-        lab.scene_named(
-            failed["scene"].as_str().filter(|_| failed["program"] == full_name(program))?,
-        )
+        if failed["program"] != full_name(program) {
+            return None;
+        }
+        lab.scene_named(failed["scene"].as_str()?)
     }
 
     /// Stores the rule and the scene at which a check of `program` has failed, or that it has solved the lab.
     pub fn record(&self, grade: &Grade, program: &Path) {
         let key = progress_key(grade.plan.lab);
-        let rule = grade.first_failure().map(|it| it.rule);
+        let rule = grade.first_failure().map(|failure| failure.rule);
         // A generated scene that was not shrunk is left to the search, which makes its story short.
-        let scene =
-            grade.failed_scenes().next().filter(|(it, _)| !it.is_generated() || it.is_shrunk());
-        let failed =
-            json!(scene.map(|(it, _)| json!({ "scene": it.name, "program": full_name(program) })));
+        let scene = grade
+            .failed_scenes()
+            .next()
+            .filter(|(scene, _)| !scene.is_generated() || scene.is_shrunk());
+        let failed = json!(
+            scene.map(|(scene, _)| json!({ "scene": scene.name, "program": full_name(program) }))
+        );
         self.update(|progress| {
             if *progress.0.get(&key).map_or(&Value::Null, |entry| &entry["failed"]) != failed {
                 progress.set(&key, "failed", failed);
@@ -159,7 +163,8 @@ impl CourseProgress {
     pub fn project_ticks(&self) -> Vec<String> {
         let of_project = |project: &'static Project| {
             let stages = project.stages[..self.stages_passed(project)].iter();
-            let is_ticked = |it: &&ProjectStage| self.is_solved(&book::stage_tick(project, it));
+            let is_ticked =
+                |stage: &&ProjectStage| self.is_solved(&book::stage_tick(project, stage));
             let stages = stages.chain(project.stages.iter().filter(is_ticked));
             let solved = self.is_solved(&project.name).then(|| project.name.clone());
             stages.map(move |stage| book::stage_tick(project, stage)).chain(solved)
@@ -191,8 +196,8 @@ impl CourseProgress {
 
     /// The most stages that this folder has passed, and the version of its files with which it first did.
     pub(crate) fn reached(&self, project: &Project, folder: &str) -> Option<(usize, u64)> {
-        let reached =
-            Some(&self.0.get(&project.name)?["reached"]).filter(|it| it["folder"] == folder)?;
+        let reached = Some(&self.0.get(&project.name)?["reached"])
+            .filter(|reached| reached["folder"] == folder)?;
         let count = usize::try_from(reached["stages"].as_u64()?).ok()?;
         Some((count.min(project.required_stages().len()), reached["version"].as_u64()?))
     }

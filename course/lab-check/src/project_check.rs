@@ -174,7 +174,7 @@ impl ProjectCheck {
         language: Language,
     ) -> CourseResult<Self> {
         let name = &project.name;
-        let only = stage.map(|it| find_stage(project, it, language)).transpose()?;
+        let only = stage.map(|stage| find_stage(project, stage, language)).transpose()?;
         if partner.is_some() && !project.has_partner {
             return Err(translate!(
                 language,
@@ -184,7 +184,7 @@ impl ProjectCheck {
             .into());
         }
         let (server, program) = folder.load_server(language)?;
-        let partner = partner.map(|it| find_partner(name, it, language)).transpose()?;
+        let partner = partner.map(|partner| find_partner(name, partner, language)).transpose()?;
         Ok(Self {
             project,
             only,
@@ -213,11 +213,12 @@ impl ProjectCheck {
         let version = self.version();
         let is_starter = self.folder.has_unchanged_starter(project);
         let folder = self.folder.path().canonicalize().unwrap_or_default().display().to_string();
-        let (reached, old_version) =
-            before.reached(project, &folder).filter(|_| !is_starter).unwrap_or_default();
+        let last_check = if is_starter { None } else { before.reached(project, &folder) };
+        let (reached, old_version) = last_check.unwrap_or_default();
         let first = before.current_stage(project).map(|current| current.min(reached));
-        let first = only
-            .or_else(|| first.filter(|it| self.order == StageOrder::CurrentFirst && *it < count));
+        let first = only.or_else(|| {
+            first.filter(|index| self.order == StageOrder::CurrentFirst && *index < count)
+        });
         let rest = (0..count).filter(|index| only.is_none() && Some(*index) != first);
         let status = TimedStatus { on_status, began: Instant::now() };
         let with_detector =
@@ -237,17 +238,20 @@ impl ProjectCheck {
             }
         }
         let result = self.result(results.values().cloned().collect());
-        let index = stop.as_ref().map_or_else(|| only.map_or(count, |only| only + 1), |it| it.0);
-        let is_plain_failure = stop.as_ref().is_some_and(|it| it.1.verdict == StageVerdict::Failed)
-            && result.environment_error.is_none()
-            && self.partner.is_none();
+        let index =
+            stop.as_ref().map_or_else(|| only.map_or(count, |only| only + 1), |(index, _)| *index);
+        let is_plain_failure =
+            stop.as_ref().is_some_and(|(_, stage)| stage.verdict == StageVerdict::Failed)
+                && result.environment_error.is_none()
+                && self.partner.is_none();
         let regression = (is_plain_failure && index < reached).then(|| {
             let is_unchanged = version == old_version;
             let play =
                 || results.remove(&reached).unwrap_or_else(|| self.play(reached, server, &status));
             let current = (only.is_none() && reached < count && !is_unchanged).then(play);
-            let current =
-                current.filter(|it| it.verdict == StageVerdict::Failed).map(|it| (reached, it));
+            let current = current
+                .filter(|result| result.verdict == StageVerdict::Failed)
+                .map(|result| (reached, result));
             Regression { is_unchanged, current }
         });
         let mut is_new = false;
@@ -256,21 +260,29 @@ impl ProjectCheck {
             if let Some(optional) = only.filter(|only| *only >= count && stop.is_none()) {
                 progress.set_solved(&book::stage_tick(project, &project.stages[optional]));
             }
-            match regression.as_ref().and_then(|it| it.current.as_ref()).or(stop.as_ref()) {
+            match regression
+                .as_ref()
+                .and_then(|regression| regression.current.as_ref())
+                .or(stop.as_ref())
+            {
                 // A closer look at an earlier stage does not change which one the learner is writing.
                 Some(_) if only.is_some() && regression.is_some() && reached < count => {}
                 Some((index, result)) => {
                     progress.set_current_stage(project, Some(*index), result.step);
                 }
                 None if only.is_none() || progress.current_stage(project) == only => {
-                    progress.set_current_stage(project, Some(index).filter(|it| *it < count), None);
+                    progress.set_current_stage(
+                        project,
+                        Some(index).filter(|index| *index < count),
+                        None,
+                    );
                 }
                 None => {}
             }
         });
         // Whoever has passed a step of a stage, or a later stage, has begun it.
-        let is_begun =
-            stop.as_ref().is_some_and(|it| it.1.step > Some(1)) || result.counts().passed > index;
+        let is_begun = stop.as_ref().is_some_and(|(_, stage)| stage.step > Some(1))
+            || result.counts().passed > index;
         let is_next = is_plain_failure && only.is_none() && is_starter;
         let is_newly_reached = is_plain_failure && is_new && index > 0 && !is_begun;
         ProjectOutcome { result, stop, regression, is_next, is_newly_reached }
@@ -323,7 +335,7 @@ impl ProjectCheck {
     }
 
     fn result(&self, results: Vec<StageResult>) -> CheckResult {
-        let with = |verdict| results.iter().filter(move |it| it.verdict == verdict);
+        let with = |verdict| results.iter().filter(move |result| result.verdict == verdict);
         let name = &self.project.name;
         let failed = with(StageVerdict::Failed).next();
         let total = if self.only.is_some() { 1 } else { self.project.required_stages().len() };
@@ -334,9 +346,9 @@ impl ProjectCheck {
             stages: Some(SceneCounts {
                 passed,
                 total,
-                failed: with(StageVerdict::Failed).map(|it| it.stage.clone()).collect(),
+                failed: with(StageVerdict::Failed).map(|result| result.stage.clone()).collect(),
             }),
-            undecided: with(StageVerdict::Undecided).next().map(|it| it.summary.clone()),
+            undecided: with(StageVerdict::Undecided).next().map(|result| result.summary.clone()),
             failure: failed.map(|failed| FirstFailure {
                 rule: failed.stage.clone(),
                 command: format!("archipel lab check --lab {name} --stage {}", failed.stage),
@@ -344,8 +356,9 @@ impl ProjectCheck {
                 page: book::project_page(self.project).location().to_owned(),
                 ..FirstFailure::default()
             }),
-            environment_error: failed.and_then(|it| self.environment_error(it.crash.as_deref()?)),
-            advice: results.iter().filter_map(|it| it.advice.clone()).collect(),
+            environment_error: failed
+                .and_then(|result| self.environment_error(result.crash.as_deref()?)),
+            advice: results.iter().filter_map(|result| result.advice.clone()).collect(),
             stage_results: results,
             ..CheckResult::default()
         }
@@ -355,7 +368,8 @@ impl ProjectCheck {
     fn environment_error(&self, log: &str) -> Option<String> {
         let language = self.language;
         let code_language = self.folder.code_language();
-        let of_language = code_language.map_or(&[][..], |it| Toolchain::of(it).environment_errors);
+        let of_language =
+            code_language.map_or(&[][..], |code| Toolchain::of(code).environment_errors);
         let signs = || of_language.iter().chain(&FILE_TOO_LARGE);
         let error = log.lines().rfind(|line| signs().any(|sign| line.contains(sign)))?;
         let (_time, error) = error.trim().split_once(' ')?;

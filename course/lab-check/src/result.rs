@@ -102,7 +102,7 @@ impl CheckResult {
             stages: None,
             stage_results: Vec::new(),
             undecided: grade.undecided().map(str::to_owned),
-            advice: grade.advice.iter().map(|it| (*it).to_owned()).collect(),
+            advice: grade.advice.iter().map(|advice| (*advice).to_owned()).collect(),
             lines_never_run: grade.missed_lines.keys().copied().collect(),
             cost: grade.cost_table().map(|table| table.to_json()),
             failure: grade.first_failure().map(|failure| FirstFailure {
@@ -133,10 +133,14 @@ fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
         outcome.transcript.iter().any(|(_, event)| matches!(event, Event::Sent(_)))
     };
     let error_of = |Misbehaviour { traceback, log_end, .. }: &Misbehaviour| {
-        let error =
-            traceback.as_ref().map(|it| it.summary()).or_else(|| log_end.last().cloned())?;
+        let error = traceback
+            .as_ref()
+            .map(|traceback| traceback.summary())
+            .or_else(|| log_end.last().cloned())?;
         let has_started = match grade.scenes.is_empty() {
-            true => traceback.as_ref().is_none_or(|it| it.activity != Activity::Starting),
+            true => {
+                traceback.as_ref().is_none_or(|traceback| traceback.activity != Activity::Starting)
+            }
             false => grade.scenes.iter().any(|(_, outcome)| has_sent(outcome)),
         };
         let mut signs = toolchain.environment_errors.iter().chain(&FILE_TOO_LARGE);
@@ -144,7 +148,7 @@ fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
     };
     let error = of_scenes
         .chain(of_run)
-        .filter(|it| ["exit", Misbehaviour::COMPILE].contains(&it.kind))
+        .filter(|misbehaviour| ["exit", Misbehaviour::COMPILE].contains(&misbehaviour.kind))
         .find_map(error_of)?;
     let name = toolchain.interpreter_name;
     let error = error.trim().trim_end_matches('.');

@@ -53,8 +53,10 @@ impl Verification {
         let files = definition::read_files(path, language)?;
         let lab = definition::read(&files)?;
         check_pages(lab, language)?;
-        let wrong =
-            lab.mistakes(&files)?.into_iter().map(|it| (it.patch.clone(), Expected::FailsAs(it)));
+        let wrong = lab
+            .mistakes(&files)?
+            .into_iter()
+            .map(|mistake| (mistake.patch.clone(), Expected::FailsAs(mistake)));
         let correct = lab.alternatives(&files)?.into_iter().map(|patch| (patch, Expected::Passes));
         let plan = Plan::whole(lab, language)
             .with_seeds(seeds.map_or(lab.seeds, |count| count.get().into()));
@@ -71,8 +73,10 @@ impl Verification {
         }
         let mut all = Self { plan, notices, programs: Vec::new() };
         usable.iter().for_each(|code_language| all.add_solution_and_starter(*code_language));
-        for (patch, expected) in wrong.chain(correct).filter(|_| usable.contains(&PATCHED)) {
-            all.programs.push((patch.name, Sources::new(PATCHED, patch.program), expected));
+        if usable.contains(&PATCHED) {
+            for (patch, expected) in wrong.chain(correct) {
+                all.programs.push((patch.name, Sources::new(PATCHED, patch.program), expected));
+            }
         }
         Ok(all)
     }
@@ -177,7 +181,10 @@ fn usable_languages(
             usable.push(code_language);
         }
     }
-    first_error.filter(|_| usable.is_empty()).map_or(Ok((usable, notices)), Err)
+    match first_error {
+        Some(error) if usable.is_empty() => Err(error),
+        _ => Ok((usable, notices)),
+    }
 }
 
 fn check_pages(lab: &Lab, language: Language) -> Result<(), String> {

@@ -143,7 +143,9 @@ impl Runtime for Node {
         // When its event loop is empty, Node waits for the compilers in other threads, which may wait for it to collect
         // garbage (nodejs/node#54918). Under the shim, the loop is empty after every step.
         let mut options = vec!["--no-concurrent-recompilation"];
-        options.extend(V8_OPTIONS.into_iter().filter(|_| version >= HAS_V8_OPTIONS));
+        if version >= HAS_V8_OPTIONS {
+            options.extend(V8_OPTIONS);
+        }
         // The lab sends this signal to a program that hangs. The program writes its stack, and ends.
         options.extend((version >= SHIM_VERSION_MIN).then_some("--trace-sigint"));
         let is_typescript = abilities::is_typescript(script);
@@ -194,7 +196,8 @@ impl Runtime for Node {
             command.arg("--inspect-wait");
         } else {
             // Another debugger may have Node's usual port.
-            let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|it| it.local_addr());
+            let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+                .and_then(|listener| listener.local_addr());
             command.arg("inspect").args(free.map(|free| format!("--port={}", free.port())));
         }
         command.args(&replay.options).arg("--require").arg(replay.folder.join(REPLAY_ENTRY));

@@ -28,9 +28,12 @@ pub(super) fn parse_blocked(lines: &[&str]) -> Vec<(String, Places, usize)> {
     let mut counts = BTreeMap::<_, usize>::new();
     for stack in lines.split(|line| line.is_empty()) {
         let Some((head, calls)) = stack.split_first() else { continue };
-        let state = head.strip_prefix("goroutine ").and_then(|it| it.split(['[', ',', ']']).nth(1));
+        let state =
+            head.strip_prefix("goroutine ").and_then(|rest| rest.split(['[', ',', ']']).nth(1));
         let is_blocked = |state: &&str| {
-            ["chan ", "select", "sem", "sleep", "sync."].iter().any(|it| state.starts_with(it))
+            ["chan ", "select", "sem", "sleep", "sync."]
+                .iter()
+                .any(|prefix| state.starts_with(prefix))
         };
         if let Some(state) = state.filter(is_blocked) {
             let calls = calls.iter().take_while(|line| !line.starts_with("created by "));
@@ -60,7 +63,8 @@ pub(super) fn parse_panic(lines: &[&str]) -> Option<Parsed> {
     let is_first = |line: &&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
     let start = lines.iter().rposition(is_first)?;
     let rest = &lines[start..];
-    let (head, stacks) = rest.split_at(rest.iter().position(|it| it.starts_with("goroutine "))?);
+    let (head, stacks) =
+        rest.split_at(rest.iter().position(|line| line.starts_with("goroutine "))?);
     let error = head.iter().take_while(|line| !line.is_empty() && !line.starts_with("[signal "));
     // The goroutine that has failed comes first.
     let stack = stacks.iter().take_while(|line| !line.is_empty());
@@ -71,8 +75,9 @@ pub(super) fn parse_panic(lines: &[&str]) -> Option<Parsed> {
 
 /// The errors of a build in this folder, and the place of the first one.
 pub(super) fn parse_errors(output: &str, folder: &Path) -> Parsed {
-    let lines =
-        output.lines().filter(|it| !it.starts_with("# ") && !it.starts_with("go: downloading"));
+    let lines = output
+        .lines()
+        .filter(|line| !line.starts_with("# ") && !line.starts_with("go: downloading"));
     let tidy =
         |line: &str| line.trim_start_matches("./").trim_start_matches(".\\").replace('\t', "  ");
     let error: Vec<String> = lines.map(tidy).collect();
@@ -88,5 +93,6 @@ fn place(text: &str) -> Option<(PathBuf, usize)> {
 
 /// True for a file of the standard library, or of a downloaded module.
 fn is_of_go(file: &Path) -> bool {
-    file.ancestors().any(|it| it.ends_with("pkg/mod") || it.join("runtime/panic.go").is_file())
+    file.ancestors()
+        .any(|folder| folder.ends_with("pkg/mod") || folder.join("runtime/panic.go").is_file())
 }

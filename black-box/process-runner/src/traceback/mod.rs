@@ -90,7 +90,8 @@ impl RecentLog {
     pub fn traceback(&self, program: &Program, activity: Activity) -> Option<Box<Traceback>> {
         let earlier = self.lines.len().saturating_sub(self.turn_line_count);
         let lines: Vec<&str> = self.lines.iter().skip(earlier).map(String::as_str).collect();
-        let of_interpreter = || Toolchain::all().find_map(|it| it.runtime.parse_traceback(&lines));
+        let of_interpreter =
+            || Toolchain::all().find_map(|toolchain| toolchain.runtime.parse_traceback(&lines));
         let parsed = go::parse_panic(&lines).or_else(of_interpreter)?;
         let mut traceback = parsed.resolve(program, &lines, activity)?;
         // No goroutine has failed, so the first is no more to blame than the others.
@@ -150,7 +151,7 @@ fn innermost_frame(program: &Program, places: &[(PathBuf, usize)]) -> Option<Fra
     places
         .iter()
         .find_map(|(file, line)| own_frame(file, *line, &script, &[]))
-        .filter(|it| !is_run(it))
+        .filter(|frame| !is_run(frame))
 }
 
 fn script_of(program: &Program) -> PathBuf {
@@ -214,7 +215,8 @@ fn own_frame(file: &Path, line: usize, script: &Path, log: &[&str]) -> Option<Fr
     let file = Some(if is_named { file } else { script }).filter(|file| file.is_absolute())?;
     let file = dunce::canonicalize(file).ok()?;
     let with_slashes = file.to_string_lossy().replace(MAIN_SEPARATOR, "/");
-    let is_foreign = Toolchain::all().any(|it| file.ends_with(it.language.companions()[0].0))
+    let is_foreign = Toolchain::all()
+        .any(|toolchain| file.ends_with(toolchain.language.companions()[0].0))
         || FOREIGN_PATHS.iter().any(|part| with_slashes.contains(part));
     if is_foreign && file != script {
         return None;

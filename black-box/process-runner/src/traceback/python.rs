@@ -46,9 +46,13 @@ fn parse_exception(lines: &[&str]) -> Option<Parsed> {
 /// Each thread has a stack. The one that hangs is not waiting in the shim's scheduler.
 fn parse_stacks(lines: &[&str]) -> Option<Parsed> {
     let start = lines.iter().position(|line| line.ends_with(STACK_HEADER))?;
-    let mut stacks = lines[start..]
-        .split(|line| line.ends_with(STACK_HEADER))
-        .map(|stack| stack.iter().filter_map(|line| place(line)).map(unescape).collect::<Vec<_>>());
+    let mut stacks = lines[start..].split(|line| line.ends_with(STACK_HEADER)).map(|stack| {
+        stack
+            .iter()
+            .filter_map(|line| place(line))
+            .map(|(file, line)| (unescape(file), line))
+            .collect::<Vec<_>>()
+    });
     let places = stacks.find(|stack| {
         stack.first().is_some_and(|(file, _)| !file.ends_with("archipel_shim/scheduler.py"))
     })?;
@@ -56,10 +60,10 @@ fn parse_stacks(lines: &[&str]) -> Option<Parsed> {
 }
 
 /// `faulthandler` writes each character beyond ASCII as `\xe9`, `\u0153` or `\U0001f600`.
-fn unescape((file, line): (PathBuf, usize)) -> (PathBuf, usize) {
+fn unescape(file: PathBuf) -> PathBuf {
     // On Windows, the shim writes the stack, and a backslash separates folders.
     if cfg!(windows) {
-        return (file, line);
+        return file;
     }
     let decode = |part: &str| {
         let count =
@@ -71,7 +75,7 @@ fn unescape((file, line): (PathBuf, usize)) -> (PathBuf, usize) {
     let mut parts = text.split('\\');
     let mut path = parts.next().unwrap_or_default().to_owned();
     path.extend(parts.map(|part| decode(part).unwrap_or_else(|| format!("\\{part}"))));
-    (path.into(), line)
+    path.into()
 }
 
 #[cfg(test)]

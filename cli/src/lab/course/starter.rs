@@ -188,7 +188,7 @@ impl NewOptions {
         let path = self.dir.as_ref().unwrap_or(&default);
         let looks_for_earlier = named.is_none() && !self.fresh;
         let mut offered =
-            looks_for_earlier.then(|| Earlier::near(path, lab, (code_language, version))).flatten();
+            looks_for_earlier.then(|| Earlier::near(path, lab, code_language, version)).flatten();
         let earlier = named.or_else(|| offered.take_if(|earlier| is_accepted(earlier, language)));
         let folder = LearnerFolder::new(path);
         let begun = begin(lab, (code_language, version), earlier.as_ref(), &folder, language)?;

@@ -13,12 +13,15 @@ pub(super) fn find_groups(group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
 fn groups_below(processes: &[RunningProcess], group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
     let mut groups = known.clone();
     loop {
-        let members = processes.iter().filter(|it| it.group == group || groups.contains(&it.group));
-        let members: BTreeSet<u32> = members.map(|it| it.id).collect();
-        let founders =
-            processes.iter().filter(|it| it.id == it.group && members.contains(&it.parent));
+        let members = processes
+            .iter()
+            .filter(|process| process.group == group || groups.contains(&process.group));
+        let members: BTreeSet<u32> = members.map(|member| member.id).collect();
+        let founders = processes
+            .iter()
+            .filter(|process| process.id == process.group && members.contains(&process.parent));
         let count = groups.len();
-        groups.extend(founders.map(|it| it.group));
+        groups.extend(founders.map(|founder| founder.group));
         if groups.len() == count {
             return groups;
         }

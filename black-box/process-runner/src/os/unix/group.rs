@@ -76,14 +76,14 @@ impl Group {
     fn forget_subgroups(&mut self, cleaner: &Cleaner) {
         std::mem::take(&mut self.subgroups)
             .into_iter()
-            .for_each(|it| cleaner.set_watched(it, false));
+            .for_each(|group| cleaner.set_watched(group, false));
     }
 
     /// They may hold what the next start of the program needs, such as shared memory.
     fn wait_for_subgroups(&self) {
         let is_running = || {
             let processes = proc_fs::started_since(&[self.child.id()]);
-            processes.iter().any(|it| self.subgroups.contains(&it.group))
+            processes.iter().any(|process| self.subgroups.contains(&process.group))
         };
         for _ in (0..END_WAIT_MS_MAX).take_while(|_| !self.subgroups.is_empty() && is_running()) {
             thread::sleep(Duration::from_millis(1));

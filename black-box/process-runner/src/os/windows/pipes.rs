@@ -86,7 +86,9 @@ impl Inbox {
                 state.has_seen_mark |= index > 0;
                 state.bytes.extend_from_slice(part);
             }
-            state.waiter.iter().filter(|_| state.is_ready()).for_each(Thread::unpark);
+            if state.is_ready() {
+                state.waiter.iter().for_each(Thread::unpark);
+            }
             self.changed.notify_all();
         }
     }
