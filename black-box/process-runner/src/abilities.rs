@@ -12,12 +12,10 @@ use std::{
 
 use crate::{
     ScratchFolder,
+    error::ProgramError,
     interpreter::{Interpreter, output_of},
     workspace::Workspace,
 };
-
-/// The error of a [`Program`](crate::Program) contains this text if its Node cannot run TypeScript.
-pub const NO_TYPESCRIPT: &str = "has no TypeScript support";
 
 const SAMPLE: &str = "const word: string = 'ready';\nconsole.log(word);\n";
 
@@ -30,7 +28,7 @@ pub(crate) fn require_typescript(
     options: &[OsString],
     script: &Path,
     workspace: &Arc<Workspace>,
-) -> Result<(), String> {
+) -> Result<(), ProgramError> {
     let executable = &interpreter.executable;
     let capable = || CAPABLE.lock().unwrap_or_else(PoisonError::into_inner);
     if !is_typescript(script) || capable().contains(executable) {
@@ -47,8 +45,10 @@ pub(crate) fn require_typescript(
         }
         output_of(command, workspace)
     };
-    let shown = executable.display();
-    let cannot_start = |cause: &str| format!("The interpreter {shown} does not start: {cause}.");
+    let cannot_start = |cause: &str| ProgramError::BrokenInterpreter {
+        executable: executable.clone(),
+        cause: cause.to_owned(),
+    };
     let [output, log] = run_sample().map_err(|error| cannot_start(&error.to_string()))?;
     if output.contains("ready") {
         capable().insert(executable.clone());
@@ -56,10 +56,10 @@ pub(crate) fn require_typescript(
     }
     let signs = ["ERR_NO_TYPESCRIPT", "ERR_UNKNOWN_FILE_EXTENSION", "SyntaxError", "strip-types"];
     if signs.iter().any(|sign| log.contains(sign)) {
-        return Err(format!("{shown} {NO_TYPESCRIPT}. Install Node.js from https://nodejs.org."));
+        return Err(ProgramError::NodeWithoutTypeScript(executable.clone()));
     }
     let cause = log.lines().find(|line| line.to_ascii_lowercase().contains("error"));
-    Err(cannot_start(cause.unwrap_or("it prints nothing").trim().trim_end_matches('.')))
+    Err(cannot_start(cause.unwrap_or("it prints nothing")))
 }
 
 pub(crate) fn is_typescript(script: &Path) -> bool {

@@ -54,12 +54,12 @@ impl Interpreter {
         if let Some(interpreter) = known().get(&key) {
             return Ok(Some(interpreter.clone()));
         }
-        let [output, log] = output_of(command, workspace).map_err(|error| format!("{error}."))?;
+        let [output, log] = output_of(command, workspace).map_err(|error| error.to_string())?;
         if output.is_empty() {
             // Both interpreters may print much else before the cause.
             let cause = log.lines().find(|line| line.to_ascii_lowercase().contains("error"));
             let cause = cause.or_else(|| log.trim().lines().next()).unwrap_or("it prints nothing");
-            return Err(format!("{}.", cause.trim().trim_end_matches('.')));
+            return Err(cause.to_owned());
         }
         let interpreter = Self::parse(toolchain, &output);
         if let Some(interpreter) = &interpreter

@@ -11,6 +11,7 @@
 mod abilities;
 mod connection;
 mod environment;
+mod error;
 mod fair_clock;
 pub mod go;
 mod installation;
@@ -34,7 +35,7 @@ mod warm;
 mod wasi;
 mod workspace;
 
-pub use abilities::NO_TYPESCRIPT;
+pub use error::ProgramError;
 pub use fair_clock::FairClock;
 pub use installation::{installation_advice, typescript_advice};
 pub use limits::Limits;

@@ -19,6 +19,7 @@ use node_tester::{
 
 use crate::{
     abilities,
+    error::ProgramError,
     go::{self, Build, Target},
     interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
@@ -62,16 +63,16 @@ impl Program {
     /// A file in Go is compiled to WebAssembly. If it has errors, the result is a program that fails to start.
     ///
     /// # Errors
-    /// A sentence that says what is missing.
-    pub fn new(command: Vec<OsString>) -> Result<Self, String> {
+    /// If the file is missing, or its interpreter or compiler cannot be used.
+    pub fn new(command: Vec<OsString>) -> Result<Self, ProgramError> {
         Self::find(&command, Target::Wasi)
     }
 
     /// The same for a server, which needs no virtual time. A file in Go is compiled for this machine.
     ///
     /// # Errors
-    /// A sentence that says what is missing.
-    pub fn native(command: &[OsString]) -> Result<Self, String> {
+    /// If the file is missing, or its interpreter or compiler cannot be used.
+    pub fn native(command: &[OsString]) -> Result<Self, ProgramError> {
         Self::find(command, Target::Native)
     }
 
@@ -90,10 +91,11 @@ impl Program {
         })
     }
 
-    fn find(command: &[OsString], target: Target) -> Result<Self, String> {
+    fn find(command: &[OsString], target: Target) -> Result<Self, ProgramError> {
         let name = command.join(OsStr::new(" ")).to_string_lossy().into_owned();
-        let (first, arguments) =
-            command.split_first().ok_or("The command of the program is empty.")?;
+        let (first, arguments) = command
+            .split_first()
+            .ok_or_else(|| "The command of the program is empty.".to_owned())?;
         let file = find_file(first)?;
         let workspace = Workspace::shared().map_err(|error| {
             format!("The lab cannot create its folder in {}: {error}.", env::temp_dir().display())
@@ -109,7 +111,8 @@ impl Program {
             None => (file.clone(), wasi::is_module(&file, &head)?),
         };
         let interpreter = if is_module {
-            let node = find_on_path(Path::new("node")).ok_or_else(|| wasi::missing_node(&file))?;
+            let node = find_on_path(Path::new("node"))
+                .ok_or_else(|| ProgramError::MissingWasmRuntime(file.clone()))?;
             Some((node, vec![workspace.shims().join(wasi::RUNNER).into()]))
         } else if build.is_some() {
             None
@@ -149,7 +152,7 @@ impl Program {
             program.script = None;
             if program.interpreter_version().is_none_or(|version| version < wasi::NODE_VERSION_MIN)
             {
-                return Err(wasi::missing_node(&file));
+                return Err(ProgramError::MissingWasmRuntime(file));
             }
         }
         if build.is_some() {
@@ -197,8 +200,10 @@ impl Program {
     /// Writes files with these names into a temporary folder. The first one is the program. A name may have folders.
     ///
     /// # Errors
-    /// A sentence that says why they cannot be written, or what is missing.
-    pub fn from_files(files: &[(impl AsRef<Path>, impl AsRef<[u8]>)]) -> Result<Self, String> {
+    /// If the files cannot be written, or their interpreter or compiler cannot be used.
+    pub fn from_files(
+        files: &[(impl AsRef<Path>, impl AsRef<[u8]>)],
+    ) -> Result<Self, ProgramError> {
         let cannot_write =
             |error| format!("The lab cannot write to {}: {error}.", env::temp_dir().display());
         let workspace = Workspace::shared().map_err(cannot_write)?;
@@ -227,7 +232,7 @@ impl Program {
             .or_else(|| Some(self.interpreter.as_ref()?.version))
     }
 
-    fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), String> {
+    fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), ProgramError> {
         let position = count_options(toolchain.runtime, &self.arguments);
         let (options, rest) = self.arguments.split_at(position);
         // A compiled program may be called `node` too.
@@ -237,11 +242,11 @@ impl Program {
         let is_script =
             Toolchain::of_file(&script).is_some() || read_head(&script).starts_with(b"#!");
         self.interpreter = match probed {
-            Err(reason) if is_script => {
-                return Err(format!(
-                    "The interpreter {} does not start: {reason}",
-                    self.executable.display()
-                ));
+            Err(cause) if is_script => {
+                return Err(ProgramError::BrokenInterpreter {
+                    executable: self.executable.clone(),
+                    cause,
+                });
             }
             probed => probed.unwrap_or_default(),
         };
@@ -249,7 +254,7 @@ impl Program {
         self.executable.clone_from(&interpreter.executable);
         if !is_code {
             if !script.exists() && !script.with_extension("js").exists() {
-                return Err(format!("The file {} does not exist.", script.display()));
+                return Err(format!("The file {} does not exist.", script.display()).into());
             }
             let script = path::absolute(&script).unwrap_or_else(|_| script.clone());
             self.arguments[position] = self.script.insert(script).clone().into();
@@ -437,7 +442,10 @@ fn read_head(file: &Path) -> Vec<u8> {
 }
 
 /// The interpreter of a script with its options, or `None` if the file is executed as it is.
-fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsString>)>, String> {
+fn interpreter_of(
+    file: &Path,
+    head: &[u8],
+) -> Result<Option<(PathBuf, Vec<OsString>)>, ProgramError> {
     let is_text = !head.is_empty() && !head.contains(&0);
     let head = String::from_utf8_lossy(head);
     let line = head
@@ -466,7 +474,8 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
                 let how = wasi::HOW_TO_BUILD;
                 return Err(format!(
                     "{file} is not executable. Compile it, for virtual time with {how}."
-                ));
+                )
+                .into());
             }
             "sh" => "sh",
             "bat" | "cmd" if cfg!(windows) => return Ok(None),
@@ -477,7 +486,8 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
                 let file = file.display();
                 return Err(format!(
                     "{file} is not executable. Compile it, or name its interpreter in a line `#!`."
-                ));
+                )
+                .into());
             }
         });
     } else if Toolchain::of_executable(file).is_some()
@@ -490,8 +500,9 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
     // A script from another machine may name a path that this one does not have.
     let substitute = Toolchain::of_executable(named).map(|toolchain| Path::new(toolchain.command));
     let interpreter = find_on_path(named).or_else(|| find_on_path(substitute?));
-    let interpreter = interpreter.ok_or_else(|| {
-        format!("{} needs the interpreter {}, which is not installed.", file.display(), words[0])
+    let interpreter = interpreter.ok_or_else(|| ProgramError::MissingToolchain {
+        file: file.to_owned(),
+        needed: format!("the interpreter {}", words[0]),
     })?;
     Ok(Some((interpreter, words[1..].iter().map(OsString::from).collect())))
 }

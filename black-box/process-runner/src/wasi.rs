@@ -28,12 +28,3 @@ pub(crate) fn is_module(file: &Path, head: &[u8]) -> Result<bool, String> {
     };
     Err(format!("{} {what}. Build it with {HOW_TO_BUILD}.", file.display()))
 }
-
-/// The error for a module that finds no suitable Node.
-pub(crate) fn missing_node(file: &Path) -> String {
-    format!(
-        "{} runs as WebAssembly, for which the lab needs Node.js {} or later. Install that from https://nodejs.org.",
-        file.display(),
-        NODE_VERSION_MIN.0
-    )
-}

@@ -3,6 +3,7 @@
 use std::{io, path::Path};
 
 use labs::FolderError;
+use process_runner::ProgramError;
 
 /// Why a folder cannot be used, or a program cannot be judged.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +50,12 @@ impl From<String> for CourseError {
 
 impl From<FolderError> for CourseError {
     fn from(error: FolderError) -> Self {
+        error.to_string().into()
+    }
+}
+
+impl From<ProgramError> for CourseError {
+    fn from(error: ProgramError) -> Self {
         error.to_string().into()
     }
 }

@@ -2,7 +2,7 @@
 
 use labs::{CodeLanguage, Lab, Version};
 use node_tester::{language::Language, translate};
-use process_runner::{Program, Toolchain, installation_advice};
+use process_runner::{Program, ProgramError, Toolchain, installation_advice, typescript_advice};
 
 use crate::CourseResult;
 
@@ -109,23 +109,21 @@ pub(crate) fn with_library(
 
 /// Replaces the error about a missing or old interpreter by a sentence that says what to install.
 pub(crate) fn require_interpreter(
-    program: Result<Program, String>,
+    program: Result<Program, ProgramError>,
     toolchain: &Toolchain,
     language: Language,
 ) -> CourseResult<Program> {
     let advice = || installation_advice(toolchain, language);
-    Err(match program {
+    let message = match program {
         Ok(program) if toolchain.runs_labs(&program) => {
             return Ok(program.explained_in(language));
         }
-        Ok(_) => advice(),
-        Err(error) if error.contains(process_runner::NO_TYPESCRIPT) => process_runner::typescript_advice(toolchain, language),
-        Err(error) if error.contains(" does not start: ") => format!("{error} {}", advice()),
-        Err(error) if error.contains("which is not installed") => advice(),
-        Err(error) if error.contains(&format!("cannot run {}", toolchain.language.name())) => {
+        Ok(_) | Err(ProgramError::MissingToolchain { .. } | ProgramError::OutdatedNode { .. }) => {
             advice()
         }
-        Err(error) if error.contains("runs as WebAssembly") => {
+        Err(ProgramError::NodeWithoutTypeScript(_)) => typescript_advice(toolchain, language),
+        Err(error @ ProgramError::BrokenInterpreter { .. }) => format!("{error} {}", advice()),
+        Err(ProgramError::MissingWasmRuntime(_)) => {
             let advice = installation_advice(Toolchain::of(CodeLanguage::TypeScript), language);
             translate!(
                 language,
@@ -134,7 +132,7 @@ pub(crate) fn require_interpreter(
                  {advice}"
             )
         }
-        Err(error) => error,
-    }
-    .into())
+        Err(ProgramError::Other(message)) => message,
+    };
+    Err(message.into())
 }

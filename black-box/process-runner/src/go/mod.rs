@@ -10,7 +10,9 @@ use std::{
 
 pub use self::package::{MODULE_FILES, build_arguments, is_program, is_source, package_files};
 use crate::{
-    ScratchFolder, Toolchain, find_on_path,
+    ScratchFolder, Toolchain,
+    error::ProgramError,
+    find_on_path,
     installation::{numbers, version_of},
     machine, stacks,
 };
@@ -80,8 +82,8 @@ impl Build {
     /// Compiles the program of a file with an absolute path. Nothing is written into its folder.
     ///
     /// # Errors
-    /// A sentence, if Go is missing or cannot work on this machine.
-    pub(crate) fn run(main: &Path, target: Target) -> Result<Self, String> {
+    /// If Go is missing or cannot work on this machine.
+    pub(crate) fn run(main: &Path, target: Target) -> Result<Self, ProgramError> {
         if target != Target::Wasi {
             let build = Self::compile(main, target, true)?;
             if build.errors.is_none() {
@@ -92,12 +94,14 @@ impl Build {
         Self::compile(main, target, false)
     }
 
-    fn compile(main: &Path, target: Target, reports_stacks: bool) -> Result<Self, String> {
-        let shown = main.display();
-        let needed = TOOLCHAIN.requirement();
-        let (go, version) = compiler()
-            .ok_or_else(|| format!("{shown} needs {needed} or later, which is not installed."))?;
-        let failure = |cause: &str| format!("`go build` does not work on this machine: {cause}");
+    fn compile(main: &Path, target: Target, reports_stacks: bool) -> Result<Self, ProgramError> {
+        let (go, version) = compiler().ok_or_else(|| ProgramError::MissingToolchain {
+            file: main.to_owned(),
+            needed: format!("{} or later", TOOLCHAIN.requirement()),
+        })?;
+        let failure = |cause: &str| {
+            ProgramError::Other(format!("`go build` does not work on this machine: {cause}"))
+        };
         let folder = ScratchFolder::new().map_err(|error| failure(&error.to_string()))?;
         let mut command = Command::new(go);
         let extension = if target == Target::Wasi {

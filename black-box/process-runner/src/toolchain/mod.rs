@@ -13,7 +13,8 @@ use node_tester::language::CodeLanguage;
 use serde_json::Value;
 
 use crate::{
-    interpreter::Interpreter, os::Signal, program::Program, replay::Replay, traceback::Parsed,
+    error::ProgramError, interpreter::Interpreter, os::Signal, program::Program, replay::Replay,
+    traceback::Parsed,
 };
 
 /// How the programs of a language are written, run, debugged and deployed.
@@ -95,13 +96,13 @@ pub(crate) trait Runtime: fmt::Debug + Sync {
     /// The options that come before `script`, if the user has given these.
     ///
     /// # Errors
-    /// A sentence, if this version cannot run the script.
+    /// If this version cannot run the script.
     fn options(
         &self,
         version: (u32, u32),
         script: &Path,
         given: &[OsString],
-    ) -> Result<Vec<OsString>, String>;
+    ) -> Result<Vec<OsString>, ProgramError>;
 
     /// Sets the variables that a program with these arguments needs.
     fn prepare(&self, _command: &mut Command, _arguments: &[OsString]) {}

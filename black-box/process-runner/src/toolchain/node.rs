@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::{Installation, Runtime, Toolchain};
 use crate::{
     abilities,
+    error::ProgramError,
     interpreter::Interpreter,
     os::Signal,
     replay::{Replay, in_editor},
@@ -139,7 +140,7 @@ impl Runtime for Node {
         version: (u32, u32),
         script: &Path,
         given: &[OsString],
-    ) -> Result<Vec<OsString>, String> {
+    ) -> Result<Vec<OsString>, ProgramError> {
         // When its event loop is empty, Node waits for the compilers in other threads, which may wait for it to collect
         // garbage (nodejs/node#54918). Under the shim, the loop is empty after every step.
         let mut options = vec!["--no-concurrent-recompilation"];
@@ -150,12 +151,7 @@ impl Runtime for Node {
         options.extend((version >= SHIM_VERSION_MIN).then_some("--trace-sigint"));
         let is_typescript = abilities::is_typescript(script);
         if is_typescript && version < STRIPS_TYPES {
-            let (major, minor) = version;
-            let script = script.display();
-            return Err(format!(
-                "Node {major}.{minor} cannot run TypeScript. Install Node 22.6 or later, or compile {script} to \
-                 JavaScript."
-            ));
+            return Err(ProgramError::OutdatedNode { version, script: script.to_owned() });
         }
         if is_typescript && version < STRIPS_TYPES_BY_DEFAULT {
             options.extend(["--experimental-strip-types", "--no-warnings"]);

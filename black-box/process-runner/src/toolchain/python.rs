@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::{Installation, Runtime, Toolchain, count_options};
 use crate::{
+    error::ProgramError,
     interpreter::Interpreter,
     os::Signal,
     replay::{Replay, in_editor},
@@ -123,7 +124,7 @@ impl Runtime for Python {
         _: (u32, u32),
         _: &Path,
         given: &[OsString],
-    ) -> Result<Vec<OsString>, String> {
+    ) -> Result<Vec<OsString>, ProgramError> {
         // With `-3.12` or `-V:3.12`, the launcher `py` has made its choice. From now on the interpreter is started.
         let first = given.first().and_then(|option| option.to_str()).unwrap_or_default();
         Ok(given[usize::from(first.starts_with("-3") || first.starts_with("-V:"))..].to_vec())

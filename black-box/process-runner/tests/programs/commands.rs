@@ -6,7 +6,7 @@ use archipel_process_runner::{Process, Program, TimeWish, choose_time};
 use harness::Folder;
 
 fn program(words: &[&str]) -> Result<Program, String> {
-    Program::new(words.iter().map(OsString::from).collect())
+    Program::new(words.iter().map(OsString::from).collect()).map_err(String::from)
 }
 
 fn write(folder: &Path, name: &str, text: &str, mode: u32) -> String {

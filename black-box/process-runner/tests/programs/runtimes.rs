@@ -32,7 +32,7 @@ fn echo_server(folder: &Folder, node: &Path, options: &str) -> Option<Lockstep> 
     match Program::new(vec![file.into()]) {
         Ok(program) => Some(Lockstep::new(vec![program]).unwrap()),
         Err(error) => {
-            assert!(error.contains("cannot run TypeScript"), "{error}");
+            assert!(error.to_string().contains("cannot run TypeScript"), "{error}");
             None
         }
     }

@@ -127,7 +127,7 @@ fn typescript_runs_where_node_strips_types_and_is_refused_elsewhere() {
         if strips_types.status.success() {
             check_delayed_answers(with_shim(program.unwrap()), "library.ts");
         } else {
-            assert!(program.unwrap_err().contains("cannot run TypeScript"));
+            assert!(program.unwrap_err().to_string().contains("cannot run TypeScript"));
         }
     }
 }
