@@ -395,7 +395,7 @@ impl Connection {
         if let Some(signal) = machine::outside_signal(status) {
             let text = translate!(
                 language,
-                "was ended by signal {signal}, which the lab has not sent.",
+                "was ended by signal {signal}, which the lab did not send.",
                 "a été arrêté par le signal {signal}, que le TP n'a pas envoyé."
             );
             return self.blame(Misbehaviour::MACHINE, &text);

@@ -29,7 +29,7 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
             return translate!(
                 language,
                 "{path} has version {version}, which is recent enough, but the lab cannot run the program with it. \
-                 Check the environment variables that begin with {variables}, and the program's line `#!`.",
+                 Check the environment variables that begin with {variables}, and the program's `#!` line.",
                 "{path} est en version {version}, ce qui suffit, mais le TP ne peut pas lancer le programme avec. \
                  Vérifiez les variables d'environnement qui commencent par {variables}, et la ligne `#!` du programme."
             );

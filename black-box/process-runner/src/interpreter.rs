@@ -97,10 +97,7 @@ impl Interpreter {
         } else if self.loads_shim {
             None
         } else {
-            Some(
-                "its interpreter is not CPython, or has one of the options -E, -I and -S"
-                    .to_owned(),
-            )
+            Some("its interpreter is not CPython, or is started with -E, -I or -S".to_owned())
         }
     }
 }

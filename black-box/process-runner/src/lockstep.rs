@@ -324,7 +324,8 @@ impl Node {
         }
         if let Some(function) = text.strip_prefix(b"!fork ") {
             let text = format!(
-                "has called `{}`, but what that starts cannot run in virtual time. Do not fork, or use --real-time.",
+                "has called `{}`, but a child process or worker cannot run in virtual time. Remove the call, or use \
+                 --real-time.",
                 quote(function)
             );
             return Err(self.connection.blame("fork", &text));
@@ -344,7 +345,7 @@ impl Node {
         }
         let wake = quote(wake.to_string().as_bytes());
         let text = format!(
-            "has sent `idle` with the `wake` {wake}. It must be whole nanoseconds, or null."
+            "has sent `idle` with `wake` set to {wake}. The value must be a whole number of nanoseconds, or null."
         );
         Err(self.connection.blame("bad-line", &text))
     }
@@ -381,9 +382,9 @@ impl Node {
         let seconds = reserve.as_secs_f32();
         let text = translate!(
             self.connection.language,
-            "is too slow: the program has computed for {seconds} s more than its turns allow, at most {ms} ms each. \
+            "is too slow: the program has exceeded its CPU budget of up to {ms} ms per turn by {seconds} s in total. \
              Do its timers multiply, or does a list grow forever?",
-            "est trop lent : le programme a calculé {seconds} s de plus que permis, soit au plus {ms} ms par tour. \
+            "est trop lent : le programme a dépassé de {seconds} s son budget de calcul (au plus {ms} ms par tour). \
              Ses minuteurs se multiplient-ils, ou une liste grandit-elle sans fin ?"
         );
         Err(self.connection.blame("hang", &text))
@@ -396,11 +397,11 @@ impl Node {
                 "Cherchez une boucle infinie. Si elle attend un autre thread, utilisez --real-time.",
             ],
             (Some(_), true) => [
-                "It waits for something that has no virtual time, such as a socket: use --real-time.",
-                "Il attend quelque chose qui n'a pas de temps virtuel, comme un socket : utilisez --real-time.",
+                "It is waiting for something outside virtual time, such as a socket: use --real-time.",
+                "Il attend quelque chose qui échappe au temps virtuel, comme un socket : utilisez --real-time.",
             ],
             (None, _) => [
-                "It must end each turn with an `idle` message to `lab`, and flush it.",
+                "It must end each turn with an `idle` message to `lab`, and flush standard output.",
                 "Il doit finir chaque tour par un message `idle` à `lab`, et vider son tampon.",
             ],
         };

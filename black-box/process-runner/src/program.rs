@@ -404,10 +404,10 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
             .map_err(|error| format!("{} cannot be found: {error}.", path.display()));
     }
     find_on_path(path).ok_or_else(|| match path.is_dir() {
-        true => format!("{} is a folder. Name the file of the program.", path.display()),
+        true => format!("{} is a folder. Specify the program's file.", path.display()),
         false if name.as_encoded_bytes().contains(&b' ') => {
             format!(
-                "The program {0} does not exist. If that is a command, write it last: `-- {0}`.",
+                "The program {0} does not exist. If you meant a command with arguments, write it last: `-- {0}`.",
                 path.display()
             )
         }
@@ -473,7 +473,7 @@ fn interpreter_of(
                 let file = file.display();
                 let how = wasi::HOW_TO_BUILD;
                 return Err(format!(
-                    "{file} is not executable. Compile it, for virtual time with {how}."
+                    "{file} is not executable. Compile it first. To run it in virtual time, use {how}."
                 )
                 .into());
             }
@@ -485,7 +485,7 @@ fn interpreter_of(
             _ => {
                 let file = file.display();
                 return Err(format!(
-                    "{file} is not executable. Compile it, or name its interpreter in a line `#!`."
+                    "{file} is not executable. Compile it, or name its interpreter in a `#!` line."
                 )
                 .into());
             }

@@ -74,9 +74,10 @@ impl Replay {
         if program.workspace().contains(script) {
             return Err(translate!(
                 language,
-                "The debugger needs the library beside your program. Put it into a folder of `archipel lab new`.",
+                "The debugger needs the library beside your program. Move your program into a folder created by \
+                 `archipel lab new`.",
                 "Le débogueur a besoin de la bibliothèque à côté de votre programme. Placez celui-ci dans un \
-                 dossier de `archipel lab new`."
+                 dossier créé par `archipel lab new`."
             ));
         }
         let script = dunce::canonicalize(script)
@@ -188,7 +189,7 @@ fn texts(language: Language, escape: fn(&str) -> String) -> Value {
             "L'enregistrement s'arrête ici, car votre programme avait échoué à ce tour. Cette fois, il a écrit :",
         ]),
         "differs": text([
-            "The recording stops fitting here, because your program now answers differently.",
+            "The replay diverges from the recording here, because your program now answers differently.",
             "L'enregistrement ne correspond plus à partir d'ici, car votre programme répond maintenant autrement.",
         ]),
         "then": text(["In the recording it sent:", "Dans l'enregistrement, il envoyait :"]),

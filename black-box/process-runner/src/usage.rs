@@ -37,7 +37,7 @@ impl Usage {
         let Limits { processes, memory_bytes, .. } = *limits;
         if self.processes.len() > processes {
             let text = format!(
-                "has more than {processes} processes. Use threads or timers, and do not fork."
+                "has more than {processes} processes. Use threads or timers instead of forking."
             );
             return Some(("fork", text));
         }

@@ -284,7 +284,7 @@ fn a_change_from_outside_is_never_overwritten() {
         learn.post("write", &program("echo", &"a".repeat(300_000), &none)).1.contains("256 KiB")
     );
     fs::write(&file, b"\xff\xfea\0").unwrap();
-    assert!(learn.post("write", &program("echo", "", &none)).1.contains("not text in UTF-8"));
+    assert!(learn.post("write", &program("echo", "", &none)).1.contains("not UTF-8 text"));
 }
 
 #[test]

@@ -247,7 +247,9 @@ fn a_teachers_variant_is_begun_and_checked_by_its_path_and_has_its_own_progress(
     fs::create_dir_all(learner.0.join("term/echo")).unwrap();
     let manifest = "\u{feff}variant-of = 'echo'\r\nseeds = 1\r\nhints = ['Read the page.']\r\n";
     fs::write(learner.0.join("term/echo/manifest.toml"), manifest).unwrap();
-    learner.run("term", "lab new ./echo --python --dir echo").expect(2, "defines the lab");
+    learner
+        .run("term", "lab new ./echo --python --dir echo")
+        .expect(2, "contains the lab's definition");
     let new = learner.run("term", "lab new ./echo --python").success();
     assert!(new.starts_with("Lab echo: Echo\nThe starter is echo-python/main.py."), "{new}");
 

@@ -41,7 +41,7 @@ fn pdb_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed() {
         folder.change("    if True:\n", "    breakpoint()\n    if payment not in answers:\n");
         let (code, output) = debug(&folder, "--again", "p 'first', balance\nc\nc\nc\n");
         assert!(code == Some(1) && output.contains("('first', 1000)"), "{output}");
-        let (_, difference) = output.split_once("stops fitting here").unwrap();
+        let (_, difference) = output.split_once("from the recording here").unwrap();
         let (then, now) = difference.split_once("Now it sends:").unwrap();
         assert!(
             then.contains("Turn 3") && then.contains(":940") && now.contains(":970"),

@@ -58,7 +58,7 @@ fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
         ("check --partner ..", "Leave out --partner"),
         ("check --lab echo --stage 1", "A lab has --scene"),
         ("new queue-server", "--command"),
-        ("new queue-server --from .", "continues no lab"),
+        ("new queue-server --from .", "does not continue a lab"),
         ("new queue-server --python --dir .", "Nothing was written"),
     ] {
         learner.run("queue-server", &format!("lab {line}")).expect(2, advice);

@@ -168,7 +168,7 @@ fn read_program(folder: &LearnerFolder, language: Language) -> Result<Option<Str
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) if error.kind() == ErrorKind::InvalidData => Err(translate!(
             language,
-            "{shown} is not text in UTF-8. Save it with that encoding.",
+            "{shown} is not UTF-8 text. Save it with that encoding.",
             "{shown} n'est pas du texte en UTF-8. Enregistrez-le avec cet encodage."
         )),
         Err(error) => Err(format!("{shown}: {error}.")),
@@ -179,8 +179,8 @@ fn too_large(file: &Path, language: Language) -> String {
     let shown = file.display();
     translate!(
         language,
-        "{shown} is too large: a program in the page has at most 256 KiB.",
-        "{shown} est trop gros : dans la page, un programme fait au plus 256 Kio."
+        "{shown} is too large: the editor accepts programs of at most 256 KiB.",
+        "{shown} est trop gros : l'éditeur accepte des programmes d'au plus 256 Kio."
     )
 }
 

@@ -162,14 +162,19 @@ impl Machine {
             }
             "start" => {
                 let mut request = fields["request"].clone();
-                if request["ask"].as_str().ok_or("a worker begins with a request")? == "check" {
+                if request["ask"].as_str().ok_or("the worker's first request has no `ask` field")?
+                    == "check"
+                {
                     let folder = self.folders.find(&request)?;
-                    request["file"] =
-                        folder.given().to_str().ok_or("the folder's name must be Unicode")?.into();
+                    request["file"] = folder
+                        .given()
+                        .to_str()
+                        .ok_or("the folder's name is not valid Unicode")?
+                        .into();
                 }
                 let pipes = self
                     .start(text("id")?)
-                    .map_err(|error| format!("no process has started: {error}"))?;
+                    .map_err(|error| format!("the process could not be started: {error}"))?;
                 return Ok(exchange(&pipes, &request).await);
             }
             "continue" => {
@@ -187,7 +192,8 @@ impl Machine {
                 let language = PageLab::of(fields)?.language;
                 let started =
                     self.system.lock().await.start(&self.program, folder.given(), language).await;
-                return started.map_err(|error| format!("no process has started: {error}"));
+                return started
+                    .map_err(|error| format!("the process could not be started: {error}"));
             }
             "stop" => {
                 let id = text("id")?;

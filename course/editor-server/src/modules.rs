@@ -101,9 +101,9 @@ fn check_size(
     let shown = folder.path().display();
     Err(translate!(
         language,
-        "The other files in {shown} are too large for the page: together, they may have 512 KiB. Copy that folder \
-         itself.",
-        "Les autres fichiers de {shown} sont trop gros pour la page : ensemble, ils font au plus 512 Kio. Copiez \
+        "The other files in {shown} are too large for the page: their total size exceeds 512 KiB. Copy the folder \
+         instead.",
+        "Les autres fichiers de {shown} sont trop gros pour la page : leur taille totale dépasse 512 Kio. Copiez \
          plutôt ce dossier."
     ))
 }

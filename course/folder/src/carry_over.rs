@@ -50,7 +50,7 @@ impl Earlier {
         let earlier = earlier.and_then(|name| Lab::named(name)).ok_or_else(|| {
             translate!(
                 language,
-                "The lab {name} does not continue that of {shown}. Begin it without --from.",
+                "The lab {name} does not continue the lab in {shown}. Start {name} without --from.",
                 "Le TP {name} ne fait pas suite à celui de {shown}. Commencez-le sans --from."
             )
         })?;

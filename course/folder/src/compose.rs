@@ -125,7 +125,7 @@ fn require_linux_program(language: Language) -> CourseResult<PathBuf> {
         CourseError::from(translate!(
             language,
             "Containers need archipel for Linux, and there is no file {LINUX_PROGRAM} \
-             beside this program. Install a wheel or an npm package, which has both: \
+             beside this program. Install a wheel or an npm package, which includes both: \
              see `archipel docs install`.",
             "Les conteneurs ont besoin d'archipel pour Linux, et il n'y a pas de \
              fichier {LINUX_PROGRAM} à côté de ce programme. Installez un paquet wheel \
@@ -150,8 +150,8 @@ fn write_new(
         let existing = existing.join(", ");
         return Err(CourseError::from(translate!(
             language,
-            "Nothing was written, because the folder has {existing} already. Move or \
-             remove that first.",
+            "Nothing was written, because the folder already contains {existing}. Move or \
+             remove those files first.",
             "Rien n'a été écrit, car le dossier contient déjà {existing}. Déplacez ou \
              supprimez d'abord ces fichiers."
         )));
@@ -208,7 +208,7 @@ fn inspect(file: &Path, language: Language) -> Result<(&'static Toolchain, &str)
     })?;
     if file.is_symlink() {
         return Err(refuse([
-            "is a symbolic link, which Docker would not follow. Name the file itself.",
+            "is a symbolic link, which Docker would not follow. Specify the link's target.",
             "est un lien symbolique, que Docker ne suivrait pas. Indiquez le fichier \
              lui-même.",
         ]));

@@ -36,7 +36,7 @@ pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'stat
     Err(CourseError::from(translate!(
         language,
         "No lab is called `{name}`. The labs are {names}. The projects are {projects}. A teacher's lab is named by the \
-         path of its folder, which has a {MANIFEST}.",
+         path of the folder that contains its {MANIFEST}.",
         "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Les projets sont {projects}. Le TP d'un enseignant se \
          désigne par le chemin de son dossier, qui contient un {MANIFEST}."
     )))
@@ -99,8 +99,8 @@ pub fn read_files(path: &Path, language: Language) -> CourseResult<LabFolder> {
     let canonical = path.canonicalize().ok().filter(|path| path.is_dir()).ok_or_else(|| {
         translate!(
             language,
-            "There is no folder {shown}. Name the folder of the lab, which has a {MANIFEST}.",
-            "Il n'y a pas de dossier {shown}. Nommez le dossier du TP, qui contient un {MANIFEST}."
+            "There is no folder {shown}. Specify the folder that contains the lab's {MANIFEST}.",
+            "Il n'y a pas de dossier {shown}. Indiquez le dossier du TP, qui contient un {MANIFEST}."
         )
     })?;
     let mut files = Vec::new();

@@ -55,7 +55,7 @@ pub(crate) fn parse_command(
     let malformed = || {
         translate!(
             language,
-            "Write the command in quotes, as in command = \"go run .\", with / in paths. Close each quote in it.",
+            "Write the command in quotes, as in command = \"go run .\", with / in paths. Close every quote.",
             "Écrivez la commande entre guillemets, comme command = \"go run .\", avec des / dans les chemins. \
              Refermez chaque guillemet qu'elle contient."
         )

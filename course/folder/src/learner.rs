@@ -168,7 +168,8 @@ impl LearnerFolder {
             Some(name) => translate!(
                 language,
                 "{file} names the folder {name}, which does not exist. Correct that line, or name the lab with --lab.",
-                "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou nommez le TP avec --lab."
+                "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou indiquez le TP avec \
+                 --lab."
             ),
             None if self.has_lab_file() => translate!(
                 language,
@@ -178,9 +179,9 @@ impl LearnerFolder {
             None if !self.given().exists() => self.does_not_exist(language),
             None => translate!(
                 language,
-                "There is no {file}. Go into the folder that `archipel lab new` has written, or name the lab with \
+                "There is no {file}. Go into the folder that `archipel lab new` created, or name the lab with \
                  --lab. A teacher's lab needs a manifest.toml.",
-                "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou nommez le TP avec \
+                "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou indiquez le TP avec \
                  --lab. Le TP d'un enseignant doit avoir un manifest.toml."
             ),
         };
@@ -208,8 +209,8 @@ impl LearnerFolder {
             ),
             (None, _) => translate!(
                 language,
-                "The folder {shown} has programs in several languages. Name the file.",
-                "Le dossier {shown} contient des programmes dans plusieurs langages. Nommez le fichier."
+                "The folder {shown} has programs in several languages. Specify which file to use.",
+                "Le dossier {shown} contient des programmes dans plusieurs langages. Indiquez le fichier."
             ),
         };
         Err(message.into())
@@ -312,8 +313,8 @@ impl LearnerFolder {
         if definition::defines(&self.path, lab) {
             return Err(translate!(
                 language,
-                "Nothing was written, because {shown} defines the lab. Name another folder.",
-                "Rien n'a été écrit, car {shown} définit le TP. Nommez un autre dossier."
+                "Nothing was written, because {shown} contains the lab's definition. Choose another folder.",
+                "Rien n'a été écrit, car {shown} définit le TP. Choisissez un autre dossier."
             )
             .into());
         }
@@ -352,8 +353,8 @@ impl LearnerFolder {
             let existing = existing.display();
             return Err(translate!(
                 language,
-                "Nothing was written, because {existing} exists. Name another folder.",
-                "Rien n'a été écrit, car {existing} existe. Nommez un autre dossier."
+                "Nothing was written, because {existing} exists. Choose another folder.",
+                "Rien n'a été écrit, car {existing} existe. Choisissez un autre dossier."
             )
             .into());
         }

@@ -161,15 +161,15 @@ impl LearnerFolder {
         let message = match &project.library_of {
             None => translate!(
                 language,
-                "The project {name} continues no lab. Leave out --from.",
+                "The project {name} does not continue a lab. Leave out --from.",
                 "Le projet {name} ne fait suite à aucun TP. Retirez --from."
             ),
             Some(lab) if own.is_none() || (self.has_lab_file() && !self.has_lab_for(project)) => {
                 translate!(
                     language,
-                    "{main} lacks code that {name} needs. Name your folder of the lab {lab} or of the last session, or \
-                 leave out --from to get our solution.",
-                    "Il manque à {main} du code dont {name} a besoin. Nommez votre dossier du TP {lab} ou de la \
+                    "{main} lacks code that {name} needs. Specify your folder for the lab {lab} or for the last \
+                     session, or leave out --from to get our solution.",
+                    "Il manque à {main} du code dont {name} a besoin. Indiquez votre dossier du TP {lab} ou de la \
                      dernière séance, ou retirez --from pour obtenir notre solution."
                 )
             }

@@ -54,7 +54,7 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
 fn about_go(lab: &Lab, code_language: CodeLanguage, language: Language) -> String {
     let text = translate!(
         language,
-        "\n## In Go\n\nThe task uses the names of Python. `archipel learn queue-labs/go` introduces Go, \
+        "\n## In Go\n\nThe task uses the Python names. `archipel learn queue-labs/go` introduces Go, \
          and `archipel learn queue-labs/go-library` describes `node.go`.\n",
         "\n## En Go\n\nL'énoncé emploie les noms de Python. `archipel learn queue-labs/go` présente \
          Go, et `archipel learn queue-labs/go-library` décrit `node.go`.\n"

@@ -63,7 +63,10 @@ pub fn choose_part(
             )
         })?),
         (None, Some(_)) if lab.runs().is_empty() => {
-            let text = ["This lab has only scenes.", "Ce TP n'a que des scènes."];
+            let text = [
+                "This lab has only scenes, and no random runs.",
+                "Ce TP n'a que des scènes, sans exécution aléatoire.",
+            ];
             return Err(language.choose(text).to_owned().into());
         }
         (None, Some(seed)) => Place::Seed(seed.into()),
@@ -265,8 +268,9 @@ impl Check {
         Ok(recording.ok_or_else(|| {
             translate!(
                 self.plan.language,
-                "There is nothing to replay: your program has had no turn as this node. Name another one with --of.",
-                "Il n'y a rien à rejouer : votre programme n'a eu aucun tour sur ce nœud. Nommez-en un autre avec --of."
+                "There is nothing to replay: your program never ran on this node. Choose another node with --of.",
+                "Il n'y a rien à rejouer : votre programme n'a pas tourné sur ce nœud. Indiquez un autre nœud avec \
+                 --of."
             )
         })?)
     }

@@ -104,10 +104,10 @@ impl Hints {
         } else {
             translate!(
                 language,
-                "{text}\n\nThat was the last one for this rule. `archipel lab hint{argument} --number 1` is about \
+                "{text}\n\nThat was the last hint for this rule. `archipel lab hint{argument} --number 1` is about \
                  this lab's own task.",
-                "{text}\n\nC'était le dernier pour cette règle. `archipel lab hint{argument} --number 1` porte sur la \
-                 tâche propre à ce TP."
+                "{text}\n\nC'était le dernier indice pour cette règle. `archipel lab hint{argument} --number 1` porte \
+                 sur la tâche propre à ce TP."
             )
         })
     }
@@ -156,7 +156,7 @@ pub fn stage_hint(
     let Some(index) = named.or_else(|| progress.load().current_stage(project)) else {
         return Ok(translate!(
             language,
-            "You have passed all stages. `archipel lab hint {name} --stage 1` shows a hint for the first one.",
+            "You have passed all stages. `archipel lab hint {name} --stage 1` shows a hint for the first stage.",
             "Vous avez réussi toutes les étapes. `archipel lab hint {name} --stage 1` donne un indice pour la première."
         ));
     };
@@ -191,7 +191,7 @@ pub fn stage_hint(
     }
     Ok(translate!(
         language,
-        "{text}\n\nThat was the last hint for this stage. `archipel lab solution {name}` shows our solution of all \
+        "{text}\n\nThat was the last hint for this stage. `archipel lab solution {name}` shows our solution to all \
          stages.",
         "{text}\n\nC'était le dernier indice de cette étape. `archipel lab solution {name}` montre notre solution de \
          toutes les étapes."

@@ -143,8 +143,8 @@ fn find_partner(name: &str, given: &Path, language: Language) -> CourseResult<Pa
         let address = Partner::address_in(&text).ok_or_else(|| {
             translate!(
                 language,
-                "After --partner, {text:?} is neither a folder nor an address such as 192.0.2.3:4003.",
-                "Après --partner, {text:?} n'est ni un dossier, ni une adresse comme 192.0.2.3:4003."
+                "The --partner value {text:?} is neither a folder nor an address such as 192.0.2.3:4003.",
+                "La valeur {text:?} de --partner n'est ni un dossier, ni une adresse comme 192.0.2.3:4003."
             )
         })?;
         return Ok(Partner::reach(address, language)?);
@@ -153,8 +153,8 @@ fn find_partner(name: &str, given: &Path, language: Language) -> CourseResult<Pa
     if let Some(other) = folder.lab_name().filter(|other| other != name) {
         return Err(translate!(
                 language,
-                "The folder after --partner is for {other}. Name your classmate's folder of {name}.",
-                "Le dossier qui suit --partner est celui de {other}. Nommez le dossier {name} de votre camarade."
+                "The folder after --partner is for {other}. Specify your classmate's folder for {name}.",
+                "Le dossier qui suit --partner est celui de {other}. Indiquez le dossier {name} de votre camarade."
             )
             .into());
     }

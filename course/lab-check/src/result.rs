@@ -154,7 +154,7 @@ fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
     let error = error.trim().trim_end_matches('.');
     Some(translate!(
         grade.plan.language,
-        "It does not run with this machine's {name} {major}.{minor}: {error}.",
-        "Il ne tourne pas avec le {name} {major}.{minor} de cette machine : {error}."
+        "The program does not run with this machine's {name} {major}.{minor}: {error}.",
+        "Le programme ne tourne pas avec le {name} {major}.{minor} de cette machine : {error}."
     ))
 }

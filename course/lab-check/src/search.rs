@@ -268,7 +268,7 @@ fn examine(
 ) -> CourseResult<()> {
     let first = &outcome.report;
     let mut runner = Runner::new(setup.programs.clone());
-    on_status(Status::Text(&format!("Seed {} is invalid. Running it again …", first.seed)));
+    on_status(Status::Text(&format!("Seed {} breaks a rule. Running it again …", first.seed)));
     let second = runner.run(&first.options, first.seed)?;
     if let Some(messages) = first.first_difference(&second) {
         let describe = |sent: &SentMessage| {
@@ -286,7 +286,7 @@ fn examine(
         let shrunk = shrink_within(attempts, second, |options| {
             attempt += 1;
             on_status(Status::Text(&format!(
-                "Seed {} is invalid. Looking for a smaller run: attempt {attempt} of at most {attempts} …",
+                "Seed {} breaks a rule. Looking for a smaller run: attempt {attempt} of at most {attempts} …",
                 first.seed
             )));
             runner.run_while(options, first.seed, |run| run.work() <= work_max).ok()?

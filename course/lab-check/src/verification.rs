@@ -191,7 +191,7 @@ fn check_pages(lab: &Lab, language: Language) -> Result<(), String> {
     let is_missing = |page: &&str| book::file(&format!("{}/{page}.md", language.tag())).is_none();
     lab.explaining_pages().map(Page::location).find(is_missing).map_or(Ok(()), |page| {
         Err(format!(
-            "{}: The book has no page `{page}`. Write it as for `archipel learn`, such as storage/saved.",
+            "{}: The book has no page `{page}`. Use a name that `archipel learn` accepts, such as storage/saved.",
             Path::new(&lab.argument).join(MANIFEST).display()
         ))
     })
@@ -245,7 +245,7 @@ impl Expected {
                 (!failure.as_ref().is_some_and(fits)).then(|| {
                     translate!(
                         language,
-                        "By `starter-failure`, it must break the rule `{rule}` in the scene `{scene}`.",
+                        "According to `starter-failure`, it must break the rule `{rule}` in the scene `{scene}`.",
                         "D'après `starter-failure`, il doit violer la règle `{rule}` dans la scène `{scene}`."
                     )
                 })
@@ -255,7 +255,7 @@ impl Expected {
                     let told = if told.is_empty() { String::new() } else { format!(" (\"{told}\")") };
                     translate!(
                         language,
-                        "By mistakes.toml, it must break the rule `{rule}`{told}.",
+                        "According to mistakes.toml, it must break the rule `{rule}`{told}.",
                         "D'après mistakes.toml, il doit violer la règle `{rule}`{told}."
                     )
                 })

@@ -60,8 +60,8 @@ fn other_programs_and_unknown_versions_run_in_real_time_with_a_notice() {
         write(&folder, "python3.99", "#!/bin/sh\necho 3.99; echo \"$0\"; echo ready\n", 0o755);
     for (command, reason) in [
         (&["cat"][..], "it is not started by Python or Node"),
-        (&["python3", "-I", &script], "one of the options -E, -I and -S"),
-        (&["python3", "-S", &script], "one of the options -E, -I and -S"),
+        (&["python3", "-I", &script], "is started with -E, -I or -S"),
+        (&["python3", "-S", &script], "is started with -E, -I or -S"),
         (&[&future, &script], "it uses Python 3.99"),
     ] {
         let program = program(command).unwrap();
