@@ -1,5 +1,7 @@
 //! `cargo xtask lab-times`: how long a learner waits for `archipel lab check`, in each lab and language.
 
+mod comparison;
+
 use std::{
     env,
     ffi::OsString,
@@ -18,16 +20,20 @@ use crate::{foreign, output_of, python, scripts, succeed::succeed};
 /// What to measure.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  cargo xtask lab-times echo --python --rounds 1")]
+  cargo xtask lab-times echo --python --rounds 1
+  cargo xtask lab-times raft-log --baseline old/archipel")]
 pub(crate) struct Plan {
     /// The labs; all by default
     labs: Vec<String>,
     /// Measure a program that is already built
     #[arg(long, value_name = "FILE")]
     program: Option<String>,
+    /// Compare the CPU time of a passing check with that of this build of archipel (Linux only)
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<String>,
     /// Rounds of measurements
     #[arg(long, value_name = "N", default_value = "5")]
-    rounds: NonZero<usize>,
+    rounds: NonZero<u32>,
     /// Measure Python; all languages if none is named
     #[arg(long)]
     python: bool,
@@ -45,7 +51,9 @@ impl Plan {
         let all = [("--python", "Python"), ("--typescript", "TypeScript"), ("--go", "Go")];
         let named = [self.python, self.typescript, self.go];
         let chosen = if named.contains(&true) { named } else { [true; 3] };
-        all.into_iter().zip(chosen).filter_map(|(it, is_chosen)| is_chosen.then_some(it))
+        all.into_iter()
+            .zip(chosen)
+            .filter_map(|(language, is_chosen)| is_chosen.then_some(language))
     }
 }
 
@@ -61,10 +69,16 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if let Some(unknown) = labs.iter().find(|lab| !all.contains(lab)) {
         return Err(format!("There is no lab `{unknown}`. The labs are {}.", all.join(", ")));
     }
+    let chosen: Vec<String> =
+        all.into_iter().filter(|lab| labs.is_empty() || labs.contains(lab)).collect();
+    if let Some(baseline) = &plan.baseline {
+        let baseline = Learner::new(root, Some(baseline), needs_go)?;
+        return comparison::run(plan, &chosen, &baseline, &learner);
+    }
     println!(
         "| lab | language | last failure, s | any written scene, s | whole check, s |\n|---|---|---|---|---|"
     );
-    for lab in all.iter().filter(|lab| labs.is_empty() || labs.contains(lab)) {
+    for lab in &chosen {
         for (flag, name) in plan.languages() {
             if let Some(columns) = learner.measure(lab, flag, rounds.get())? {
                 println!("| {lab} | {name} | {} |", columns.map(summarize).join(" | "));
@@ -135,18 +149,20 @@ impl Learner {
         Ok(labs.filter_map(|lab| Some(lab["name"].as_str()?.to_owned())).collect())
     }
 
+    /// Returns the folder of the solution; `None` if the lab has no solution in Go.
+    fn write_solution(&self, lab: &str, flag: &str) -> Result<Option<String>, String> {
+        let folder = format!("solutions{flag}/{lab}");
+        match output_of(&mut self.command(&["solution", lab, flag, "--write", &folder])) {
+            Ok(_) => Ok(Some(folder)),
+            Err(_) if flag == "--go" => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
     /// The seconds of all rounds for each column; `None` if the lab has no solution in Go.
-    fn measure(
-        &self,
-        lab: &str,
-        flag: &str,
-        rounds: usize,
-    ) -> Result<Option<[Vec<f64>; 3]>, String> {
-        let [solution, starter] = ["solution", "starter"].map(|it| format!("{it}s{flag}/{lab}"));
-        match output_of(&mut self.command(&["solution", lab, flag, "--write", &solution])) {
-            Err(_) if flag == "--go" => return Ok(None),
-            written => written?,
-        };
+    fn measure(&self, lab: &str, flag: &str, rounds: u32) -> Result<Option<[Vec<f64>; 3]>, String> {
+        let Some(solution) = self.write_solution(lab, flag)? else { return Ok(None) };
+        let starter = format!("starters{flag}/{lab}");
         output_of(&mut self.command(&["new", lab, flag, "--dir", &starter]))?;
         // This check stores the scene that fails. Some starters fail only in a random run, or not at all.
         let fails_a_scene = self.check(&starter)?.first_failure.is_some();
@@ -183,7 +199,7 @@ impl Learner {
             }
         }
         let has_passed = check.wait().map_err(describe)?.success();
-        Ok(Times { passed: seconds().filter(|_| has_passed), ..times })
+        Ok(Times { passed: if has_passed { seconds() } else { None }, ..times })
     }
 }
 
