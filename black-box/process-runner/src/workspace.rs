@@ -55,6 +55,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/clocks.py",
     "python/archipel_shim/coverage.py",
     "python/archipel_shim/descriptors.py",
+    "python/archipel_shim/direct.py",
     "python/archipel_shim/patching.py",
     "python/archipel_shim/posix.py",
     "python/archipel_shim/probe.py",

@@ -14,13 +14,24 @@ from .scheduler import scheduler
 
 
 def install(seed: int, monotonic_ns: int, wall_ns: int, *, channel: Channel | None = None) -> None:
-    """Replaces the parts of the standard library that depend on the world outside."""
-    scheduler.begin(channel or Channel(), seed, monotonic_ns, wall_ns)
-    randomness.install(seed)
+    """Gives virtual time to the only node of this process."""
+    begin_node(channel or Channel(), seed, monotonic_ns, wall_ns)
+    patch_standard_library()
+
+
+def patch_standard_library() -> None:
+    """Replaces the parts of the standard library that depend on the world outside. This is the same for all nodes."""
     clocks.install()
     threads.install()
     descriptors.install()
-    processes.install(seed)
+    processes.install()
     slips.install()
     bytecode.install()
+
+
+def begin_node(channel: Channel, seed: int, monotonic_ns: int, wall_ns: int) -> None:
+    """Sets up what differs between nodes."""
+    scheduler.begin(channel, seed, monotonic_ns, wall_ns)
+    randomness.install(seed)
+    processes.set_process_id(seed)
     system.install()

@@ -24,16 +24,31 @@ def compile_library() -> Any:
     return _machinery.SourceFileLoader("node", _COPY).get_code("node")
 
 
+def is_library(file: str) -> bool:
+    """True if this file has the same text as the copy."""
+    with open(file, "rb") as found, open(_COPY, "rb") as copy:
+        return found.read() == copy.read()
+
+
 class _LibraryFinder:
+    preloaded_spec: Any = None
+
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
+        if name == "node" and self.preloaded_spec:
+            return self.preloaded_spec
         spec = _machinery.PathFinder.find_spec(name, path, target) if name == "node" else None
         if spec is None or not isinstance(spec.loader, _machinery.SourceFileLoader):
             return None
-        if spec.loader.get_data(spec.origin) == spec.loader.get_data(_COPY):
+        if is_library(spec.origin):
             code = compile_library()
             vars(_imp)["_fix_co_filename"](code, spec.origin)
             spec.loader.get_code = lambda _: code
         return spec
+
+
+def preload_library() -> None:
+    """Finds and reads the library once for all forks of this process. Each fork still runs the library's code."""
+    _LibraryFinder.preloaded_spec = _LibraryFinder().find_spec("node")
 
 
 def install() -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import sys
-from io import TextIOWrapper
+from io import BufferedReader, FileIO, TextIOWrapper
 from select import select
 
 if sys.platform == "win32":
@@ -19,6 +19,7 @@ else:
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from typing import NoReturn
 
 __all__ = ["Channel", "system"]
@@ -31,7 +32,7 @@ class Channel:
     """The shim's ends of standard input and output."""
 
     def __init__(self) -> None:
-        self._from_lab = os.fdopen(os.dup(0), "rb")
+        self._from_lab = BufferedReader(FileIO(os.dup(0)))
         self._to_lab = os.dup(1)
         self._write_input, self._has_unread_input = system.redirect_input()
         self.undelivered: list[bytes] = []
@@ -43,21 +44,20 @@ class Channel:
         self._unflushed = b""
         self._flush_deadline_ns: int | None = None
         self._turns = 0
+        # Ends the node at the lab's request, without running any more of the program.
+        self.on_end: Callable[[], NoReturn] = lambda: os._exit(0)
 
     def exchange(self, now_ns: int, wake_ns: int | None) -> tuple[int, int]:
         """Ends this turn, waits for the next one, and returns its monotonic and wall clock."""
         # What the program does while it starts belongs to its first turn.
         if self._turns:
-            deadline_ns = self._check_flushed(now_ns, wake_ns)
-            if deadline_ns is not None and (wake_ns is None or deadline_ns < wake_ns):
-                wake_ns = deadline_ns
-            self._write(b"\x1e-\n" if wake_ns is None else b"\x1e%d\n" % wake_ns)
+            self._end_turn(now_ns, wake_ns)
         self._turns += 1
         line = self._from_lab.readline()
         if not line:
             os._exit(0)
         if line == b".\n":
-            self.end_node()
+            self.on_end()
         monotonic_ns, wall_ns, messages = line.split(b" ", 2)
         if len(messages) > 1:
             self.undelivered += messages.replace(b"\x1e", b"\n").splitlines(keepends=True)
@@ -68,11 +68,7 @@ class Channel:
         line = self._from_lab.readline()
         if not line:
             os._exit(0)
-        return [int(word) for word in line[1:].split()]
-
-    def end_node(self) -> NoReturn:
-        """Ends the node at the lab's request, without running any more of the program."""
-        os._exit(0)
+        return [int(word) for word in line[1:].split()[:3]]
 
     def deliver(self, everything: bool = False) -> None:
         """Writes waiting messages to the program's standard input.
@@ -95,11 +91,18 @@ class Channel:
 
     def report(self, kind: str, detail: bytes) -> NoReturn:
         """Tells the lab that the program has misbehaved, and waits to be killed."""
-        self._write(b"\x1e!%s %s\n" % (kind.encode(), detail.split(b"\n")[0][:1000]))
+        self.write(b"\x1e!%s %s\n" % (kind.encode(), detail.split(b"\n")[0][:1000]))
         self._from_lab.read()
         os._exit(1)
 
-    def _write(self, line: bytes) -> None:
+    def _end_turn(self, now_ns: int, wake_ns: int | None) -> None:
+        deadline_ns = self._check_flushed(now_ns, wake_ns)
+        if deadline_ns is not None and (wake_ns is None or deadline_ns < wake_ns):
+            wake_ns = deadline_ns
+        self.write(b"\x1e-\n" if wake_ns is None else b"\x1e%d\n" % wake_ns)
+
+    def write(self, line: bytes) -> None:
+        """Sends a line of the shim to the lab, after the program's log."""
         try:
             self._stderr.flush()
         except (OSError, ValueError):

@@ -29,8 +29,8 @@ def _pause() -> None:
     scheduler.block(None, lambda: _signal_count > count)
 
 
-def install(seed: int) -> None:
-    """Gives the process an id that follows from the seed, and reports when it forks."""
+def set_process_id(seed: int) -> None:
+    """Gives the process an id that follows from the seed."""
     real_id, real_kill = os.getpid(), os.kill
     process_id = PROCESS_ID_MIN + seed % 1_000_000_000
 
@@ -39,11 +39,14 @@ def install(seed: int) -> None:
         _signal_count += target == process_id
         real_kill(real_id if target == process_id else target, number)
 
+    replace_builtins(os, getpid=lambda: process_id, kill=kill)
+
+
+def install() -> None:
+    """Hides the machine's processors, and reports when the process forks."""
     replace_builtins(
         os,
-        getpid=lambda: process_id,
         getppid=lambda: PROCESS_ID_MIN - 1,
-        kill=kill,
         cpu_count=lambda: PROCESSORS,
         process_cpu_count=lambda: PROCESSORS,
     )

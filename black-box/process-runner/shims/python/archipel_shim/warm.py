@@ -12,13 +12,13 @@ import marshal
 import os
 import sys
 
-from . import install
+from . import begin_node, bytecode, direct, patch_standard_library
 from .channel import Channel
 from .coverage import HAS_RUN
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from types import CodeType
+    from types import CodeType, ModuleType
     from typing import Any, NoReturn
 
 IMAGE_VARIABLE = "ARCHIPEL_LAB_IMAGE"
@@ -29,39 +29,63 @@ OPTIONAL_IMPORTS = ("collections.abc", "dataclasses", "hashlib")
 NEXT_NODE = 213
 
 _signal: Any = __import__("_signal")
+# The shim replaces this function for the program.
+_fork: Any = getattr(os, "fork", None)
 
 
 def preload(code: CodeType) -> None:
     """Imports what the labs' library needs, and the slow modules that this program names."""
     for name in (*LIBRARY_IMPORTS, *(name for name in OPTIONAL_IMPORTS if name in code.co_names)):
         __import__(name)
-    # Only its own imports are kept. It draws its seed when the program imports it, as it does in a replay.
-    del sys.modules["random"]
 
 
-class _ReportingChannel(Channel):
-    def __init__(self, lines: list[int]) -> None:
-        super().__init__()
-        self._lines = lines
-        self.has_run = [False] * (max(lines, default=0) + 1)
+class _DeferredImport:
+    """Withholds a loaded module until the program imports it, so that the shim patches the module only then."""
 
-    def end_node(self) -> NoReturn:
-        missed = b"".join(b" %d" % line for line in self._lines if not self.has_run[line])
-        self._write(b"\x1e%s%s\n" % (b"spare" if hasattr(os, "fork") else b"spent", missed))
-        os._exit(NEXT_NODE)
+    def __init__(self, name: str) -> None:
+        self._module = sys.modules.pop(name)
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
+        if name != self._module.__name__:
+            return None
+        spec: Any = self._module.__spec__
+        spec.loader = self
+        return spec
+
+    def create_module(self, spec: object) -> ModuleType:
+        return self._module
+
+    def exec_module(self, module: ModuleType) -> None:
+        sys.meta_path.remove(self)
 
 
 def run_nodes() -> None:
     """Runs the program of the image for each node that the lab starts in this process."""
     with open(os.environ.pop(IMAGE_VARIABLE), "rb") as image:
-        code, lines = marshal.loads(image.read())
+        code, lines, is_direct = marshal.loads(image.read())
     preload(code)
-    if hasattr(os, "fork"):
+    # This module draws its seed when the program imports it, as it does in a replay.
+    sys.meta_path.insert(1, _DeferredImport("random"))
+    patch_standard_library()
+    has_run = [False] * (max(lines, default=0) + 1)
+    setattr(builtins, HAS_RUN, has_run)
+    main = _create_main_module(code.co_filename)
+    if is_direct:
+        bytecode.preload_library()
+        direct.shorten_json_calls()
+
+    if _fork:
         _fork_nodes()
-    channel = _ReportingChannel(lines)
-    setattr(builtins, HAS_RUN, channel.has_run)
-    install(*channel.await_start(), channel=channel)
-    _run_as_main(code)
+    channel = direct.connect() if is_direct else Channel()
+    channel.on_end = lambda: _end_node(channel, [line for line in lines if not has_run[line]])
+    begin_node(channel, *channel.await_start())
+    _run_in_module(code, main)
+
+
+def _end_node(channel: Channel, missed_lines: list[int]) -> NoReturn:
+    missed = b"".join(b" %d" % line for line in missed_lines)
+    channel.write(b"\x1e%s%s\n" % (b"spare" if _fork else b"spent", missed))
+    os._exit(NEXT_NODE)
 
 
 def _fork_nodes() -> None:
@@ -70,7 +94,7 @@ def _fork_nodes() -> None:
     _signal.signal(_signal.SIGUSR2, _signal.SIG_IGN)
     # A collection would write to every object, and so copy all pages that a child shares with its parent.
     gc.freeze()
-    while os.fork():
+    while _fork():
         ending = os.wait()
         if ending[1] != NEXT_NODE << 8:
             _end_like(ending[1])
@@ -88,11 +112,15 @@ def _end_like(status: int) -> NoReturn:
     os._exit(os.WEXITSTATUS(status))
 
 
-def _run_as_main(code: CodeType) -> None:
+def _create_main_module(file: str) -> ModuleType:
     del sys.argv[0]
-    sys.path[0] = os.path.dirname(os.path.realpath(code.co_filename))
+    sys.path[0] = os.path.dirname(os.path.realpath(file))
     main = sys.modules["__main__"] = type(sys)("__main__")
-    vars(main).update(__file__=code.co_filename, __builtins__=builtins)
+    vars(main).update(__file__=file, __builtins__=builtins)
+    return main
+
+
+def _run_in_module(code: CodeType, main: ModuleType) -> None:
     try:
         exec(code, vars(main))  # noqa: S102 (it is the program under test)
     except Exception as error:  # noqa: BLE001 (it is reported as by the interpreter, without the shim's frames)
