@@ -113,12 +113,14 @@ impl Nodes for Lockstep {
         let is_warm = program.warm_start().is_some();
         let has_spares = is_warm || program.is_module_with_shim();
         let spare = if has_spares { program.spares.take(hash_seed) } else { None };
-        let awaits_start_line = is_warm || spare.is_some();
+        let is_reused = spare.is_some();
         let mut connection = match spare {
             Some(spare) => Connection::to(node, program, spare),
             None => Connection::open(node, program, command)?,
         };
-        if awaits_start_line {
+        if let Some(warm) = program.warm_start() {
+            warm.begin_node(&mut connection, seed, clock);
+        } else if is_reused {
             connection.send(&format!("!{}", start_line(seed, clock)), None);
         }
         self.nodes[node] = Some(Node {

@@ -294,9 +294,11 @@ impl Program {
 
     /// Compiles a script once, so that its nodes start sooner in virtual time and report [`Self::missed_lines`].
     /// It has no effect on a program for which that is not possible.
-    pub fn warm_up(&mut self) {
+    ///
+    /// `watched_lines` takes the text of the main file, and returns the numbers of the lines whose coverage matters.
+    pub fn warm_up(&mut self, watched_lines: impl FnOnce(&str) -> BTreeSet<usize>) {
         if self.warm_start.is_none() && self.can_be_replayed() {
-            self.warm_start = WarmStart::prepare(self).map(Arc::new);
+            self.warm_start = WarmStart::prepare(self, watched_lines).map(Arc::new);
         }
     }
 
@@ -304,10 +306,10 @@ impl Program {
         if self.takes_turns { None } else { self.warm_start.as_deref() }
     }
 
-    /// After [`Self::warm_up`]: the text of its main file, and the numbers of the lines that no ended node has run.
+    /// After [`Self::warm_up`]: the text of its main file, and the watched lines that no ended node has run.
     #[must_use]
     pub fn missed_lines(&self) -> Option<(&str, BTreeSet<usize>)> {
-        self.warm_start().map(|warm| (warm.source.as_str(), warm.missed_lines()))
+        self.warm_start().map(|warm| (warm.source.as_str(), warm.missed_lines().clone()))
     }
 
     /// Ends the processes that are waiting to run another node.

@@ -1,7 +1,7 @@
 //! [`WarmStart`]: a program that is compiled once for the many nodes of a check, which report the lines that they ran.
 //!
 //! ```text
-//!   lab to shim:  !SEED MONOTONIC_NS WALL_NS\n     a node starts in this process
+//!   lab to shim:  !SEED MONOTONIC_NS WALL_NS N\n   a node starts in this process; N watched lines have not run yet
 //!                 ...                              its turns, as usual
 //!                 .\n                              the node ends
 //!   shim to lab:  \x1e spare LINE...\n             the process can run another node; these lines have not run
@@ -13,11 +13,16 @@ use std::{
     collections::BTreeSet,
     fs,
     path::PathBuf,
-    sync::{Mutex, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use node_tester::turn::Clock;
+
 use crate::{
-    connection::Connection, interpreter::output_of, lockstep::SHIM_MARK, program::Program,
+    connection::Connection,
+    interpreter::{output_of, start_line},
+    lockstep::SHIM_MARK,
+    program::Program,
 };
 
 /// The environment variable that holds the path of the compiled program.
@@ -39,20 +44,30 @@ pub(crate) struct WarmStart {
     pub(crate) image: PathBuf,
     /// The text of its main file.
     pub(crate) source: String,
-    /// The lines of that file which no node has run; `None` until a node has ended.
-    missed_lines: Mutex<Option<BTreeSet<usize>>>,
+    /// The watched lines of that file which no node has run. Once there are none, a shim may stop measuring coverage.
+    missed_lines: Mutex<BTreeSet<usize>>,
 }
 
 impl WarmStart {
     /// Compiles a program. If that fails, its nodes start in the usual way, and so show the interpreter's own error.
-    pub(crate) fn prepare(program: &Program) -> Option<Self> {
+    pub(crate) fn prepare(
+        program: &Program,
+        watched_lines: impl FnOnce(&str) -> BTreeSet<usize>,
+    ) -> Option<Self> {
         let workspace = program.workspace();
         let source = fs::read_to_string(program.script()?).ok()?;
         let image = workspace.create_working_folder().ok()?.join("image");
         let mut command = program.command_to_prepare()?;
         command.env(IMAGE_VARIABLE, &image);
         let [output, _] = output_of(command, workspace).ok()?;
-        (output.trim() == "ready").then(|| Self { image, source, missed_lines: Mutex::default() })
+        let missed_lines = Mutex::new(watched_lines(&source));
+        (output.trim() == "ready").then_some(Self { image, source, missed_lines })
+    }
+
+    /// Starts a node in a process that is waiting for one.
+    pub(crate) fn begin_node(&self, connection: &mut Connection, seed: u64, clock: Clock) {
+        let missed_count = self.missed_lines().len();
+        connection.send(&format!("!{} {missed_count}", start_line(seed, clock)), None);
     }
 
     /// Ends a node between two turns. Returns true if its process can run another one.
@@ -61,21 +76,16 @@ impl WarmStart {
         // Without a report, every line may have run.
         let line = connection.await_line(connection.limits.stall).unwrap_or_default();
         let report = String::from_utf8_lossy(line.strip_prefix(&[SHIM_MARK]).unwrap_or_default());
-        self.keep_missed(report.split(' ').filter_map(|word| word.parse().ok()).collect());
+        let missed_by_node: BTreeSet<usize> =
+            report.split(' ').filter_map(|word| word.parse().ok()).collect();
+        self.missed_lines().retain(|line| missed_by_node.contains(line));
         // A file in the working folder would survive a simulated crash.
         report.starts_with("spare")
             && fs::read_dir(&connection.process.folder)
                 .is_ok_and(|mut files| files.next().is_none())
     }
 
-    fn keep_missed(&self, of_node: BTreeSet<usize>) {
-        match &mut *self.missed_lines.lock().unwrap_or_else(PoisonError::into_inner) {
-            Some(lines) => lines.retain(|line| of_node.contains(line)),
-            first => *first = Some(of_node),
-        }
-    }
-
-    pub(crate) fn missed_lines(&self) -> BTreeSet<usize> {
-        self.missed_lines.lock().unwrap_or_else(PoisonError::into_inner).clone().unwrap_or_default()
+    pub(crate) fn missed_lines(&self) -> MutexGuard<'_, BTreeSet<usize>> {
+        self.missed_lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,6 +1,7 @@
 //! [`Check`]: runs the steps of a [`Grade`] with processes, and scenes and seeds side by side.
 
 use std::{
+    collections::BTreeSet,
     sync::atomic::{AtomicUsize, Ordering},
     thread,
     time::Duration,
@@ -120,7 +121,7 @@ impl Check {
             others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
         let Time { is_virtual, notice } = process_runner::choose_time(&programs, wish);
         if is_virtual {
-            own.warm_up();
+            own.warm_up(|source| plan.learners_lines(source).into_keys().collect());
         }
         Self { plan: if is_virtual { plan } else { plan.in_real_time() }, own, others, notice }
     }
@@ -149,6 +150,9 @@ impl Check {
             }
         }
         self.own.end_spare_processes();
+        for (_, program) in &self.others {
+            program.end_spare_processes();
+        }
         if let Some((source, lines)) = self.own.missed_lines() {
             grade.record_missed_lines(source, &lines);
         }
@@ -222,8 +226,7 @@ impl Check {
         on_status: OnStatus<'_>,
         on_step: &mut impl FnMut(&Grade),
     ) -> CourseResult<()> {
-        // A check has few runs, of very different lengths. With one more job, a long one is less often left alone.
-        let jobs = self.jobs() + u64::from(!self.plan.is_real_time);
+        let jobs = self.jobs();
         let attempts = Some(node_tester::shrink::ATTEMPTS);
         let search = |Seeds { options, first, step, count }| {
             (Search { count, step, jobs, attempts }, self.setup(options, first))
@@ -312,7 +315,12 @@ fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize
     for (node, name) in &plan.lab.supplied {
         let loaded =
             plan.lab.supplied.iter().zip(&programs).find(|((_, earlier), _)| earlier == name);
-        let program = loaded.map_or_else(|| load(name), |(_, (_, program))| Ok(program.clone()))?;
+        let mut program = match loaded {
+            Some((_, (_, program))) => program.clone(),
+            None => load(name)?,
+        };
+        // Coverage is only reported for the learner's program.
+        program.warm_up(|_| BTreeSet::new());
         programs.push((*node, program));
     }
     Ok(programs)

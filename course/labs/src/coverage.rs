@@ -4,10 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_tester::{blame::shorten, translate};
 
-use crate::{Grade, Version};
+use crate::{Grade, Plan, Version};
 
 const LISTED_LINES_MAX: usize = 12;
 const LINE_CHARACTERS_MAX: usize = 100;
+
+impl Plan {
+    /// The lines of code in a program's main file that do not come from the starter, by their numbers.
+    #[must_use]
+    pub fn learners_lines(&self, source: &str) -> BTreeMap<usize, String> {
+        let version = if self.is_short { Version::ShortStarter } else { Version::Starter };
+        own_lines(source, &self.lab.starter_texts(self.code_language, version))
+    }
+}
 
 impl Grade {
     /// Takes the lines of the program's main file that no node has run. They only count in a lab that is solved.
@@ -15,9 +24,7 @@ impl Grade {
         if !self.is_solved() {
             return;
         }
-        let version = if self.plan.is_short { Version::ShortStarter } else { Version::Starter };
-        let starters = self.plan.lab.starter_texts(self.plan.code_language, version);
-        self.missed_lines = own_lines(source, &starters);
+        self.missed_lines = self.plan.learners_lines(source);
         self.missed_lines.retain(|number, _| numbers.contains(number));
     }
 

@@ -27,15 +27,21 @@ function findMissedLines(source, blocks) {
 }
 
 /**
- * Begins to count, before a file is compiled. The result returns the lines that have not run since its last call.
- * @type {(url: string, source: string) => () => number[]}
+ * @typedef {object} Coverage
+ * @property {() => number[]} takeMissedLines Returns the lines that have not run since the last call.
+ * @property {() => void} stop Removes the counters, which slow all code down.
+ */
+
+/**
+ * Begins to count, before a file is compiled.
+ * @type {(url: string, source: string) => Coverage}
  */
 function measureCoverage(url, source) {
   const session = new (builtin("inspector").Session)();
   session.connect();
   session.post("Profiler.enable");
   session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
-  return () => {
+  const takeMissedLines = () => {
     /** @type {Script[]} */
     let scripts = [];
     /** @type {(error: unknown, coverage?: { result: Script[] }) => void} */
@@ -47,6 +53,7 @@ function measureCoverage(url, source) {
     if (scripts.length !== 1) return [];
     return findMissedLines(source, scripts[0].functions.flatMap(({ ranges }) => ranges));
   };
+  return { takeMissedLines, stop: () => session.post("Profiler.stopPreciseCoverage") };
 }
 
 module.exports = { measureCoverage };

@@ -24,7 +24,20 @@ function runNodes(imageFile, beginNode) {
   const { main, source, modules } = JSON.parse(builtin("fs").readFileSync(imageFile, "utf8"));
   /** @type {(() => boolean) | undefined} */
   let areGlobalsUnchanged;
-  const takeMissedLines = measureCoverage(main, modules?.[main] ?? source);
+  /** @type {import("./coverage.cjs").Coverage | undefined} */
+  let coverage;
+
+  function awaitNode() {
+    const start = channel.awaitStart();
+    const [, , , missedCount] = start.split(" ");
+    if (missedCount === "0") {
+      coverage?.stop();
+      coverage = undefined;
+    } else {
+      coverage ??= measureCoverage(main, modules?.[main] ?? source);
+    }
+    beginNode(start);
+  }
 
   /** @param {Record<string, string>} codes */
   async function runProgram(codes) {
@@ -34,15 +47,15 @@ function runNodes(imageFile, beginNode) {
   }
 
   channel.onEnd(() => {
-    const missed = takeMissedLines();
+    const missed = coverage?.takeMissedLines() ?? [];
     const isSmall = process.memoryUsage.rss() < MEMORY_BYTES_MAX;
     const isSpare = isSmall && loop.isBetweenCallbacks() && areGlobalsUnchanged?.();
     channel.writeText(`\x1e${[isSpare ? "spare" : "spent", ...missed].join(" ")}\n`);
     // The lab kills a process that is spent while it waits here.
-    beginNode(channel.awaitStart());
+    awaitNode();
     if (modules) runProgram(modules);
   });
-  beginNode(channel.awaitStart());
+  awaitNode();
   if (modules) {
     channel.collectOutput();
     builtin("module").runMain = () => runProgram(modules);

@@ -98,7 +98,7 @@ const HAS_V8_OPTIONS: (u32, u32) = (18, 0);
 const V8_OPTIONS: [&str; 4] = [
     // For the reason of `--no-concurrent-recompilation`.
     "--no-concurrent-sparkplug",
-    // A check starts over a hundred processes. A random key for V8's hash tables, which keeps strangers from provoking
+    // A check may start dozens of processes. A random key for V8's hash tables, which keeps strangers from provoking
     // collisions, takes up to a third of each start.
     "--no-rehash-snapshot",
     // With the default budget, each process of a program in Go spends more time on optimizing than that saves.
@@ -171,7 +171,8 @@ impl Runtime for Node {
             return None;
         }
         let mut command = Command::new(&interpreter.executable);
-        command.args(self.warm_arguments(shims)).arg(shims.join("node/prepare.cjs"));
+        command.args(V8_OPTIONS).args(self.warm_arguments(shims));
+        command.arg(shims.join("node/prepare.cjs"));
         Some(command)
     }
 

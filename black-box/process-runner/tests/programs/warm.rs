@@ -1,6 +1,6 @@
 //! A warm start behaves like a cold one: nothing of a node reaches the next. It also finds the lines that never ran.
 
-use std::{fs, path::Path};
+use std::{collections::BTreeSet, fs, path::Path};
 
 use archipel_process_runner::{Lockstep, Program};
 use harness::Folder;
@@ -62,12 +62,47 @@ node.run();
 /// The line in which both programs crash.
 const CRASH_LINE: usize = 19;
 
+/// This program takes direct turns, and so has another `json.dumps` than in a cold start.
+const LIBRARY_ONLY: &str = r#"import json, uuid, time, random
+from node import Node
+node = Node()
+@node.on("go")
+def go(message):
+    step = message["body"]["step"]
+    print("é", step, hasattr(random, "left"), json.loads(b" [1] "))
+    random.left = True
+    node.show(json.dumps.__module__)
+    node.reply(message, {**message["body"], 1: (random.random(), uuid.uuid4().hex, time.time())})
+    node.after(step / 1000, lambda: node.send("c1", {"type": "timer", "at": time.monotonic()}))
+    if step == 3:
+        time.sleep(0.01)
+    end = time.monotonic() + 0.002
+    while step == 7 and time.monotonic() < end:
+        pass
+node.on("leave")(lambda message: node.reply(message, {"type": {1}}))
+node.run()
+"#;
+
 fn run_node(lockstep: &mut Lockstep, place: &str) -> Result<Output, Misbehaviour> {
     lockstep.start(0, 7, Clock::at(0))?;
     let request = Message::new("c1", "n0", json!({ "type": "leave", "place": place }));
     let output = lockstep.turn(0, Clock::at(0), Some(&request));
     lockstep.kill(0);
     output
+}
+
+fn write_program(
+    folder: &Folder,
+    interpreter: &Path,
+    language: CodeLanguage,
+    source: &str,
+) -> Program {
+    let script = folder.join(format!("main.{}", language.extension()));
+    fs::write(&script, source).unwrap();
+    for (name, text) in language.companions() {
+        fs::write(folder.join(name), text).unwrap();
+    }
+    Program::new(vec![interpreter.into(), script.into()]).unwrap()
 }
 
 fn check_warm_starts(
@@ -77,14 +112,9 @@ fn check_warm_starts(
     reuses_process: bool,
 ) {
     let folder = Folder::new("warm");
-    let script = folder.join(format!("main.{}", language.extension()));
-    fs::write(&script, source).unwrap();
-    for (name, text) in language.companions() {
-        fs::write(folder.join(name), text).unwrap();
-    }
-    let mut program = Program::new(vec![interpreter.into(), script.into()]).unwrap();
+    let mut program = write_program(&folder, interpreter, language, source);
     let mut cold = Lockstep::new(vec![program.clone()]).unwrap();
-    program.warm_up();
+    program.warm_up(|source| (1..=source.lines().count()).collect());
     let mut warm = Lockstep::new(vec![program.clone()]).unwrap();
 
     let first = run_node(&mut warm, "the module's variables").unwrap();
@@ -133,6 +163,53 @@ fn nothing_survives_a_warm_start_of_node() {
                 &format!("import \"node:fs\"; {TYPESCRIPT}"),
                 false,
             );
+        }
+    }
+}
+
+/// The outputs of a node that gets short messages, messages that overflow a pipe, and timer turns.
+fn run_mixed_turns(lockstep: &mut Lockstep) -> Vec<Output> {
+    lockstep.start(0, 7, Clock::at(0)).unwrap();
+    let mut outputs = Vec::new();
+    for step in 0..12 {
+        let text = "é".repeat(if step == 10 { 50_000 } else { 1 });
+        let request = Message::new("c1", "n0", json!({ "type": "go", "step": step, "text": text }));
+        if step == 2 {
+            assert!(lockstep.hold(0, &request));
+        }
+        let now_ns = step * 4_000_000;
+        outputs.push(lockstep.turn(0, Clock::at(now_ns), Some(&request)).unwrap());
+        outputs.push(lockstep.turn(0, Clock::at(now_ns + 2_000_000), None).unwrap());
+    }
+    outputs
+}
+
+#[test]
+fn direct_turns_of_python_give_the_same_outputs_as_a_cold_start() {
+    let bypasses_library = LIBRARY_ONLY.replace("import Node", "import Node, os");
+    for python in pythons() {
+        if !succeeds(&python, &["-c", "import sys; assert sys.version_info >= (3, 9)"]) {
+            continue;
+        }
+        for (source, encoder) in
+            [(LIBRARY_ONLY, "archipel_shim.direct"), (&bypasses_library, "json")]
+        {
+            let folder = Folder::new("direct");
+            let mut program = write_program(&folder, &python, CodeLanguage::Python, source);
+            let mut cold = Lockstep::new(vec![program.clone()]).unwrap();
+            program.warm_up(|_| BTreeSet::new());
+            let mut warm = Lockstep::new(vec![program]).unwrap();
+
+            let mut expected = run_mixed_turns(&mut cold);
+            for shown in expected.iter_mut().filter_map(|output| output.shown.as_mut()) {
+                *shown = json!(encoder);
+            }
+            assert_eq!(run_mixed_turns(&mut warm), expected);
+            assert_eq!(run_mixed_turns(&mut warm), expected, "in a reused process");
+
+            let [warm_crash, cold_crash] = [warm, cold]
+                .map(|mut nodes| run_node(&mut nodes, "").unwrap_err().traceback.unwrap());
+            assert_eq!(warm_crash, cold_crash);
         }
     }
 }

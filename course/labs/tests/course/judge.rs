@@ -149,7 +149,7 @@ pub(crate) fn grade_with(
     };
     let others: Vec<_> = plan.lab.supplied.iter().map(supplied).collect();
     prepare(&mut own, &folder);
-    own.warm_up();
+    own.warm_up(|source| plan.learners_lines(source).into_keys().collect());
     let grade = grade(plan, &own, &others);
     own.end_spare_processes();
     grade
