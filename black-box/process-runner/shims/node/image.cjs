@@ -17,6 +17,7 @@ const importedBuiltins = new Set();
  * @property {string} main The URL of the main file.
  * @property {string} source The text of that file.
  * @property {Record<string, string>} [modules] The code by URL. It is missing if Node itself must load the program.
+ * @property {boolean} [canBatchSteps] True if the program cannot start background work, such as asynchronous hashing.
  */
 
 /**

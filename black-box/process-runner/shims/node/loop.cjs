@@ -103,6 +103,15 @@ const immediateLoop = new BusyLoop(1000, 10);
 const clockLoop = new BusyLoop(100000, 1000);
 
 let isWaiting = false;
+let stepsPerRound = 1;
+
+/**
+ * Takes many steps in each round of Node's own loop. Promises still settle between the steps, but background work does
+ * not finish, so the program must have none.
+ */
+function batchSteps() {
+  stepsPerRound = 64;
+}
 
 /** True if the node waits for its next turn with none of its own functions on the stack. */
 function isBetweenCallbacks() {
@@ -113,7 +122,13 @@ function findReader() {
   return readers.find((reader) => reader.isAwaited());
 }
 
+/** True if the program waits for input, a timer or an immediate. */
+function hasWork() {
+  return findReader() !== undefined || immediates.size > 0 || timers.heap.some((timer) => timer.hasRef());
+}
+
 function step() {
+  if (!hasWork()) return;
   const reader = findReader();
   clockLoop.reset();
   while (!runOne(reader)) {
@@ -169,15 +184,14 @@ function install() {
   /** @type {(event: string, ...values: unknown[]) => boolean} */
   const emit = (event, ...values) => {
     // With nothing to wait for, the process exits as it would in real time.
-    const goesOn = () => findReader() || immediates.size > 0 || timers.heap.some((timer) => timer.hasRef());
-    if (event !== "beforeExit" || !goesOn()) return realEmit.call(process, event, ...values);
+    if (event !== "beforeExit" || !hasWork()) return realEmit.call(process, event, ...values);
     // Node would write its cache when it exits, but a node is killed.
     if (!isLoaded) flushCompileCache?.();
     isLoaded = true;
-    realSetImmediate(step);
+    for (let count = 0; count < stepsPerRound; count++) realSetImmediate(step);
     return true;
   };
   replace(process, { emit });
 }
 
-module.exports = { MILLISECOND_NS, timers, immediates, readers, isBetweenCallbacks, look, install, reset };
+module.exports = { MILLISECOND_NS, timers, immediates, readers, batchSteps, isBetweenCallbacks, look, install, reset };

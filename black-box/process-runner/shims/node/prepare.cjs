@@ -1,12 +1,27 @@
 // `node prepare.cjs SCRIPT` writes the image of a program for warm starts, and prints "ready".
 
-const { linkModules } = require("./image.cjs");
+const { importedBuiltins, linkModules } = require("./image.cjs");
 const { builtin, process } = require("./runtime.cjs");
 
 const [fs, path, urls] = ["fs", "path", "url"].map(builtin);
 
 /** Code with one of these needs Node's own loader, or can reach state that `globals.cjs` does not see. */
 const NEEDS_OWN_PROCESS = /\bimport\s*[.(]|\b(getBuiltinModule|chdir|eval|localStorage|sessionStorage)\b/;
+
+/** These globals start no background work. */
+const FOREGROUND_GLOBALS = `Array BigInt Boolean Date Error Infinity JSON Map Math NaN Number Object Promise RangeError
+RegExp Set String Symbol TextDecoder TextEncoder TypeError Uint8Array WeakMap clearImmediate clearInterval clearTimeout
+console isNaN parseFloat parseInt performance process queueMicrotask setImmediate setInterval setTimeout structuredClone
+undefined`.split(/\s/);
+
+/** @param {string} code The code of all the program's modules, which have been linked. */
+function canBatchSteps(code) {
+  // If a program survives an exception, Node begins the next step of a batch before the promises have settled.
+  if (importedBuiltins.size > 0 || /uncaughtException/i.test(code)) return false;
+  const words = new Set(code.match(/\w+/g));
+  const namedGlobals = Object.getOwnPropertyNames(globalThis).filter((name) => words.has(name));
+  return namedGlobals.every((name) => FOREGROUND_GLOBALS.includes(name));
+}
 
 /**
  * The code of a module in TypeScript. It fails unless Node would load the file in the same way.
@@ -38,6 +53,7 @@ async function prepare(script) {
       return modules[url];
     });
     image.modules = modules;
+    image.canBatchSteps = canBatchSteps(Object.values(modules).join("\n"));
   } catch {
     // If the program has an error, Node reports it when it loads the program.
   }

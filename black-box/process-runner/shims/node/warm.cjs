@@ -21,7 +21,7 @@ const MEMORY_BYTES_MAX = 120 << 20;
  */
 function runNodes(imageFile, beginNode) {
   /** @type {import("./image.cjs").Image} */
-  const { main, source, modules } = JSON.parse(builtin("fs").readFileSync(imageFile, "utf8"));
+  const { main, source, modules, canBatchSteps } = JSON.parse(builtin("fs").readFileSync(imageFile, "utf8"));
   /** @type {(() => boolean) | undefined} */
   let areGlobalsUnchanged;
   /** @type {import("./coverage.cjs").Coverage | undefined} */
@@ -58,6 +58,7 @@ function runNodes(imageFile, beginNode) {
   awaitNode();
   if (modules) {
     channel.collectOutput();
+    if (canBatchSteps) loop.batchSteps();
     builtin("module").runMain = () => runProgram(modules);
   }
 }

@@ -83,6 +83,21 @@ node.on("leave")(lambda message: node.reply(message, {"type": {1}}))
 node.run()
 "#;
 
+/// This program replies after a chain of promises, ticks and immediates, which ends with `LAST_WAIT`.
+const PROMISES: &str = r#"import { Node } from "./node.ts";
+const node = new Node();
+node.on("go", async (message) => {
+  node.after(message.body.step / 1000, () => node.send("c1", { type: "timer", at: Date.now() }));
+  setImmediate(() => node.log("immediate"));
+  for (let round = 0; round < 9; round++) await new Promise(process.nextTick);
+  node.log("ticks");
+  for (let round = 0; round < 9; round++) await new Promise(setImmediate);
+  await LAST_WAIT;
+  node.reply(message, { ...message.body, random: Math.random() });
+});
+node.run();
+"#;
+
 fn run_node(lockstep: &mut Lockstep, place: &str) -> Result<Output, Misbehaviour> {
     lockstep.start(0, 7, Clock::at(0))?;
     let request = Message::new("c1", "n0", json!({ "type": "leave", "place": place }));
@@ -210,6 +225,28 @@ fn direct_turns_of_python_give_the_same_outputs_as_a_cold_start() {
             let [warm_crash, cold_crash] = [warm, cold]
                 .map(|mut nodes| run_node(&mut nodes, "").unwrap_err().traceback.unwrap());
             assert_eq!(warm_crash, cold_crash);
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+fn promises_and_background_work_finish_in_the_same_turn_as_in_a_cold_start() {
+    for node in nodes() {
+        if !succeeds(&node, &["--experimental-strip-types", "-e", "0"]) {
+            continue;
+        }
+        for last_wait in ["null", "crypto.subtle.digest('SHA-256', new Uint8Array(9))"] {
+            let folder = Folder::new("batches");
+            let source = PROMISES.replace("LAST_WAIT", last_wait);
+            let mut program = write_program(&folder, &node, CodeLanguage::TypeScript, &source);
+            let expected = run_mixed_turns(&mut Lockstep::new(vec![program.clone()]).unwrap());
+
+            // The first node runs this line, so the second node runs without coverage.
+            program.warm_up(|_| [4].into());
+            let mut warm = Lockstep::new(vec![program]).unwrap();
+            assert_eq!(run_mixed_turns(&mut warm), expected);
+            assert_eq!(run_mixed_turns(&mut warm), expected, "in the second node");
         }
     }
 }
