@@ -106,7 +106,9 @@ fn run_program(request: &Value) -> Result<Value, String> {
     let mut open_streams = 2;
     while open_streams > 0 {
         let Ok((index, bytes)) = received.recv_timeout(MEASURE_INTERVAL) else {
-            if let Some((_, excess)) = process.as_ref().and_then(|it| it.excess(&program.limits)) {
+            if let Some((_, excess)) =
+                process.as_ref().and_then(|running| running.excess(&program.limits))
+            {
                 end = json!({ "kind": "crash", "error": [format!("The program {excess}")] });
                 // Its streams end with it.
                 process = None;
