@@ -54,15 +54,19 @@ impl Interpreter {
         if let Some(interpreter) = known().get(&key) {
             return Ok(Some(interpreter.clone()));
         }
-        let [output, log] = output_of(command, workspace).map_err(|error| format!("{error}."))?;
+        let [output, log] = output_of(command, workspace).map_err(|error| error.to_string())?;
         if output.is_empty() {
             // Both interpreters may print much else before the cause.
             let cause = log.lines().find(|line| line.to_ascii_lowercase().contains("error"));
             let cause = cause.or_else(|| log.trim().lines().next()).unwrap_or("it prints nothing");
-            return Err(format!("{}.", cause.trim().trim_end_matches('.')));
+            return Err(cause.to_owned());
         }
         let interpreter = Self::parse(toolchain, &output);
-        known().extend(interpreter.clone().filter(|it| it.loads_shim).map(|it| (key, it)));
+        if let Some(interpreter) = &interpreter
+            && interpreter.loads_shim
+        {
+            known().insert(key, interpreter.clone());
+        }
         Ok(interpreter)
     }
 
@@ -79,7 +83,7 @@ impl Interpreter {
             version,
             executable,
             loads_shim,
-            redirects_to: base.filter(|_| cfg!(windows)),
+            redirects_to: if cfg!(windows) { base } else { None },
         })
     }
 
@@ -93,10 +97,7 @@ impl Interpreter {
         } else if self.loads_shim {
             None
         } else {
-            Some(
-                "its interpreter is not CPython, or has one of the options -E, -I and -S"
-                    .to_owned(),
-            )
+            Some("its interpreter is not CPython, or is started with -E, -I or -S".to_owned())
         }
     }
 }

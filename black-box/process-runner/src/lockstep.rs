@@ -103,7 +103,7 @@ impl Nodes for Lockstep {
         self.kill(node);
         let program = &self.programs[node];
         let with_shim = program.command_with_shim(seed, clock);
-        let shim = program.toolchain().filter(|_| with_shim.is_some());
+        let shim = if with_shim.is_some() { program.toolchain() } else { None };
         let command = with_shim.unwrap_or_else(|| {
             let mut command = program.command_in_real_time();
             command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
@@ -113,12 +113,14 @@ impl Nodes for Lockstep {
         let is_warm = program.warm_start().is_some();
         let has_spares = is_warm || program.is_module_with_shim();
         let spare = if has_spares { program.spares.take(hash_seed) } else { None };
-        let awaits_start_line = is_warm || spare.is_some();
+        let is_reused = spare.is_some();
         let mut connection = match spare {
             Some(spare) => Connection::to(node, program, spare),
             None => Connection::open(node, program, command)?,
         };
-        if awaits_start_line {
+        if let Some(warm) = program.warm_start() {
+            warm.begin_node(&mut connection, seed, clock);
+        } else if is_reused {
             connection.send(&format!("!{}", start_line(seed, clock)), None);
         }
         self.nodes[node] = Some(Node {
@@ -148,8 +150,10 @@ impl Nodes for Lockstep {
         message: Option<&Message>,
     ) -> Result<Output, Misbehaviour> {
         let others = self.nodes[..node].iter().chain(&self.nodes[node + 1..]).flatten();
-        let others_overrun =
-            others.filter(|it| it.turn_count > WARM_UP_TURNS).map(|it| it.overrun.time).sum();
+        let others_overrun = others
+            .filter(|other| other.turn_count > WARM_UP_TURNS)
+            .map(|other| other.overrun.time)
+            .sum();
         let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
         running.others_overrun = others_overrun;
         running.begin_turn(node, clock, message);
@@ -174,7 +178,9 @@ impl Nodes for Lockstep {
         if !self.programs[node].is_module_with_shim() {
             return None;
         }
-        let running = self.nodes[node].as_mut().filter(|it| it.is_idle && it.shim.is_some())?;
+        let running = self.nodes[node]
+            .as_mut()
+            .filter(|running| running.is_idle && running.shim.is_some())?;
         running.connection.send("?", None);
         let output = running.finish_turn();
         running.is_idle = output.is_ok();
@@ -320,7 +326,8 @@ impl Node {
         }
         if let Some(function) = text.strip_prefix(b"!fork ") {
             let text = format!(
-                "has called `{}`, but what that starts cannot run in virtual time. Do not fork, or use --real-time.",
+                "has called `{}`, but a child process or worker cannot run in virtual time. Remove the call, or use \
+                 --real-time.",
                 quote(function)
             );
             return Err(self.connection.blame("fork", &text));
@@ -340,7 +347,7 @@ impl Node {
         }
         let wake = quote(wake.to_string().as_bytes());
         let text = format!(
-            "has sent `idle` with the `wake` {wake}. It must be whole nanoseconds, or null."
+            "has sent `idle` with `wake` set to {wake}. The value must be a whole number of nanoseconds, or null."
         );
         Err(self.connection.blame("bad-line", &text))
     }
@@ -377,9 +384,9 @@ impl Node {
         let seconds = reserve.as_secs_f32();
         let text = translate!(
             self.connection.language,
-            "is too slow: the program has computed for {seconds} s more than its turns allow, at most {ms} ms each. \
+            "is too slow: the program has exceeded its CPU budget of up to {ms} ms per turn by {seconds} s in total. \
              Do its timers multiply, or does a list grow forever?",
-            "est trop lent : le programme a calculé {seconds} s de plus que permis, soit au plus {ms} ms par tour. \
+            "est trop lent : le programme a dépassé de {seconds} s son budget de calcul (au plus {ms} ms par tour). \
              Ses minuteurs se multiplient-ils, ou une liste grandit-elle sans fin ?"
         );
         Err(self.connection.blame("hang", &text))
@@ -392,11 +399,11 @@ impl Node {
                 "Cherchez une boucle infinie. Si elle attend un autre thread, utilisez --real-time.",
             ],
             (Some(_), true) => [
-                "It waits for something that has no virtual time, such as a socket: use --real-time.",
-                "Il attend quelque chose qui n'a pas de temps virtuel, comme un socket : utilisez --real-time.",
+                "It is waiting for something outside virtual time, such as a socket: use --real-time.",
+                "Il attend quelque chose qui échappe au temps virtuel, comme un socket : utilisez --real-time.",
             ],
             (None, _) => [
-                "It must end each turn with an `idle` message to `lab`, and flush it.",
+                "It must end each turn with an `idle` message to `lab`, and flush standard output.",
                 "Il doit finir chaque tour par un message `idle` à `lab`, et vider son tampon.",
             ],
         };

@@ -19,6 +19,7 @@ use node_tester::{
 
 use crate::{
     abilities,
+    error::ProgramError,
     go::{self, Build, Target},
     interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
@@ -62,16 +63,16 @@ impl Program {
     /// A file in Go is compiled to WebAssembly. If it has errors, the result is a program that fails to start.
     ///
     /// # Errors
-    /// A sentence that says what is missing.
-    pub fn new(command: Vec<OsString>) -> Result<Self, String> {
+    /// If the file is missing, or its interpreter or compiler cannot be used.
+    pub fn new(command: Vec<OsString>) -> Result<Self, ProgramError> {
         Self::find(&command, Target::Wasi)
     }
 
     /// The same for a server, which needs no virtual time. A file in Go is compiled for this machine.
     ///
     /// # Errors
-    /// A sentence that says what is missing.
-    pub fn native(command: &[OsString]) -> Result<Self, String> {
+    /// If the file is missing, or its interpreter or compiler cannot be used.
+    pub fn native(command: &[OsString]) -> Result<Self, ProgramError> {
         Self::find(command, Target::Native)
     }
 
@@ -90,10 +91,11 @@ impl Program {
         })
     }
 
-    fn find(command: &[OsString], target: Target) -> Result<Self, String> {
+    fn find(command: &[OsString], target: Target) -> Result<Self, ProgramError> {
         let name = command.join(OsStr::new(" ")).to_string_lossy().into_owned();
-        let (first, arguments) =
-            command.split_first().ok_or("The command of the program is empty.")?;
+        let (first, arguments) = command
+            .split_first()
+            .ok_or_else(|| "The command of the program is empty.".to_owned())?;
         let file = find_file(first)?;
         let workspace = Workspace::shared().map_err(|error| {
             format!("The lab cannot create its folder in {}: {error}.", env::temp_dir().display())
@@ -101,7 +103,7 @@ impl Program {
         let head = read_head(&file);
         // With such a first line, a file in Go is a script that starts itself.
         let is_script =
-            ["#!", "//usr/", "///usr/"].iter().any(|it| head.starts_with(it.as_bytes()));
+            ["#!", "//usr/", "///usr/"].iter().any(|prefix| head.starts_with(prefix.as_bytes()));
         let build = (go::is_source(&file) && !is_script).then(|| Build::run(&file, target));
         let build = build.transpose()?.map(Arc::new);
         let (runnable, is_module) = match &build {
@@ -109,7 +111,8 @@ impl Program {
             None => (file.clone(), wasi::is_module(&file, &head)?),
         };
         let interpreter = if is_module {
-            let node = find_on_path(Path::new("node")).ok_or_else(|| wasi::missing_node(&file))?;
+            let node = find_on_path(Path::new("node"))
+                .ok_or_else(|| ProgramError::MissingWasmRuntime(file.clone()))?;
             Some((node, vec![workspace.shims().join(wasi::RUNNER).into()]))
         } else if build.is_some() {
             None
@@ -149,7 +152,7 @@ impl Program {
             program.script = None;
             if program.interpreter_version().is_none_or(|version| version < wasi::NODE_VERSION_MIN)
             {
-                return Err(wasi::missing_node(&file));
+                return Err(ProgramError::MissingWasmRuntime(file));
             }
         }
         if build.is_some() {
@@ -197,8 +200,10 @@ impl Program {
     /// Writes files with these names into a temporary folder. The first one is the program. A name may have folders.
     ///
     /// # Errors
-    /// A sentence that says why they cannot be written, or what is missing.
-    pub fn from_files(files: &[(impl AsRef<Path>, impl AsRef<[u8]>)]) -> Result<Self, String> {
+    /// If the files cannot be written, or their interpreter or compiler cannot be used.
+    pub fn from_files(
+        files: &[(impl AsRef<Path>, impl AsRef<[u8]>)],
+    ) -> Result<Self, ProgramError> {
         let cannot_write =
             |error| format!("The lab cannot write to {}: {error}.", env::temp_dir().display());
         let workspace = Workspace::shared().map_err(cannot_write)?;
@@ -223,11 +228,11 @@ impl Program {
     pub fn interpreter_version(&self) -> Option<(u32, u32)> {
         self.build
             .as_ref()
-            .map(|it| it.version)
+            .map(|build| build.version)
             .or_else(|| Some(self.interpreter.as_ref()?.version))
     }
 
-    fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), String> {
+    fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), ProgramError> {
         let position = count_options(toolchain.runtime, &self.arguments);
         let (options, rest) = self.arguments.split_at(position);
         // A compiled program may be called `node` too.
@@ -237,11 +242,11 @@ impl Program {
         let is_script =
             Toolchain::of_file(&script).is_some() || read_head(&script).starts_with(b"#!");
         self.interpreter = match probed {
-            Err(reason) if is_script => {
-                return Err(format!(
-                    "The interpreter {} does not start: {reason}",
-                    self.executable.display()
-                ));
+            Err(cause) if is_script => {
+                return Err(ProgramError::BrokenInterpreter {
+                    executable: self.executable.clone(),
+                    cause,
+                });
             }
             probed => probed.unwrap_or_default(),
         };
@@ -249,7 +254,7 @@ impl Program {
         self.executable.clone_from(&interpreter.executable);
         if !is_code {
             if !script.exists() && !script.with_extension("js").exists() {
-                return Err(format!("The file {} does not exist.", script.display()));
+                return Err(format!("The file {} does not exist.", script.display()).into());
             }
             let script = path::absolute(&script).unwrap_or_else(|_| script.clone());
             self.arguments[position] = self.script.insert(script).clone().into();
@@ -289,9 +294,11 @@ impl Program {
 
     /// Compiles a script once, so that its nodes start sooner in virtual time and report [`Self::missed_lines`].
     /// It has no effect on a program for which that is not possible.
-    pub fn warm_up(&mut self) {
+    ///
+    /// `watched_lines` takes the text of the main file, and returns the numbers of the lines whose coverage matters.
+    pub fn warm_up(&mut self, watched_lines: impl FnOnce(&str) -> BTreeSet<usize>) {
         if self.warm_start.is_none() && self.can_be_replayed() {
-            self.warm_start = WarmStart::prepare(self).map(Arc::new);
+            self.warm_start = WarmStart::prepare(self, watched_lines).map(Arc::new);
         }
     }
 
@@ -299,10 +306,10 @@ impl Program {
         if self.takes_turns { None } else { self.warm_start.as_deref() }
     }
 
-    /// After [`Self::warm_up`]: the text of its main file, and the numbers of the lines that no ended node has run.
+    /// After [`Self::warm_up`]: the text of its main file, and the watched lines that no ended node has run.
     #[must_use]
     pub fn missed_lines(&self) -> Option<(&str, BTreeSet<usize>)> {
-        self.warm_start().map(|warm| (warm.source.as_str(), warm.missed_lines()))
+        self.warm_start().map(|warm| (warm.source.as_str(), warm.missed_lines().clone()))
     }
 
     /// Ends the processes that are waiting to run another node.
@@ -345,8 +352,10 @@ impl Program {
 
     /// The command for virtual time through a shim, if the interpreter has one.
     pub(crate) fn command_with_shim(&self, seed: u64, clock: Clock) -> Option<Command> {
-        let interpreter =
-            self.interpreter.as_ref().filter(|_| !self.takes_turns && self.obstacle().is_none())?;
+        if self.takes_turns || self.obstacle().is_some() {
+            return None;
+        }
+        let interpreter = self.interpreter.as_ref()?;
         let mut command = if self.is_module {
             self.command_in_real_time()
         } else {
@@ -397,10 +406,10 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
             .map_err(|error| format!("{} cannot be found: {error}.", path.display()));
     }
     find_on_path(path).ok_or_else(|| match path.is_dir() {
-        true => format!("{} is a folder. Name the file of the program.", path.display()),
+        true => format!("{} is a folder. Specify the program's file.", path.display()),
         false if name.as_encoded_bytes().contains(&b' ') => {
             format!(
-                "The program {0} does not exist. If that is a command, write it last: `-- {0}`.",
+                "The program {0} does not exist. If you meant a command with arguments, write it last: `-- {0}`.",
                 path.display()
             )
         }
@@ -435,7 +444,10 @@ fn read_head(file: &Path) -> Vec<u8> {
 }
 
 /// The interpreter of a script with its options, or `None` if the file is executed as it is.
-fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsString>)>, String> {
+fn interpreter_of(
+    file: &Path,
+    head: &[u8],
+) -> Result<Option<(PathBuf, Vec<OsString>)>, ProgramError> {
     let is_text = !head.is_empty() && !head.contains(&0);
     let head = String::from_utf8_lossy(head);
     let line = head
@@ -463,8 +475,9 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
                 let file = file.display();
                 let how = wasi::HOW_TO_BUILD;
                 return Err(format!(
-                    "{file} is not executable. Compile it, for virtual time with {how}."
-                ));
+                    "{file} is not executable. Compile it first. To run it in virtual time, use {how}."
+                )
+                .into());
             }
             "sh" => "sh",
             "bat" | "cmd" if cfg!(windows) => return Ok(None),
@@ -474,8 +487,9 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
             _ => {
                 let file = file.display();
                 return Err(format!(
-                    "{file} is not executable. Compile it, or name its interpreter in a line `#!`."
-                ));
+                    "{file} is not executable. Compile it, or name its interpreter in a `#!` line."
+                )
+                .into());
             }
         });
     } else if Toolchain::of_executable(file).is_some()
@@ -488,8 +502,9 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
     // A script from another machine may name a path that this one does not have.
     let substitute = Toolchain::of_executable(named).map(|toolchain| Path::new(toolchain.command));
     let interpreter = find_on_path(named).or_else(|| find_on_path(substitute?));
-    let interpreter = interpreter.ok_or_else(|| {
-        format!("{} needs the interpreter {}, which is not installed.", file.display(), words[0])
+    let interpreter = interpreter.ok_or_else(|| ProgramError::MissingToolchain {
+        file: file.to_owned(),
+        needed: format!("the interpreter {}", words[0]),
     })?;
     Ok(Some((interpreter, words[1..].iter().map(OsString::from).collect())))
 }

@@ -75,10 +75,10 @@ fn is_module(folder: &LearnerFolder, code_language: CodeLanguage, name: &str) ->
     let is_plain = |part: &str| {
         !part.is_empty()
             && !part.starts_with('.')
-            && !part.contains(|it: char| it.is_control() || "\\:".contains(it))
+            && !part.contains(|letter: char| letter.is_control() || "\\:".contains(letter))
     };
-    let is_code =
-        Toolchain::of_file(Path::new(name)).is_some_and(|it| it.language == code_language);
+    let is_code = Toolchain::of_file(Path::new(name))
+        .is_some_and(|toolchain| toolchain.language == code_language);
     let is_main = name.to_lowercase().rsplit_once('.').is_some_and(|(stem, _)| stem == "main");
     name.split('/').all(is_plain)
         && ((is_code && !is_main) || is_json(Path::new(name)))
@@ -101,9 +101,9 @@ fn check_size(
     let shown = folder.path().display();
     Err(translate!(
         language,
-        "The other files in {shown} are too large for the page: together, they may have 512 KiB. Copy that folder \
-         itself.",
-        "Les autres fichiers de {shown} sont trop gros pour la page : ensemble, ils font au plus 512 Kio. Copiez \
+        "The other files in {shown} are too large for the page: their total size exceeds 512 KiB. Copy the folder \
+         instead.",
+        "Les autres fichiers de {shown} sont trop gros pour la page : leur taille totale dépasse 512 Kio. Copiez \
          plutôt ce dossier."
     ))
 }

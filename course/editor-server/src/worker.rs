@@ -37,7 +37,8 @@ pub fn run(progress: &ProgressFile) {
     for (index, line) in received.into_iter().enumerate() {
         let request: Value = serde_json::from_str(&line).unwrap_or_default();
         // Only the first request comes with a file that the server has chosen.
-        let response = match (request["ask"].as_str().filter(|_| index == 0), &mut player) {
+        let action = if index == 0 { request["ask"].as_str() } else { None };
+        let response = match (action, &mut player) {
             (Some("check"), player) => check(&request, player, progress),
             (Some("run"), _) => run_program(&request),
             (Some("carry-over"), _) => PageLab::of(&request).map(|lab| lab.carry_over(&request)),
@@ -105,7 +106,9 @@ fn run_program(request: &Value) -> Result<Value, String> {
     let mut open_streams = 2;
     while open_streams > 0 {
         let Ok((index, bytes)) = received.recv_timeout(MEASURE_INTERVAL) else {
-            if let Some((_, excess)) = process.as_ref().and_then(|it| it.excess(&program.limits)) {
+            if let Some((_, excess)) =
+                process.as_ref().and_then(|running| running.excess(&program.limits))
+            {
                 end = json!({ "kind": "crash", "error": [format!("The program {excess}")] });
                 // Its streams end with it.
                 process = None;

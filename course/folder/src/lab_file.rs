@@ -55,7 +55,7 @@ pub(crate) fn parse_command(
     let malformed = || {
         translate!(
             language,
-            "Write the command in quotes, as in command = \"go run .\", with / in paths. Close each quote in it.",
+            "Write the command in quotes, as in command = \"go run .\", with / in paths. Close every quote.",
             "Écrivez la commande entre guillemets, comme command = \"go run .\", avec des / dans les chemins. \
              Refermez chaque guillemet qu'elle contient."
         )
@@ -80,7 +80,7 @@ pub(crate) fn parse_command(
     let words: Option<Vec<String>> = match table.get("command") {
         None => return Ok(None),
         Some(toml::Value::Array(words)) => {
-            words.iter().map(|it| it.as_str().map(str::to_owned)).collect()
+            words.iter().map(|word| word.as_str().map(str::to_owned)).collect()
         }
         Some(line) => line.as_str().and_then(chaos::split_words),
     };

@@ -51,9 +51,9 @@ pub fn second_folder_names(
 
 /// All names that we give to the folders of a lab.
 pub fn all_folder_names(lab: &Lab) -> impl Iterator<Item = String> {
-    let names = CodeLanguage::ALL.into_iter().flat_map(|it| {
-        let second = |starter| second_folder_names(lab, it, starter);
-        [folder_names(lab, it), second(Version::Starter), second(Version::ShortStarter)]
+    let names = CodeLanguage::ALL.into_iter().flat_map(|code_language| {
+        let second = |starter| second_folder_names(lab, code_language, starter);
+        [folder_names(lab, code_language), second(Version::Starter), second(Version::ShortStarter)]
     });
     names.flatten()
 }
@@ -67,7 +67,10 @@ impl LearnerFolder {
     /// What a user has named: a folder that exists, or a program in one.
     #[must_use]
     pub fn at(given: &Path) -> Self {
-        let Some(parent) = given.parent().filter(|_| !given.is_dir()) else {
+        if given.is_dir() {
+            return Self::new(given);
+        }
+        let Some(parent) = given.parent() else {
             return Self::new(given);
         };
         let path = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
@@ -153,7 +156,7 @@ impl LearnerFolder {
         let file = self.path.join(LAB_FILE);
         // A wrong command makes the whole file unreadable.
         if self.lab_name().is_none()
-            && fs::read(&file).is_ok_and(|it| crate::text::decode(&it).contains("command"))
+            && fs::read(&file).is_ok_and(|bytes| crate::text::decode(&bytes).contains("command"))
         {
             self.command(language)?;
         }
@@ -165,7 +168,8 @@ impl LearnerFolder {
             Some(name) => translate!(
                 language,
                 "{file} names the folder {name}, which does not exist. Correct that line, or name the lab with --lab.",
-                "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou nommez le TP avec --lab."
+                "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou indiquez le TP avec \
+                 --lab."
             ),
             None if self.has_lab_file() => translate!(
                 language,
@@ -175,9 +179,9 @@ impl LearnerFolder {
             None if !self.given().exists() => self.does_not_exist(language),
             None => translate!(
                 language,
-                "There is no {file}. Go into the folder that `archipel lab new` has written, or name the lab with \
+                "There is no {file}. Go into the folder that `archipel lab new` created, or name the lab with \
                  --lab. A teacher's lab needs a manifest.toml.",
-                "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou nommez le TP avec \
+                "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou indiquez le TP avec \
                  --lab. Le TP d'un enseignant doit avoir un manifest.toml."
             ),
         };
@@ -205,8 +209,8 @@ impl LearnerFolder {
             ),
             (None, _) => translate!(
                 language,
-                "The folder {shown} has programs in several languages. Name the file.",
-                "Le dossier {shown} contient des programmes dans plusieurs langages. Nommez le fichier."
+                "The folder {shown} has programs in several languages. Specify which file to use.",
+                "Le dossier {shown} contient des programmes dans plusieurs langages. Indiquez le fichier."
             ),
         };
         Err(message.into())
@@ -309,8 +313,8 @@ impl LearnerFolder {
         if definition::defines(&self.path, lab) {
             return Err(translate!(
                 language,
-                "Nothing was written, because {shown} defines the lab. Name another folder.",
-                "Rien n'a été écrit, car {shown} définit le TP. Nommez un autre dossier."
+                "Nothing was written, because {shown} contains the lab's definition. Choose another folder.",
+                "Rien n'a été écrit, car {shown} définit le TP. Choisissez un autre dossier."
             )
             .into());
         }
@@ -349,8 +353,8 @@ impl LearnerFolder {
             let existing = existing.display();
             return Err(translate!(
                 language,
-                "Nothing was written, because {existing} exists. Name another folder.",
-                "Rien n'a été écrit, car {existing} existe. Nommez un autre dossier."
+                "Nothing was written, because {existing} exists. Choose another folder.",
+                "Rien n'a été écrit, car {existing} existe. Choisissez un autre dossier."
             )
             .into());
         }
@@ -391,7 +395,7 @@ impl LearnerFolder {
         language: Language,
     ) -> CourseResult<()> {
         let main = self.main(language)?;
-        let starter = new.starter_to_note(lab).filter(|_| self.noted_starter().is_none());
+        let starter = if self.noted_starter().is_none() { new.starter_to_note(lab) } else { None };
         let lab_file = starter.zip(self.lab_name()).map(|(starter, name)| {
             (LAB_FILE.to_owned(), lab_file::text(&name, Some(starter)).into_bytes())
         });

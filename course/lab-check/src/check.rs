@@ -1,6 +1,7 @@
 //! [`Check`]: runs the steps of a [`Grade`] with processes, and scenes and seeds side by side.
 
 use std::{
+    collections::BTreeSet,
     sync::atomic::{AtomicUsize, Ordering},
     thread,
     time::Duration,
@@ -63,7 +64,10 @@ pub fn choose_part(
             )
         })?),
         (None, Some(_)) if lab.runs().is_empty() => {
-            let text = ["This lab has only scenes.", "Ce TP n'a que des scènes."];
+            let text = [
+                "This lab has only scenes, and no random runs.",
+                "Ce TP n'a que des scènes, sans exécution aléatoire.",
+            ];
             return Err(language.choose(text).to_owned().into());
         }
         (None, Some(seed)) => Place::Seed(seed.into()),
@@ -110,13 +114,14 @@ impl Check {
         others: Vec<(usize, Program)>,
         wish: TimeWish,
     ) -> Self {
-        plan.code_language = own.toolchain().map_or(plan.code_language, |it| it.language);
+        plan.code_language =
+            own.toolchain().map_or(plan.code_language, |toolchain| toolchain.language);
         own.limits.turn_average = Some(TURN_AVERAGE);
         let programs: Vec<Program> =
             others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
         let Time { is_virtual, notice } = process_runner::choose_time(&programs, wish);
         if is_virtual {
-            own.warm_up();
+            own.warm_up(|source| plan.learners_lines(source).into_keys().collect());
         }
         Self { plan: if is_virtual { plan } else { plan.in_real_time() }, own, others, notice }
     }
@@ -145,6 +150,9 @@ impl Check {
             }
         }
         self.own.end_spare_processes();
+        for (_, program) in &self.others {
+            program.end_spare_processes();
+        }
         if let Some((source, lines)) = self.own.missed_lines() {
             grade.record_missed_lines(source, &lines);
         }
@@ -218,8 +226,7 @@ impl Check {
         on_status: OnStatus<'_>,
         on_step: &mut impl FnMut(&Grade),
     ) -> CourseResult<()> {
-        // A check has few runs, of very different lengths. With one more job, a long one is less often left alone.
-        let jobs = self.jobs() + u64::from(!self.plan.is_real_time);
+        let jobs = self.jobs();
         let attempts = Some(node_tester::shrink::ATTEMPTS);
         let search = |Seeds { options, first, step, count }| {
             (Search { count, step, jobs, attempts }, self.setup(options, first))
@@ -264,8 +271,9 @@ impl Check {
         Ok(recording.ok_or_else(|| {
             translate!(
                 self.plan.language,
-                "There is nothing to replay: your program has had no turn as this node. Name another one with --of.",
-                "Il n'y a rien à rejouer : votre programme n'a eu aucun tour sur ce nœud. Nommez-en un autre avec --of."
+                "There is nothing to replay: your program never ran on this node. Choose another node with --of.",
+                "Il n'y a rien à rejouer : votre programme n'a pas tourné sur ce nœud. Indiquez un autre nœud avec \
+                 --of."
             )
         })?)
     }
@@ -294,8 +302,10 @@ impl Check {
 fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize, Program)>> {
     let load = |name: &str| {
         let lab = Lab::named(name).expect("a manifest names only labs of the course");
-        let load_in =
-            |it| Sources::of_lab(lab, it, Version::Solution, plan.language)?.load(plan.language);
+        let load_in = |code_language| {
+            Sources::of_lab(lab, code_language, Version::Solution, plan.language)?
+                .load(plan.language)
+        };
         match lab.outlined_from(code_language) {
             Some(other) => load_in(other).or_else(|_| load_in(CodeLanguage::TypeScript)),
             None => load_in(code_language),
@@ -303,8 +313,14 @@ fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize
     };
     let mut programs: Vec<(usize, Program)> = Vec::new();
     for (node, name) in &plan.lab.supplied {
-        let loaded = plan.lab.supplied.iter().zip(&programs).find(|((_, it), _)| it == name);
-        let program = loaded.map_or_else(|| load(name), |(_, (_, it))| Ok(it.clone()))?;
+        let loaded =
+            plan.lab.supplied.iter().zip(&programs).find(|((_, earlier), _)| earlier == name);
+        let mut program = match loaded {
+            Some((_, (_, program))) => program.clone(),
+            None => load(name)?,
+        };
+        // Coverage is only reported for the learner's program.
+        program.warm_up(|_| BTreeSet::new());
         programs.push((*node, program));
     }
     Ok(programs)

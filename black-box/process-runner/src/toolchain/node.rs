@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::{Installation, Runtime, Toolchain};
 use crate::{
     abilities,
+    error::ProgramError,
     interpreter::Interpreter,
     os::Signal,
     replay::{Replay, in_editor},
@@ -97,7 +98,7 @@ const HAS_V8_OPTIONS: (u32, u32) = (18, 0);
 const V8_OPTIONS: [&str; 4] = [
     // For the reason of `--no-concurrent-recompilation`.
     "--no-concurrent-sparkplug",
-    // A check starts over a hundred processes. A random key for V8's hash tables, which keeps strangers from provoking
+    // A check may start dozens of processes. A random key for V8's hash tables, which keeps strangers from provoking
     // collisions, takes up to a third of each start.
     "--no-rehash-snapshot",
     // With the default budget, each process of a program in Go spends more time on optimizing than that saves.
@@ -139,21 +140,18 @@ impl Runtime for Node {
         version: (u32, u32),
         script: &Path,
         given: &[OsString],
-    ) -> Result<Vec<OsString>, String> {
+    ) -> Result<Vec<OsString>, ProgramError> {
         // When its event loop is empty, Node waits for the compilers in other threads, which may wait for it to collect
         // garbage (nodejs/node#54918). Under the shim, the loop is empty after every step.
         let mut options = vec!["--no-concurrent-recompilation"];
-        options.extend(V8_OPTIONS.into_iter().filter(|_| version >= HAS_V8_OPTIONS));
+        if version >= HAS_V8_OPTIONS {
+            options.extend(V8_OPTIONS);
+        }
         // The lab sends this signal to a program that hangs. The program writes its stack, and ends.
         options.extend((version >= SHIM_VERSION_MIN).then_some("--trace-sigint"));
         let is_typescript = abilities::is_typescript(script);
         if is_typescript && version < STRIPS_TYPES {
-            let (major, minor) = version;
-            let script = script.display();
-            return Err(format!(
-                "Node {major}.{minor} cannot run TypeScript. Install Node 22.6 or later, or compile {script} to \
-                 JavaScript."
-            ));
+            return Err(ProgramError::OutdatedNode { version, script: script.to_owned() });
         }
         if is_typescript && version < STRIPS_TYPES_BY_DEFAULT {
             options.extend(["--experimental-strip-types", "--no-warnings"]);
@@ -173,7 +171,8 @@ impl Runtime for Node {
             return None;
         }
         let mut command = Command::new(&interpreter.executable);
-        command.args(self.warm_arguments(shims)).arg(shims.join("node/prepare.cjs"));
+        command.args(V8_OPTIONS).args(self.warm_arguments(shims));
+        command.arg(shims.join("node/prepare.cjs"));
         Some(command)
     }
 
@@ -194,7 +193,8 @@ impl Runtime for Node {
             command.arg("--inspect-wait");
         } else {
             // Another debugger may have Node's usual port.
-            let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|it| it.local_addr());
+            let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+                .and_then(|listener| listener.local_addr());
             command.arg("inspect").args(free.map(|free| format!("--port={}", free.port())));
         }
         command.args(&replay.options).arg("--require").arg(replay.folder.join(REPLAY_ENTRY));
