@@ -1,9 +1,10 @@
-//! Puts the cluster of `archipel play` for browsers into the program, if `cargo xtask play` has built it. Without it
-//! the program runs that cluster itself. The same holds for the modules with which the labs run in the book's page.
+//! Embeds the browser module of `archipel play` in the executable, if `cargo xtask play` has built it. Without the
+//! module, the executable runs the simulated cluster itself. The modules that run the labs in the book's page are
+//! embedded in the same way.
 
 use std::{env, fmt::Write, fs, path::Path};
 
-/// Where it is built, from this folder. For a release, `ARCHIPEL_PLAY_MODULES` names another.
+/// The folder with the built modules, relative to this folder. For a release, `ARCHIPEL_PLAY_MODULES` overrides it.
 const BUILT: &str = "../simulator/player/built";
 
 /// The modules of the book's editor.
@@ -48,7 +49,7 @@ fn main() {
         .expect("Cargo's folder can be written to");
 }
 
-/// The hash that is part of a module's name, so that browsers may keep it for as long as they like (FNV-1a).
+/// The hash (FNV-1a) in a module's file name, which lets browsers cache the module indefinitely.
 fn fnv1a(bytes: &[u8]) -> u64 {
     let mix = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, mix)

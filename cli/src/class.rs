@@ -19,7 +19,8 @@ use node_tester::{language::Language, translate};
 
 use crate::learn;
 
-/// Together, these outlast a restart of the server. After that, a report waits for the next check or for the book.
+/// The attempts and their pauses together outlast a server restart. After that, a report is left for the next check or
+/// the book to deliver.
 const SEND_ATTEMPTS: usize = 10;
 const SEND_PAUSE: Duration = Duration::from_secs(3);
 

@@ -1,5 +1,5 @@
-//! `archipel docs`: the pages for learners, users and operators, which the program contains. They describe its own
-//! version, and are there without a network.
+//! `archipel docs`: the documentation for learners, users and operators, embedded in the executable. It matches the
+//! executable's version and works offline.
 
 use clap::{Args, builder::PossibleValuesParser};
 use command::{
@@ -221,7 +221,7 @@ mod tests {
         }
     }
 
-    /// So each link between two of them leads to a page that `archipel docs` prints.
+    /// This ensures that every link between two user pages leads to a page that `archipel docs` prints.
     #[test]
     fn all_pages_for_users_are_included() {
         let folders = INDEXED_FOLDERS.into_iter().chain(["deploy/", "reference/"]);

@@ -286,7 +286,7 @@ async fn list(target: &Target) -> CommandResult {
 }
 
 impl Target {
-    /// Connects to the first controls that run. By default, a lab in the current folder comes first.
+    /// Connects to the first running controls that it finds. By default, a lab in the current folder is tried first.
     async fn connect(&self) -> Option<(Access, Connection)> {
         let lab = if self.dir == Path::new(DEFAULT_FOLDER) { Path::new(".") } else { &self.dir };
         for access in [&lab.join(OWN_FOLDER), &self.dir]

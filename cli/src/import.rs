@@ -55,7 +55,7 @@ pub(crate) struct ImportOptions {
 }
 
 impl ImportOptions {
-    /// The options for the data of Redis; `None` for a snapshot of etcd.
+    /// The options for importing Redis data; `None` for an etcd snapshot.
     fn of_redis(&self) -> Option<RedisImportOptions> {
         if !self.node_options.is_empty() {
             return None;

@@ -11,11 +11,11 @@ use crate::arguments::Arguments;
 
 /// A place that lists the systems.
 struct Layer {
-    /// What a system has if it is listed.
+    /// A name for what this layer provides to a listed system.
     name: &'static str,
     /// The file with the list, from the root of the repository.
     place: &'static str,
-    /// Gets a system and the text of `place`.
+    /// Returns true if `text`, the contents of `place`, lists `system`.
     has_row: fn(system: &str, text: &str) -> bool,
     /// The systems that are not listed, and why.
     exceptions: &'static [(&'static str, &'static str)],

@@ -74,7 +74,7 @@ fn send_all(
         }
         let line =
             text_encoding::decode(line).map_err(|error| LineError { line: number, ..error })?;
-        // If the text has only carriage returns, all its lines were read at once.
+        // If the text uses only carriage returns as line endings, all its lines were read at once.
         let lines = match number {
             1 => text_encoding::lines(&line).collect(),
             _ => vec![line.trim_end_matches(['\n', '\r'])],

@@ -15,7 +15,7 @@ mod play;
 mod server_commands;
 mod sim;
 
-// The commands of the servers, which Windows does not have.
+// The server commands, which are not available on Windows.
 #[cfg(unix)]
 mod backup;
 #[cfg(unix)]

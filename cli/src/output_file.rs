@@ -42,7 +42,7 @@ impl OutputFile {
         Ok(Self { sink, path: path.to_owned(), part })
     }
 
-    /// Flushes the file and gives it its name.
+    /// Flushes the file and renames it to its final name.
     pub(crate) fn commit(&mut self) -> io::Result<()> {
         if let Some(part) = &self.part {
             self.sink.sync_all()?;

@@ -15,10 +15,10 @@ use node::{
 };
 use serde_json::json;
 
-/// Parses a node's options after two dashes. It is passed in, because the parser depends on all commands.
+/// Parses the node options that follow `--`. The parser is passed in because it depends on all commands.
 pub(crate) type NodeOptionsParser = fn(&[String]) -> CommandResult<NodeOptions>;
 
-/// The warning for a restore that repeats revisions.
+/// The warning for a restore that reuses revision numbers.
 const BUMP_WARNING: &str = "The revisions after this backup will be used again. If clients of the old cluster hold \
                             watches or locks, restore into an empty folder with --bump 1000000000 instead.";
 
@@ -88,7 +88,7 @@ pub(crate) fn run(
     node.keep_auth |= options.keep_auth;
     let restore = Restore::of_backup(&node, &options.file)?;
     let given_bump = options.bump.or(node.restore_bump);
-    // Scripts rely on this command to keep the revisions and the history of such a file.
+    // Scripts rely on this command to keep the revisions and the history of an etcd snapshot.
     let lacks_bump = given_bump.is_none() && matches!(restore.input, Input::Etcd(..));
     let bump = if lacks_bump { 0 } else { given_bump.unwrap_or_else(|| bump_of(&node)) };
     let mut start_options = String::from("the same options");

@@ -6,13 +6,14 @@ use command::{
     table::escape_line,
 };
 
-/// Sends a request to the first node that can be reached. A change is never repeated, because no node could tell that
-/// it is the same one: a counter would count twice.
+/// Sends a request to the first reachable node. A write is never retried, because no node could recognize the
+/// duplicate: a counter would be incremented twice.
 pub(crate) async fn send(cluster: &Cluster, request: &Request<'_>) -> CommandResult<Reply> {
     let mut reasons = Vec::new();
     for address in cluster.addresses() {
         match cluster.send_to(address, request, cluster.timeout()).await {
-            // A node that stops, has left or is fenced has done nothing, so the next one can be asked.
+            // A node that is stopping, has left or is fenced has not executed the request, so it is safe to try the
+            // next node.
             Ok(reply) if matches!(reply.code(), "stopping" | "no_leader") => {
                 reasons.push(format!("{address}: {}", escape_line(reply.error())));
             }

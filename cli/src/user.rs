@@ -128,7 +128,7 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Checks that the name of a user or a role reads back the same from the file.
+/// Checks that the name of a user or role survives a round trip through the file.
 fn check_word(name: &str) -> CommandResult<()> {
     if name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '#') {
         return Err(CommandError::usage(format!(
@@ -152,7 +152,8 @@ fn check_name(kind: &str, name: &str) -> CommandResult<()> {
     Err(CommandError::usage(format!("{name:?} cannot be used as a name: {reason}.")))
 }
 
-/// A permission in the form that reads back the same from the file. A part of it could permit other names.
+/// Formats a permission so that it survives a round trip through the file. A truncated permission could grant access to
+/// other names.
 fn permission_item(permission: &str) -> CommandResult<String> {
     let item =
         if permission.contains('#') { format!("\"{permission}\"") } else { permission.to_owned() };

@@ -1,4 +1,4 @@
-//! Addresses of nodes: `host:port` from the forms in which people write them.
+//! Normalizes node addresses, in the forms that people write, to `host:port`.
 
 use crate::error::Error;
 

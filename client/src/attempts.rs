@@ -6,10 +6,10 @@
 //! node 3                ├─────────┤ responds                 the attempt at node 1 is given up
 //! ```
 //!
-//! A node that hangs accepts connections, so only its silence gives it away.
+//! A hung node still accepts connections, so it can only be detected by the lack of a response.
 //!
-//! Each run of a short program has a new idempotency key, so a cluster may have no room for more. A write then does
-//! without its key, and goes to the next node only if it was certainly not executed.
+//! Each run of a short-lived program uses a new idempotency key, so a cluster may run out of room for keys. A write is
+//! then sent without its key, and is retried on the next node only if it was certainly not executed.
 
 use std::{
     future::{Future, poll_fn},
@@ -32,7 +32,7 @@ use crate::{
 
 /// After this long without a response, the next node is tried too.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
-/// The least speed at which a request is expected to arrive, in bytes per second.
+/// The minimum expected transfer rate of a request, in bytes per second.
 const BYTES_PER_SECOND_MIN: usize = 1 << 20;
 /// The longest time that a node may take to respond. It is longer than a node's own timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,7 +43,7 @@ const LAST_ATTEMPT_MIN: Duration = Duration::from_millis(100);
 /// The pause before all nodes are tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The error code for a repeated request whose response is not stored, because it was large.
+/// The error code for a retried request whose response was too large to be stored.
 const FORGOTTEN: &str = "forgotten";
 
 type Response = Result<(Reply, Vec<u8>), ExchangeError>;
@@ -64,7 +64,7 @@ pub(crate) struct Attempts<'a> {
     /// How much longer a node may take, for long polling.
     wait: Duration,
     started: Instant,
-    /// At most one for each node.
+    /// The attempts in flight, at most one per node.
     running: Vec<Attempt<'a>>,
     /// The number of attempts that were started.
     count: usize,
@@ -104,7 +104,7 @@ impl Failure {
         }
     }
 
-    /// How much this explains.
+    /// How informative this failure is. The most informative failure is reported.
     const fn weight(&self) -> u8 {
         match self {
             Self::None => 0,
@@ -264,14 +264,14 @@ impl<'a> Attempts<'a> {
                 Failure::Silent(format!("{address} did not respond ({error})."))
             }
         };
-        // What a node said explains more than the silence of another one.
+        // An error from one node is more informative than another node's silence.
         if failure.weight() >= self.failure.weight() {
             self.failure = failure;
         }
         None
     }
 
-    /// The pause before the next attempt. There is one when all nodes that do not hang have failed.
+    /// The pause before the next attempt. It is zero until every node that is not hanging has failed once more.
     fn pause(&mut self) -> Duration {
         let failed_nodes = self.cluster.addresses().len() - self.running.len();
         if !self.count.is_multiple_of(failed_nodes) {
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_write_whose_key_is_refused_is_sent_without_it_until_it_may_have_taken_effect() {
+    async fn a_write_whose_key_is_refused_is_retried_without_it_until_its_outcome_is_unknown() {
         let (keys, result) = write_to_node(&[KEY_REFUSED, NO_LEADER]).await;
         assert_eq!((keys, result.unwrap()), (vec![true, false, false], 200));
         for end in [UNKNOWN, DISCONNECT] {
@@ -447,7 +447,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_that_hangs_is_passed_over() {
+    async fn a_hanging_node_is_skipped() {
         for request in [Request::get("/kv/a"), Request::post("/kv", "{}")] {
             let hanging = [server(None).await, server(None).await];
             let healthy = server(Some((Duration::ZERO, OK))).await;
@@ -492,7 +492,7 @@ mod tests {
     /// The first node does not use TLS, and then it hangs. The second one hangs from the start.
     #[tokio::test]
     #[expect(deprecated, reason = "nodes use the same provider")]
-    async fn an_error_of_tls_is_reported_although_later_attempts_time_out() {
+    async fn a_tls_error_is_reported_although_later_attempts_time_out() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let addresses = vec![listener.local_addr().unwrap().to_string(), server(None).await];
         let config = ClientConfig::builder_with_provider(ring::default_provider().into());

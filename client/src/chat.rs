@@ -27,13 +27,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest time that a node may take to respond to a message, which includes an election. The next node gets the
 /// message again.
 const ACK_TIMEOUT: Duration = Duration::from_secs(3);
-/// If nothing arrives for this time, the client sends a ping. If nothing arrives for this time again, the node hangs or
+/// After this long without incoming data, the client sends a ping. If the same time passes again, the node is hung or
 /// the connection is lost.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// The pause before the next node is tried, or a message is sent again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// Error codes that pass soon, so the client tries again.
+/// Transient error codes, after which the client retries.
 const TRANSIENT_ERRORS: [&str; 7] =
     ["no_leader", "leadership_lost", "busy", "transferring", "stopping", "unknown", "too_fast"];
 
@@ -58,7 +58,7 @@ pub struct Chat {
     cluster: Cluster,
     name: String,
     room: String,
-    /// Identifies the client after a reconnect, and makes a repeated message harmless.
+    /// Identifies the client after a reconnect, and makes a resent message harmless.
     client_id: String,
     socket: Option<WebSocketStream<Stream>>,
     /// The index of the node in the list of addresses.
@@ -66,7 +66,8 @@ pub struct Chat {
     /// The epoch of the room that `last_sequence` belongs to.
     epoch: Option<String>,
     last_sequence: Option<u64>,
-    /// The time of that message. It tells the room from one of a new cluster that has the same epoch.
+    /// The timestamp of the message `last_sequence`. It distinguishes this room from a new cluster's room with the same
+    /// epoch.
     last_timestamp: u64,
     serial: u64,
     received: VecDeque<ChatLine>,
@@ -309,7 +310,7 @@ impl Chat {
                 Ok(Err(error)) => return Err(error),
                 Err(_) => format!("{address} did not respond in time."),
             };
-            // What a node said explains more than the absence of another one.
+            // An error from one node is more informative than a failure to reach another.
             if is_connected || !is_reached {
                 is_reached = is_connected;
                 reason = failure;

@@ -25,13 +25,13 @@ use crate::{
 /// whose name begins with `sec-`. A node without TLS and users then responds whatever the `host` header says.
 pub(crate) const PROGRAM_HEADER: (&str, &str) = ("sec-program", "archipel");
 
-/// How long a request is tried by default.
+/// The default time for which a request is retried.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest time that a node may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long to wait for each other node after an isolated one has responded.
+/// How long to wait for each of the other nodes after an isolated node has responded.
 const SECOND_OPINION_TIMEOUT: Duration = Duration::from_secs(1);
-/// The most idle connections in the pool.
+/// The maximum number of idle connections in the pool.
 const IDLE_CONNECTIONS_MAX: usize = 256;
 
 /// The nodes of a cluster. Clones share their connections.
@@ -69,14 +69,14 @@ impl fmt::Display for SendError {
     }
 }
 
-/// A [`SendError`] that tells a refusal in TLS apart, which repeating the request does not cure.
+/// Like [`SendError`], but also distinguishes a TLS refusal, which a retry does not fix.
 pub(crate) enum ExchangeError {
     Tls(String),
     Other(SendError),
 }
 
 impl ExchangeError {
-    /// Uses `other` unless the error is one of TLS. With TLS 1.3 a refused client learns of it only when it reads.
+    /// Uses `other` unless this is a TLS error. With TLS 1.3, a client only learns that it was refused when it reads.
     fn of(error: &io::Error, other: fn(String) -> SendError) -> Self {
         tls::describe_error(error).map_or_else(|| Self::Other(other(error.to_string())), Self::Tls)
     }
@@ -172,9 +172,9 @@ impl Cluster {
     }
 
     /// Sends a request to one node after the other until one gives a definite response. If a node is silent for a
-    /// second, the next one is tried too. All requests but `GET` carry an idempotency key, so they take effect once,
-    /// however often they are sent. If the cluster has no room for the key, the request is sent without one, and is
-    /// not repeated once its outcome is unknown.
+    /// second, the next node is tried in parallel. All requests but `GET` carry an idempotency key, so they take effect
+    /// once, however often they are sent. If the cluster has no room for the key, the request is sent without one, and
+    /// is not retried once its outcome is unknown.
     ///
     /// The response to `GET /status` or `GET /members` comes from a node that is in contact with the leader, if such a
     /// node responds. Otherwise it has the field `isolation`.
@@ -222,7 +222,8 @@ impl Cluster {
         Ok(response)
     }
 
-    /// Sends a read once to each node but the last one that responded, until one is in contact with the leader.
+    /// Sends a read once to each node except the last responder, until it finds a node that is in contact with the
+    /// leader.
     async fn ask_other_nodes(&self, request: &Request<'_>) -> Option<(Reply, Vec<u8>)> {
         let isolated = self.preferred();
         for (node, address) in self.addresses.iter().enumerate() {
@@ -411,7 +412,8 @@ mod tests {
         stream
     }
 
-    /// Returns a node, its address, and a client with an idle connection to it, whose other end is returned too.
+    /// Returns a node's listener, its address, a client with an idle connection to it, and the node's end of that
+    /// connection.
     async fn connected() -> (TcpListener, String, Cluster, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
@@ -422,7 +424,8 @@ mod tests {
         (listener, address, cluster, stream)
     }
 
-    /// The node receives the request on an idle connection, and closes that. It responds only to a second copy.
+    /// The node receives the request on an idle connection, and closes the connection. It responds only if the request
+    /// is resent.
     async fn lose_response(
         send: impl AsyncFnOnce(&Cluster, &str) -> Result<Reply, SendError>,
     ) -> Result<Reply, SendError> {

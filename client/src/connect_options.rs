@@ -69,10 +69,10 @@ impl ConnectOptions {
         Ok(Self { login: Some(Arc::new(login)), ..self })
     }
 
-    /// Sends this value of the header `authorization` with each request, such as a token that somebody else has got.
+    /// Sends this `authorization` header value with each request, for example a token that was issued to somebody else.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if it is no value of a header.
+    /// [`Error::Invalid`] if `value` is not a valid header value.
     pub fn with_authorization(self, value: &str) -> Result<Self, Error> {
         if value.chars().any(char::is_control) {
             return Err(Error::Invalid("The credential contains a control character.".to_owned()));

@@ -11,7 +11,7 @@ use tokio_util::either::Either;
 
 use crate::connect_options::{ConnectOptions, Stream};
 
-/// The most header lines of a response.
+/// The maximum number of headers in a response.
 const HEADERS_MAX: usize = 32;
 /// The largest response: a page of key/value pairs, or the most tasks that one request can take, with room to spare.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
@@ -58,7 +58,7 @@ impl Connection {
             Either::Left(socket) => socket,
             Either::Right(session) => session.get_ref().0,
         };
-        // The runtime's own state of the socket is outdated if it has not run since the last request.
+        // The runtime's cached socket state is stale if the runtime has not run since the last request.
         let read = SockRef::from(socket).peek(&mut [MaybeUninit::uninit()]);
         read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
     }

@@ -43,7 +43,7 @@ impl Error {
         }
     }
 
-    /// Makes the error for a cluster of which no node could be reached.
+    /// Creates the error for a cluster with no reachable node.
     pub(crate) fn unreachable(message: String, addresses: &str) -> Self {
         Self::Unavailable(format!("{message}{UNREACHABLE}, and is it at {addresses}?"))
     }

@@ -149,7 +149,7 @@ mod tests {
         let refusal = Reply { status: 429, revision: None, body: json!({ "code": "full" }) };
         assert!(refusal.done().unwrap_err().is("full"));
         let store = Store::at("node1").unwrap().with_entry(entry).remembering();
-        // These only have to compile. The tests of promises send requests with old names to a node.
+        // These only have to compile. The compatibility promise tests use the old names against a real node.
         let _requests = async move {
             let request = Request::get("/");
             let wait = Duration::ZERO;

@@ -9,8 +9,8 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// A cluster stores a response for each remainder of the serial by this number. With this step, each response replaces
-/// the last one.
+/// A cluster stores one response per serial modulo this number. With this step, each response replaces the previous
+/// response.
 const SERIAL_STEP: u64 = 32;
 
 /// The idempotency key of one request.

@@ -16,7 +16,7 @@ pub struct NewTask {
 }
 
 impl NewTask {
-    /// A task of a type, by which workers can choose, and any JSON as its payload.
+    /// A task with a type, which workers can filter by, and any JSON as its payload.
     #[must_use]
     pub fn new(kind: &str, payload: impl Into<Value>) -> Self {
         Self {
@@ -64,7 +64,7 @@ impl NewTask {
         self.with(|body| body.ttl_ms = Some(Integer(ms(ttl))))
     }
 
-    /// Sets the most attempts; `None` for no limit.
+    /// Sets the maximum number of attempts; `None` for no limit.
     #[must_use]
     pub fn attempts(self, count: Option<u32>) -> Self {
         self.with(|body| body.max_retries = Some(count))
@@ -99,7 +99,7 @@ impl NewTask {
 pub struct Task {
     /// The id of the task.
     pub id: String,
-    /// Its type; `None` if a client of beanstalkd has put it.
+    /// The task's type; `None` if a beanstalkd client put the task.
     pub kind: Option<String>,
     /// The payload.
     pub payload: Value,

@@ -23,7 +23,7 @@ use crate::{
 /// The pause before the next attempt if no node responds.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// How long a worker that stops still waits for a task that may already be on its way.
+/// How long a stopping worker keeps waiting for a task that may already be in flight.
 const LAST_TASK_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Takes tasks from a queue and processes them.
@@ -70,8 +70,8 @@ impl Worker {
         Self { concurrency, ..self }
     }
 
-    /// Processes tasks until `stop` completes, and then finishes those that it has. `perform` returns the result of a
-    /// task, or why the attempt has failed; a panic counts as a failure too. While no node responds, the worker waits.
+    /// Processes tasks until `stop` completes, and then finishes the tasks in progress. `perform` returns a task's
+    /// result, or why the attempt failed; a panic also counts as a failure. While no node responds, the worker waits.
     ///
     /// # Errors
     /// A permanent refusal, such as an invalid queue name.
@@ -124,7 +124,8 @@ impl Worker {
             let mut take = std::pin::pin!(self.queue.take(&self.options));
             let result = tokio::select! {
                 result = &mut take => result,
-                // A task may already be on its way. After that the node notices that the client no longer waits.
+                // A task may already be in flight. After the timeout, the node notices that the client is no longer
+                // waiting.
                 () = wait_until_true(&mut stopped) => match timeout(LAST_TASK_TIMEOUT, take).await {
                     Ok(result) => result,
                     Err(_) => return Ok(()),

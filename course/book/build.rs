@@ -1,5 +1,5 @@
-//! Puts the texts of the course and the code that they cite into the program. A page that cites code which does not
-//! exist fails the build.
+//! Embeds the course's texts, and the code that they cite, in the executable. The build fails if a page cites code that
+//! does not exist.
 
 use std::{
     env,
@@ -25,14 +25,14 @@ const FOLDERS: [&str; 10] = [
     "page",
 ];
 
-/// The clients of the work queue. Those in Python and TypeScript become programs of the book.
+/// The example clients of the work queue. The Python and TypeScript clients become programs of the book.
 const QUEUE_EXAMPLES: &str = "../../examples/queue";
 
-/// Each lab and each project has its pages in a folder of its own in one of these.
+/// The folders that contain one subfolder of pages for each lab or project.
 const LABS: [&str; 2] = ["../labs", "../projects"];
 const LAB_FILES: [&str; 3] = ["en.md", "fr.md", "walkthrough.toml"];
 
-/// The most lines of code that a page shows at once.
+/// The maximum number of lines of code that a page shows at once.
 const LINES_MAX: usize = 25;
 
 fn main() {
@@ -56,7 +56,7 @@ fn main() {
         let name = path.strip_prefix(&root).expect("the path begins with this folder").display();
         name.to_string().replace('\\', "/").replace(QUEUE_EXAMPLES, "programs/queue")
     };
-    // By text, not by folder, so that a name can be found by binary search.
+    // Sorted as strings rather than by path components, so that a name can be found by binary search.
     paths.sort_by_cached_key(name_of);
     let mut code: Vec<String> = Vec::new();
     let mut generated = String::from("pub(crate) static FILES: &[(&str, &str)] = &[\n");

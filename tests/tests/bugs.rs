@@ -25,7 +25,7 @@ fn base() -> Vec<(PathBuf, Bug)> {
     paths.into_iter().map(read).collect()
 }
 
-/// The recorded scenario, followed by the same with other random choices.
+/// The recorded scenario, followed by variants with other random choices.
 fn scenarios(bug: &Bug) -> impl Iterator<Item = Scenario> {
     let others =
         (1..=OTHER_SEEDS).map(|seed| Scenario { event_seed: Some(seed), ..bug.scenario.clone() });

@@ -1,5 +1,5 @@
-//! A replica that is restored from its image behaves exactly like the original: simulations in which every node is
-//! repeatedly replaced by its image have the same events as those without.
+//! A replica that is restored from its image behaves exactly like the original: a simulation produces the same events
+//! whether or not every node is repeatedly replaced by its image.
 
 use clusters::{KvCluster, RaftNode};
 use engine::{
@@ -13,7 +13,7 @@ type Replica = <KvCluster as SimulatedSystem>::Node;
 type Message = <Replica as Node>::Message;
 type Request = <Replica as Node>::Request;
 
-/// The number of seeds that run both ways.
+/// The number of seeds that run both with and without images.
 const SEEDS: u64 = 12;
 
 /// The number of inputs after each image whose effects are compared exactly.

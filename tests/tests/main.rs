@@ -1,4 +1,4 @@
-//! Tests with whole clusters. They are one program, so that simulations use the time in which real clusters wait.
+//! Tests with whole clusters. They form one program, so that simulations can use the CPU while real clusters wait.
 //!
 //! ```text
 //!   simulated   seeds  bugs  images

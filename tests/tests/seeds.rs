@@ -5,29 +5,29 @@ use std::ops::Range;
 
 use clusters::{Scenario, Search, SearchTotals, SystemKind};
 
-/// The seeds of the key/value store, and those that run twice.
+/// The seeds for the key/value store, and the subset that runs twice.
 const SEEDS: Range<u64> = 0..120;
 const REPEATED_SEEDS: Range<u64> = 0..20;
 
-/// The same for the queue.
+/// The seeds for the queue.
 const QUEUE_SEEDS: Range<u64> = 110..230;
 const STORE_SEEDS: Range<u64> = 0..24;
 const STORE_REPEATED_SEEDS: Range<u64> = 0..2;
 const QUEUE_REPEATED_SEEDS: Range<u64> = 110..120;
 
-/// The same for the chat.
+/// The seeds for the chat, and the subset that runs twice.
 const CHAT_SEEDS: Range<u64> = 0..24;
 const CHAT_REPEATED_SEEDS: Range<u64> = 0..4;
 
-/// The same for the hash table, which is simulated for hours.
+/// The seeds for the hash table, which is simulated for hours, and the subset that runs twice.
 const DHT_SEEDS: Range<u64> = 0..12;
 const DHT_REPEATED_SEEDS: Range<u64> = 0..2;
 
-/// The same for the shop and the bank.
+/// The seeds for the shop and the bank, and the subset that runs twice.
 const MARKET_SEEDS: Range<u64> = 0..20;
 const MARKET_REPEATED_SEEDS: Range<u64> = 0..2;
 
-/// The same for the leaderless store.
+/// The seeds for the leaderless store, and the subset that runs twice.
 const DYNAMO_SEEDS: Range<u64> = 0..40;
 const DYNAMO_REPEATED_SEEDS: Range<u64> = 0..4;
 
@@ -130,7 +130,7 @@ fn stores_keep_their_promises_and_runs_are_deterministic() {
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn chats_keep_their_promises_and_runs_are_deterministic() {
     let totals = check_promises(SystemKind::Chat, &CHAT_SEEDS, &CHAT_REPEATED_SEEDS);
-    // So few seeds do not include every fault, but they include every user action.
+    // These few seeds do not cover every fault, but they do cover every user action.
     let faults = totals.counters.each().into_iter().count();
     for (name, count) in totals.all_counters().into_iter().skip(faults) {
         assert!(count > 0, "no seed exercised: {name}");

@@ -3,8 +3,8 @@
 /// The maximum number of shorter lists to try. Both servers start empty for each one.
 const RUNS_MAX: usize = 150;
 
-/// Removes items, first half of them and finally single ones, as long as `run` still finds a difference. Returns the
-/// last difference. `length` says how many items of its list have led to one.
+/// Removes ever smaller groups of items, from half of the list down to single items, as long as `run` still finds a
+/// difference. Returns the last difference. `length` returns how many items of the list it took to reach a difference.
 pub(crate) fn shrink<T: Clone, D>(
     items: &[T],
     mut found: D,

@@ -21,7 +21,7 @@ pub(crate) fn install_redis_and_valkey(root: &Path) -> Result<Vec<PathBuf>, Stri
         .collect()
 }
 
-/// Creates the environment `name` with these packages, unless it has them.
+/// Creates the environment `name` with these packages, unless they are already installed there.
 ///
 /// # Errors
 /// If a package cannot be installed.

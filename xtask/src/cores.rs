@@ -1,11 +1,12 @@
-//! How much runs at a time, by the number of cores. The load on each core is about the same on every machine.
+//! Concurrency limits that scale with the number of cores, so that the load per core is about the same on every
+//! machine.
 
 use std::thread;
 
 /// The number of tests that share a core, if they mostly wait for processes.
 const WAITING_TESTS_PER_CORE: usize = 4;
 
-/// The number of cores. One counts as two, because much of the work waits.
+/// The number of cores, but at least two, because much of the work is waiting.
 pub(crate) fn count() -> usize {
     thread::available_parallelism().map_or(1, usize::from).max(2)
 }
@@ -21,7 +22,7 @@ pub(crate) fn waiting_tests() -> usize {
     WAITING_TESTS_PER_CORE * count() / steps_per_lane()
 }
 
-/// The number of browsers at a time.
+/// The number of browsers that run concurrently.
 pub(crate) fn browsers() -> usize {
     waiting_tests() * 3 / 4
 }

@@ -8,7 +8,7 @@ use std::{
 
 use crate::succeed::succeed;
 
-/// Packages that start a service, and its name.
+/// Packages that start a service, each with the name of the service.
 const SERVICES: [(&str, &str); 6] = [
     ("etcd-server", "etcd"),
     ("beanstalkd", "beanstalkd"),
@@ -92,7 +92,7 @@ pub(crate) fn unpack_newest(folder: &Path, package: &str) -> Result<(), String> 
     succeed(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder))
 }
 
-/// The same with the version of Debian 13.
+/// Like `unpack_newest`, but unpacks the version from Debian 13.
 ///
 /// # Errors
 /// If it cannot be downloaded.

@@ -22,7 +22,8 @@ pub(crate) fn source_files(root: &Path) -> Result<Vec<String>, String> {
     Ok(sources.map(str::to_owned).collect())
 }
 
-/// Writes a file unless it has these bytes, because Cargo rebuilds what depends on a file with a new time.
+/// Writes a file unless its content is unchanged, because a new modification time makes Cargo rebuild everything that
+/// depends on the file.
 ///
 /// # Errors
 /// If it cannot be written.

@@ -21,7 +21,7 @@ const WATCHED: &str = "--cfg fuzzing -Cpasses=sancov-module -Cllvm-args=-sanitiz
     -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
     -Cllvm-args=-sanitizer-coverage-trace-compares -Ccodegen-units=1";
 
-/// An input that takes longer counts as a finding, in seconds.
+/// The time limit for one input, in seconds. An input that takes longer counts as a finding.
 const INPUT_SECONDS_MAX: u32 = 10;
 
 /// What to run, and for how long.
@@ -93,7 +93,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if found.is_empty() { Ok(()) } else { Err(found.join("\n")) }
 }
 
-/// The names of all targets. A test of `tests/fuzz` checks that they are those of the folders in its corpus.
+/// The names of all targets. A test in `tests/fuzz` checks that they match the folders of its corpus.
 fn targets(root: &Path) -> Result<Vec<String>, String> {
     let folder = root.join("tests/fuzz/corpus");
     let entries = folder_listing::read_dir(&folder)
@@ -163,7 +163,7 @@ fn fuzz(root: &Path, program: &Path, name: &str, seconds: u64) -> Result<(), Str
     Err(format!("{printed}\nfuzz: {name} found something.{again}"))
 }
 
-/// The number of inputs and the coverage, from the fuzzer's last line with them.
+/// The number of inputs and the coverage, from the fuzzer's last progress line.
 fn last_count(output: &str) -> String {
     let line = output.lines().rfind(|line| line.starts_with('#') && line.contains(" cov: "));
     let words: Vec<&str> = line.unwrap_or_default().split_whitespace().collect();

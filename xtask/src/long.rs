@@ -32,9 +32,10 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
     foreign::install(root)?;
     // The book has programs in Go.
     scripts::go::install(root)?;
-    // An example of `archipel chaos`.
+    // An example of `archipel chaos` uses dqlite.
     debian::install(&["go-dqlite"])?;
-    // A copy-on-write file system for full disks, and what readers of the pages use in a network of their own.
+    // A copy-on-write file system for the full-disk tests, and the tools needed to follow the pages in a separate
+    // network.
     debian::install(&["btrfs-progs", "curl", "iproute2", "zsh"])
 }
 
@@ -74,7 +75,8 @@ pub(crate) fn models(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
-/// Whole checks by the released program, whose tester is optimized: the solutions, a class, and Maelstrom's tutorial.
+/// Runs complete checks with the released program, whose tester is optimized: the solutions, a class, and Maelstrom's
+/// tutorial.
 ///
 /// # Errors
 /// If a build fails.

@@ -11,18 +11,18 @@ use crate::{
 
 const PATCH: &str = "tests/next-version.patch";
 
-/// Builds `target/debug/archipel-next`. Third-party packages are those that `cargo test` has built.
+/// Builds `target/debug/archipel-next`, reusing the third-party packages that `cargo test` has built.
 ///
 /// # Errors
 /// If the patch no longer applies, or the build fails.
 pub(crate) fn build(root: &Path) -> Result<(), String> {
-    // Other steps need the list, and would otherwise wait for this build.
+    // The test list is built first, because other steps need it and would otherwise wait for this build.
     nextest::list(root)?;
     let target = crate::target_folder(root);
     let code = target.join("next-version/code");
     copy_patched(root, &target.join("next-version/patched"), &code)?;
     let mut cargo = crate::cargo();
-    // With an example, Cargo gives all packages the features that they have in tests.
+    // Building an example too makes Cargo enable the same features as for tests.
     cargo.args(["build", "--bin", "archipel-next", "--example", "place"]);
     // Inside the copy, Cargo would read both `.cargo/config.toml`, join their flags, and so build all packages again.
     cargo.arg("--manifest-path").arg(code.join("Cargo.toml")).current_dir(root);

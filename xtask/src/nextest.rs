@@ -38,7 +38,7 @@ fn cargo(root: &Path) -> Result<Command, String> {
     Ok(nextest)
 }
 
-/// Which tests run besides the ignored ones.
+/// Whether only the ignored tests run, or all tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tests {
     Ignored,
@@ -70,7 +70,7 @@ pub(crate) fn command(
     nextest.env("TMPDIR", env::temp_dir());
     // Python would compile third-party libraries at every start.
     nextest.env_remove("PYTHONDONTWRITEBYTECODE");
-    // It is meant for the compiler, but Redis would read it too.
+    // `MALLOC_CONF` is meant for the compiler, but Redis would read it too.
     nextest.env_remove("MALLOC_CONF");
     Ok(nextest)
 }

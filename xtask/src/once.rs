@@ -1,11 +1,11 @@
-//! Work whose result several steps of one CI run need. Even a call of Cargo with nothing to do would wait for the
-//! lock of another step, which may have the lowest priority.
+//! Runs work only once if several steps of a CI run need its result. Even a Cargo call with nothing to do would wait
+//! for the lock held by another step, which may run at the lowest priority.
 
 use std::{env, path::PathBuf};
 
 use crate::files;
 
-/// The variable with the folder of the current run, which is empty when the run begins.
+/// The environment variable that names the folder of the current run. The folder is empty when the run begins.
 pub(crate) const RUN_FOLDER: &str = "ARCHIPEL_CI_RUN";
 
 /// Does `work`, unless a step of the same run has done it. Outside a run, it is always done.

@@ -49,11 +49,11 @@ pub(crate) fn needs_advisories(root: &Path) -> Result<(), String> {
     Err("The advisories are not checked, because the RustSec database cannot be reached from this machine.".into())
 }
 
-/// Looks for packages that are vulnerable, unsound or yanked. An unmaintained one only gets a warning: it can become
-/// so on the day of a release, without being less safe than the day before.
+/// Looks for packages that are vulnerable, unsound or yanked. An unmaintained package only causes a warning: it can be
+/// declared unmaintained on the day of a release without being any less safe than the day before.
 ///
 /// # Errors
-/// If there is one.
+/// If a package is vulnerable, unsound or yanked.
 pub(crate) fn check_advisories(root: &Path) -> Result<(), String> {
     deny(root, &["check", "--warn", "unmaintained", "advisories"])
 }

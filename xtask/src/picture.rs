@@ -9,7 +9,7 @@ const SCREEN_S: usize = 3;
 /// The part of a page that is shown.
 const PAGE_PX: (usize, usize) = (1000, 640);
 
-/// Draws a page at several moments. It has the colours that the reader prefers, light or dark.
+/// Draws the recorded frames of a page. The image follows the reader's preferred colour scheme, light or dark.
 pub(crate) fn draw(text: &str) -> String {
     let (style, pages) = text.split_once('\u{c}').unwrap_or((text, ""));
     let pages: Vec<&str> = pages.split('\u{c}').map(str::trim).collect();
@@ -46,7 +46,7 @@ mod tests {
     use super::draw;
 
     #[test]
-    fn a_page_is_embedded_at_each_moment() {
+    fn every_recorded_frame_of_a_page_is_embedded() {
         let svg = draw("<style>p {}</style>\u{c}<body>a</body>\n\u{c}<body>b</body>\n");
         assert_eq!(svg.matches("<foreignObject class=\"screen\"").count(), 2);
         assert!(svg.contains("<style>p {}</style>") && svg.contains("><body>b</body></foreign"));

@@ -19,7 +19,7 @@ use crate::{
 /// The compiler target for browsers.
 pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
-/// The oldest Rust that conda-forge has with this target.
+/// The oldest Rust for which conda-forge provides this target.
 const RUST_FROM_CONDA_FORGE: [&str; 2] = ["rust=1.96.0", "rust-std-wasm32-unknown-unknown=1.96.0"];
 
 /// A package outside the workspace, with its own lock file.
@@ -54,7 +54,8 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If the compiler target cannot be installed, the build fails, or a module is too large for a page.
 pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
-    // Cargo keeps only one of the modules, so it would link all again for every program of a release.
+    // The result is cached: Cargo keeps only one of the modules, so it would relink all of them for every program of a
+    // release.
     static OUTCOME: OnceLock<Result<(), String>> = OnceLock::new();
     let target = crate::target_folder(root).join("play");
     OUTCOME.get_or_init(|| once::in_run("modules", || build_modules(root, &target))).clone()?;
@@ -91,7 +92,8 @@ pub(crate) fn needs_target(root: &Path) -> Result<(), String> {
     cargo_with_target(root).map(drop)
 }
 
-/// A Cargo that has the target: ours if rustup can add it, and else that of conda-forge.
+/// A Cargo that supports the target: the current Cargo if rustup can add the target, and otherwise the Cargo from
+/// conda-forge.
 fn cargo_with_target(root: &Path) -> Result<Command, String> {
     let Err(reason) = rustup::require_target(root, TARGET) else { return Ok(crate::cargo()) };
     conda::install(root, "rust-wasm", &RUST_FROM_CONDA_FORGE)

@@ -12,17 +12,17 @@ use crate::{
     python,
 };
 
-/// The package for WebSocket in Python. It has its own types.
+/// The WebSocket package for Python. It ships its own type annotations.
 pub(crate) const WEBSOCKETS: &str = "websockets==17.4";
 /// Packages of Debian 13 with `ws`, and with the types of `ws` and of Node.
 const NODE_PACKAGES: [&str; 3] = ["node-ws", "nodejs", "node-undici"];
 
-/// The folder that has `ws` and `@types`.
+/// The folder that contains `ws` and `@types`.
 pub(crate) fn node_modules(root: &Path) -> PathBuf {
     python::folder(root, "node-packages/usr/share/nodejs")
 }
 
-/// Fills that folder.
+/// Unpacks the Node packages into the folder that `node_modules` returns.
 ///
 /// # Errors
 /// If a package cannot be downloaded.

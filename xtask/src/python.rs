@@ -1,5 +1,5 @@
-//! Installs Python packages, each set in a virtual environment of its own below `target/foreign`. Programs that Debian
-//! does not have come from there too.
+//! Installs Python packages, each set in its own virtual environment below `target/foreign`. Some programs that Debian
+//! lacks are also installed as Python packages.
 
 use std::{
     env, fs, io,
@@ -18,11 +18,11 @@ pub(crate) fn folder(root: &Path, name: &str) -> PathBuf {
     crate::target_folder(root).join("foreign").join(name)
 }
 
-/// A search path on which `python3` is that of the system, if it has one. The tests of the labs start Python thousands
-/// of times, and a version manager's build can take twice as long for that.
+/// A search path on which `python3` is the system's Python, if there is one. The tests of the labs start Python
+/// thousands of times, and a version manager's build can take twice as long to start.
 ///
 /// # Errors
-/// If the link to it cannot be created.
+/// If the link to the system's Python cannot be created.
 pub(crate) fn path_with_system_python(root: &Path) -> Result<String, String> {
     let links = folder(root, "system-python");
     match fs::create_dir_all(&links)
@@ -35,7 +35,7 @@ pub(crate) fn path_with_system_python(root: &Path) -> Result<String, String> {
     }
 }
 
-/// Creates the environment `name` with these packages, unless it has them, and returns its folder.
+/// Creates the environment `name` with these packages, unless they are already installed there, and returns its folder.
 ///
 /// # Errors
 /// If a package cannot be installed.
@@ -82,7 +82,7 @@ pub(crate) fn unpack_sources(root: &Path, package: &str) -> Result<(), String> {
     })
 }
 
-/// Installs uv, and returns the folder with it and pip.
+/// Installs uv, and returns the folder that contains uv and pip.
 ///
 /// # Errors
 /// If it cannot be installed.

@@ -16,8 +16,8 @@ use crate::{
 /// The Cargo profile of releases.
 pub(crate) const PROFILE: &str = "dist";
 
-/// The profile with which the full level builds the programs for other systems. A release tests the optimized ones on
-/// those systems.
+/// The profile with which the full level builds the programs for other systems. A release tests the optimized programs
+/// on those systems.
 pub(crate) const UNOPTIMIZED: &str = "unoptimized";
 
 /// The variable that names the folder with the modules for browsers. Only Debian can build all of them, so a Mac needs
@@ -80,7 +80,8 @@ pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command,
 }
 
 fn cargo_for(root: &Path, action: &str, target: Target, profile: &str) -> Result<Command, String> {
-    // Without these flags, a program that is never shipped shares its libraries with the tests for its system.
+    // An unoptimized program is never shipped, so it omits these flags and shares its compiled libraries with the tests
+    // for its target.
     let flags = if profile == UNOPTIMIZED { Vec::new() } else { without_local_paths(root).into() };
     let mut cargo = cross::cargo(root, action, target, &flags)?;
     cargo.args(["--locked", "--profile", profile]);

@@ -19,7 +19,7 @@ const NO_DOWNLOADS: &str = " There are no prebuilt packages to download yet.";
 /// Sets the URL.
 ///
 /// # Errors
-/// If it is not that of a repository on GitHub, or a file cannot be changed.
+/// If the URL does not point to a GitHub repository, or a file cannot be changed.
 pub(crate) fn set(root: &Path, url: &str) -> Result<(), String> {
     let url = url.trim_end_matches('/').trim_end_matches(".git");
     let links = links(url)?;
@@ -37,7 +37,7 @@ pub(crate) fn set(root: &Path, url: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Reports each page whose links do not follow from the setting.
+/// Reports each page whose links do not match the `repository` setting.
 pub(crate) fn check(repository: &Repository) -> Vec<Finding> {
     let after = |path, marker| rest_of_line(repository.text(path)?, marker);
     let links = match links(after(MANIFEST, SETTING).unwrap_or_default().trim_matches('"')) {

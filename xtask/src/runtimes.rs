@@ -33,7 +33,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
         .try_for_each(|package| conda::install(root, &environment(package), &[package]))
 }
 
-/// Returns the command that runs the tests with all of them.
+/// Returns the command that runs the tests with all these versions of Python and Node.
 ///
 /// # Errors
 /// If the tests cannot be built.

@@ -9,7 +9,7 @@ use harness::sweep;
 
 use crate::{nextest, release};
 
-/// A system that `archipel sim` simulates, and what the tasks of this program run of it.
+/// A system that `archipel sim` simulates, with the seeds and mutants that the xtask commands run for it.
 pub(crate) struct SimulatedSystem {
     /// The name for `--system`.
     pub(crate) name: &'static str,
@@ -17,11 +17,11 @@ pub(crate) struct SimulatedSystem {
     pub(crate) mutant_letter: char,
     /// The number of seeds that must give the same run in every build.
     same_bytes_seeds: &'static str,
-    /// A sweep of seeds in addition to those of `tests/tests/seeds.rs`: the first one and their number.
+    /// A sweep of seeds in addition to those of `tests/tests/seeds.rs`: the first seed and the number of seeds.
     fixed_seeds: (&'static str, usize),
 }
 
-/// All of them. The first one is the default.
+/// All simulated systems. The first is the default.
 pub(crate) const SYSTEMS: [SimulatedSystem; 7] = [
     system("kv", 'b', "40", ("120", 280)),
     system("queue", 'q', "20", ("230", 100)),
@@ -100,7 +100,7 @@ fn first_difference(one: &str, other: &str) -> Option<String> {
 /// Runs more fixed seeds than the tests, and some of them in two builds.
 ///
 /// # Errors
-/// If a seed finds something, or gives another run in another build.
+/// If a seed finds a bug, or produces different runs in the two builds.
 pub(crate) fn seeds(root: &Path) -> Result<(), String> {
     let program = release::program(root)?;
     for SimulatedSystem { name: system, fixed_seeds: (first, count), .. } in SYSTEMS {

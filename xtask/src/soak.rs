@@ -1,7 +1,7 @@
-//! `cargo xtask soak`: what is too long for every change, or gives other results each time. First a hundred kills of
-//! real processes under load, clients that stay connected for ten minutes, tests that measure time, an upgrade from
-//! b6905e9, and all known bugs. Then, until the time is over, new inputs for the decoders and new seeds for the
-//! simulator. Failures are added to the regression corpus, and the soak continues.
+//! `cargo xtask soak`: the checks that are too long to run for every change, or are nondeterministic. It first runs a
+//! hundred kills of real processes under load, clients that stay connected for ten minutes, tests that measure time, an
+//! upgrade from b6905e9, and all known bugs. Then, until the time is up, it tries new inputs for the decoders and new
+//! seeds for the simulator. Failures are added to the regression corpus, and the soak continues.
 
 use std::{
     fmt,
@@ -24,7 +24,7 @@ use crate::{
 /// The maximum duration of one run of the simulator.
 const RUN: Duration = Duration::from_secs(600);
 
-/// One part in this many of the time is for fuzzing.
+/// Fuzzing gets the total time divided by this number.
 const FUZZ_SHARE: u32 = 10;
 
 /// Milliseconds in a year of 365.25 days.
@@ -97,7 +97,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) }
 }
 
-/// Runs the steps of the full level that have sweeps, and leaves nothing out.
+/// Runs the steps of the full level that have sweeps, without sampling.
 fn sweeps(root: &Path) -> Result<(), String> {
     let mut steps = crate::cargo();
     steps.args([

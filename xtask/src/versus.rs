@@ -1,12 +1,13 @@
 //! `cargo xtask versus` and its variants: builds our program, installs the others, and runs benchmarks.
 //!
-//! The benchmarks are a separate program, `archipel-compare`, because they need gRPC, which xtask should not.
+//! The benchmarks are a separate program, `archipel-compare`, because they need gRPC, on which xtask should not depend.
 
 use std::{env, path::Path, process::Command};
 
 use crate::{conda, debian, earlier_build, python, succeed::succeed};
 
-/// Runs the comparison that the first argument names, or else all of them. It parses the other arguments itself.
+/// Runs the comparison that the first argument names, or else all comparisons. Each comparison parses the remaining
+/// arguments itself.
 ///
 /// # Errors
 /// If a build fails, or a benchmark returns wrong data.
@@ -113,7 +114,7 @@ fn build(root: &Path, what: &[&str], arguments: &[&str]) -> Result<Command, Stri
     let mut compare = Command::new(folder.join("archipel-compare"));
     compare.args(what).args(arguments).current_dir(root);
     if !arguments.iter().any(|arg| matches!(*arg, "--archipel" | "--help" | "-h")) {
-        // It is built alone, so that it has the features of the release build that users get.
+        // `archipel` is built on its own, so that it gets the same features as the release build that users get.
         build(["--bin", "archipel"])?;
         compare.arg("--archipel").arg(folder.join("archipel"));
     }

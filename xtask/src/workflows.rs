@@ -49,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn actions_of_others_are_pinned_to_a_commit() {
+    fn third_party_actions_are_pinned_to_a_commit() {
         for action in after("uses: ").iter().filter(|action| !action.starts_with("./")) {
             let revision = action.split(['@', ' ']).nth(1).unwrap();
             assert!(
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn their_tasks_are_accepted() {
+    fn the_xtask_commands_in_the_workflows_are_valid() {
         for line in after("cargo xtask ") {
             let line = line
                 .replace("${{ matrix.shard }}", "real")

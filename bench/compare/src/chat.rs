@@ -1,5 +1,5 @@
-//! `archipel-compare chat`: compares the chat with ngircd, which stores nothing, and with publish and subscribe of
-//! Redis. `archipel bench chat` measures each in turn.
+//! `archipel-compare chat`: compares the chat with ngircd, which stores nothing, and with Redis Pub/Sub.
+//! `archipel bench chat` measures each server in turn.
 
 use std::{
     fs,
@@ -22,7 +22,7 @@ use crate::{
     table::{Table, number},
 };
 
-/// The CPU time per message that somebody has received, over the whole run, which includes the logins.
+/// The CPU time per delivered message over the whole run, including the logins.
 const CPU_TIME: &str = "/cpuMicrosecondsPerMessage";
 
 /// Longer than an election takes.
@@ -96,8 +96,8 @@ fn measure_all(plan: &Plan) -> Result<Vec<(&'static str, Value)>, String> {
     Ok(results)
 }
 
-/// Measures the server that the arguments name, for the table of all systems. Its clients are those of `clients`, a
-/// program of ours, so that two builds get the same load.
+/// Measures the server named in `args`, for the table of all systems. The archipel executable at `clients` generates
+/// the load, so that two builds get the same load.
 ///
 /// # Errors
 /// As for [`run`].
@@ -177,7 +177,7 @@ fn ngircd_command(member: &Member) -> Result<Command, String> {
          Ident = no\nPAM = no\n"
     );
     fs::write(&config, text).map_err(|error| format!("{}: {error}", config.display()))?;
-    // ngircd opens as many files as it may.
+    // ngircd is bound by its open-file limit, so that limit is set explicitly.
     let mut command = killed_with_parent("prlimit");
     command.args(["--nofile=20000", "ngircd", "--nodaemon", "--config"]).arg(config);
     Ok(command)
@@ -210,7 +210,7 @@ mod tests {
     use super::table;
 
     #[test]
-    fn missing_numbers_are_dashes() {
+    fn a_missing_number_is_shown_as_a_dash() {
         let result = json!({"steps": [{"heardPerSecond": 1234.0}], "bytesPerConnection": null});
         let text = table(&[("one", result)]).to_string();
         assert!(text.contains("1,230") && text.contains(" - "), "{text}");

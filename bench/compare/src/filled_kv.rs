@@ -1,5 +1,5 @@
-//! Long loads on a key/value store with more data than its caches hold, so that flushes and reads of the disk count.
-//! This is the part `filled-kv` of `archipel-compare all`.
+//! Long-running loads on a key/value store whose data exceeds its caches, so that flushes and disk reads affect the
+//! result. This is the `filled-kv` part of `archipel-compare all`.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::{
 
 const LOADS: [(LoadKind, usize); 2] = [(LoadKind::Puts, 64), (LoadKind::Reads, 64)];
 
-/// Measures ours or etcd, with the arguments of the comparison with etcd. Its `--keys` are written first.
+/// Measures archipel or etcd, after writing `--keys` keys. It takes the same arguments as the comparison with etcd.
 ///
 /// # Errors
 /// If an argument is wrong or the cluster cannot be measured. A failed request or an election spoils the figures.

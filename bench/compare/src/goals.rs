@@ -1,5 +1,5 @@
-//! The comparison with etcd as a table, with one row for each measure and one column for each contestant. It also
-//! compares ours with the goal.
+//! The comparison with etcd as a table, with one row per metric and one column per contestant. It also compares
+//! archipel's results with their goals.
 
 use crate::{
     contestant::ContestantKind,
@@ -8,18 +8,18 @@ use crate::{
     table::{Table, number, ratio},
 };
 
-/// The goal for a measure, as a ratio of ours to etcd's.
+/// The goal for a metric, as the ratio of archipel's value to etcd's.
 #[derive(Clone, Copy, Debug)]
 enum Goal {
-    /// At least this many times etcd's.
+    /// At least this multiple of etcd's value.
     AtLeast(f64),
-    /// At most this part of etcd's.
+    /// At most this fraction of etcd's value.
     AtMost(f64),
-    /// No goal. The measure explains the others.
+    /// No goal: the metric only helps to explain the other metrics.
     None,
 }
 
-/// A measure, with the values of all contestants.
+/// A metric, with the values of all contestants.
 struct Line {
     name: String,
     goal: Goal,
@@ -84,7 +84,7 @@ fn load_lines(outcome: &Outcome, load_index: usize) -> Vec<Line> {
     ]
 }
 
-/// The ratio of ours to etcd's, the goal, and whether it is met.
+/// The ratio of archipel's value to etcd's, the goal, and whether the goal is met.
 fn verdict(outcome: &Outcome, line: &Line) -> [String; 2] {
     let value = |kind: ContestantKind| line.values[outcome.index_of(kind)?];
     let (Some(etcd), Some(ours)) = (value(ContestantKind::Etcd), value(ContestantKind::Archipel))

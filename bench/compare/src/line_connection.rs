@@ -28,7 +28,7 @@ impl LineConnection {
         self.0.get_mut().write_all(text.as_bytes()).map_err(|error| error.to_string())
     }
 
-    /// The next line, without its end.
+    /// The next line, without its line ending.
     pub(crate) fn read(&mut self) -> Result<String, String> {
         let mut line = String::new();
         match self.0.read_line(&mut line) {

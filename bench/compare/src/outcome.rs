@@ -79,11 +79,11 @@ pub(crate) struct ContestantResult {
     pub(crate) watch_results: Vec<WatchResult>,
     /// How long it took to write all keys.
     pub(crate) fill: Option<Duration>,
-    /// The memory of each member with all keys.
+    /// The resident memory of each member after all keys were written.
     pub(crate) resident_bytes: Vec<u64>,
     pub(crate) resident_bytes_after_restart: Vec<u64>,
     pub(crate) restart: Option<Duration>,
-    /// Elections under load. There was no reason for them.
+    /// Spurious elections that happened under load.
     pub(crate) elections: Vec<String>,
 }
 

@@ -9,7 +9,7 @@ pub(crate) fn connect(port: u16) -> Result<BlockingConnection, String> {
         .map_err(|error| format!("port {port}: {error}"))
 }
 
-/// Sends `count` commands, some hundreds at a time, and returns the last reply. None may be an error.
+/// Sends `count` commands in pipelines of a few hundred, and returns the last reply. Fails if any reply is an error.
 pub(crate) fn pipeline(
     connection: &mut BlockingConnection,
     count: u64,

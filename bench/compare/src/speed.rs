@@ -8,10 +8,10 @@ pub(crate) struct Sample {
     /// What the clients do.
     pub(crate) what: &'static str,
     pub(crate) clients: usize,
-    /// The requests that each client sends at a time.
+    /// The pipeline depth: how many requests each client sends at a time.
     pub(crate) pipeline: usize,
     pub(crate) speed: Speed,
-    /// The server's memory, its disk space and what it has written, in MiB, if they were measured.
+    /// The server's memory use, disk usage and bytes written, in MiB, if they were measured.
     pub(crate) usage_mib: Option<[f64; 3]>,
 }
 

@@ -66,7 +66,7 @@ pub(crate) fn number(value: impl Into<Option<f64>>) -> String {
     }
 }
 
-/// Ours divided by theirs. A small ratio keeps two digits.
+/// Formats `ours / theirs`. A ratio below 0.1 gets three decimals.
 pub(crate) fn ratio(ours: f64, theirs: f64) -> String {
     match ours / theirs {
         ratio if ratio < 0.1 => format!("{ratio:.3}"),
@@ -74,7 +74,7 @@ pub(crate) fn ratio(ours: f64, theirs: f64) -> String {
     }
 }
 
-/// The median of the rounds. Of an even number, the mean of the middle two; of none, not a number.
+/// The median of the rounds: the mean of the middle two values if their count is even, and NaN if there are no values.
 pub(crate) fn median(values: impl IntoIterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.into_iter().collect();
     values.sort_by(f64::total_cmp);
@@ -87,7 +87,7 @@ mod tests {
     use super::{Table, median, number, ratio};
 
     #[test]
-    fn a_table_is_markdown_with_numbers_at_the_right() {
+    fn a_table_is_markdown_with_right_aligned_numbers() {
         let mut table = Table::new(["load", "time, µs"]);
         table.add(["`GET`", "7"]);
         assert_eq!(
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_have_three_digits() {
+    fn numbers_have_three_significant_digits() {
         let numbers =
             [0.456, 12.34, 99.97, 123.4, 999.9, 29_349.0, 1_234_567.0, f64::NAN].map(number);
         assert_eq!(numbers, ["0.46", "12.3", "100", "123", "1,000", "29,300", "1,230,000", "-"]);

@@ -15,7 +15,7 @@ use std::{
 
 use hdrhistogram::Histogram;
 
-/// Longer latencies count as this one, in microseconds.
+/// Latencies are capped at this value, in microseconds.
 const LATENCY_US_MAX: u64 = 60_000_000;
 
 /// A histogram for latencies in microseconds.
@@ -74,7 +74,7 @@ impl ClosedLoop {
 /// The result of a load.
 #[derive(Clone, Debug)]
 pub struct Measurement {
-    /// Microseconds for each successful request.
+    /// The latency of each successful request, in microseconds.
     pub latencies: Histogram<u32>,
     /// Requests without a successful response.
     pub failed: u64,

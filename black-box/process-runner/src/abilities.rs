@@ -1,4 +1,5 @@
-//! Tests whether a Node runs TypeScript. Its version does not tell: some distributions build it without that support.
+//! Tests whether a Node installation can run TypeScript. Checking the version is not enough, because some distributions
+//! build Node without that support.
 
 use std::{
     collections::BTreeSet,

@@ -33,21 +33,21 @@ use crate::{
     usage::{Stall, Usage},
 };
 
-/// While a program writes its stack, a longer line is cut.
+/// While a program dumps its stack, lines longer than this are cut.
 const LINE_BYTES_MAX: usize = 64 << 10;
-/// How long a program gets to write its stack, in its own time.
+/// How long a program gets to dump its stack, not counting the time in which it waits for a CPU.
 const STACK_TIMEOUT: Duration = Duration::from_millis(500);
-/// The log of a node that has exited is read to its end, but a child may go on writing.
+/// Limits how many log lines are read after a node has exited, because one of its children may keep writing.
 const EXIT_LINES_MAX: usize = 100_000;
 
-/// A stream that a node writes.
+/// An output stream of a node.
 #[derive(Debug)]
 struct Stream {
     /// `None` once the node has closed it.
     pipe: Option<Reader>,
     name: [&'static str; 2],
     buffer: Vec<u8>,
-    /// Where the next line begins, and how far there is no line break after that.
+    /// The offset of the next line, and how far the buffer has been searched for that line's end.
     line_start: usize,
     searched: usize,
     allowance: Allowance,
@@ -80,7 +80,7 @@ impl Stream {
         Some(line)
     }
 
-    /// What follows the last line that was taken.
+    /// The buffered bytes after the last consumed line.
     fn rest(&self) -> &[u8] {
         &self.buffer[self.line_start..]
     }
@@ -90,7 +90,7 @@ impl Stream {
         self.buffer.split_off(self.line_start)
     }
 
-    /// Says what is wrong if the stream has written too much.
+    /// Charges `bytes` to the stream's allowance, and describes the problem if the allowance is exceeded.
     fn charge(&mut self, bytes: u64, limits: &Limits, language: Language) -> Option<String> {
         let name = language.choose(self.name);
         let length = self.rest().len() as u64;
@@ -138,7 +138,8 @@ impl Connection {
         mut command: Command,
     ) -> Result<Self, Misbehaviour> {
         program.require_compiled(node)?;
-        // Many images set this variable. It would hide a missing flush, which then shows on another machine.
+        // Many container images set this variable. It would hide a missing flush, which would then show up on another
+        // machine.
         command.env_remove("PYTHONUNBUFFERED");
         let started = pipes::attach(&mut command)
             .and_then(|pipes| Ok((Process::spawn(command, program.workspace())?, pipes)));
@@ -161,7 +162,7 @@ impl Connection {
         Ok(Self::to(node, program, attached))
     }
 
-    /// A new node in a process that is running.
+    /// Connects to a new node in a process that is already running.
     pub(crate) fn to(node: usize, program: &Program, attached: Attached) -> Self {
         let (process, (stdin, stdout, stderr)) = attached;
         Self {
@@ -184,7 +185,7 @@ impl Connection {
         }
     }
 
-    /// Keeps the process of a node that has ended for the program's next node with this hash seed.
+    /// Keeps the process of a finished node as a spare, to be reused by the program's next node with this hash seed.
     pub(crate) fn release(self, hash_seed: Option<u64>) {
         if let (Some(stdin), Some(stdout), Some(stderr)) =
             (self.stdin, self.stdout.pipe, self.stderr.pipe)
@@ -195,14 +196,14 @@ impl Connection {
         }
     }
 
-    /// Tells the time of the run, which allows the node more output.
+    /// Sets the current time of the run, which refills the node's output allowance.
     pub(crate) fn set_time(&mut self, now_ns: u64) {
         let elapsed_ns = now_ns.saturating_sub(mem::replace(&mut self.time_ns, now_ns));
         self.stdout.allowance.add_time(elapsed_ns);
         self.stderr.allowance.add_time(elapsed_ns);
     }
 
-    /// Notes what the node does in the turn that begins, for the case that it fails.
+    /// Records the node's activity in the new turn, in case a failure has to be reported.
     pub(crate) const fn begin_turn(&mut self, activity: Activity) {
         self.activity = activity;
         self.log.begin_turn();
@@ -238,13 +239,13 @@ impl Connection {
         self.stdin = None;
     }
 
-    /// How many bytes the node has read, and whether more wait for it.
+    /// How many bytes the node has read, and whether more input is pending.
     pub(crate) fn input_progress(&self) -> (u64, bool) {
         let in_pipe = self.stdin.as_ref().map_or(0, Writer::unread_bytes);
         (self.sent_bytes.saturating_sub(in_pipe), in_pipe > 0 || !self.unsent.is_empty())
     }
 
-    /// The pipes for which it is worth waiting.
+    /// The pipes to poll.
     pub(crate) fn interests(&self) -> impl Iterator<Item = Interest<'_>> {
         let stdin = if self.unsent.is_empty() { None } else { self.stdin.as_ref() };
         let readable = [&self.stdout.pipe, &self.stderr.pipe].into_iter().flatten();
@@ -256,8 +257,8 @@ impl Connection {
         wait_for_any(&mut self.interests().collect::<Vec<_>>(), timeout);
     }
 
-    /// Lets a node that has failed go on for `limit` of its own time, or until it exits or writes a line to standard
-    /// output. Returns that line.
+    /// Lets a failed node keep running for `limit`, not counting waits for a CPU, or until it exits or writes a line to
+    /// standard output. Returns that line.
     pub(crate) fn await_line(&mut self, limit: Duration) -> Option<Vec<u8>> {
         let mut stall = Stall::default();
         let mut checked_at = Instant::now();
@@ -312,7 +313,7 @@ impl Connection {
         Err(Misbehaviour { traceback, ..self.blame("race", text) })
     }
 
-    /// Returns the cost of what was read.
+    /// Collects new log output, and returns its cost against the output allowance.
     fn collect_log(&mut self) -> u64 {
         let mut bytes = self.stderr.read() as u64;
         while let Some(line) = self.stderr.next_line() {
@@ -322,7 +323,7 @@ impl Connection {
         bytes
     }
 
-    /// Takes a line of standard error that has no line break yet for a complete one.
+    /// Treats an unterminated line on standard error as complete.
     pub(crate) fn finish_log_line(&mut self) {
         if !self.stderr.rest().is_empty() {
             let line = self.stderr.take_rest();
@@ -369,7 +370,7 @@ impl Connection {
         self.stdout.pipe.is_none()
     }
 
-    /// Fails if the node has exited, or uses too much.
+    /// Fails if the node has exited or exceeds a resource limit.
     pub(crate) fn check(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
         if let Some((kind, text)) = usage.excess(&self.limits) {
             return Err(self.blame(kind, &text));
@@ -381,7 +382,7 @@ impl Connection {
         }
     }
 
-    /// Fails if the node has exited. A process closes its pipes a moment before that.
+    /// Fails if the node has exited. A process closes its pipes shortly before it exits.
     pub(crate) fn check_exit(&mut self) -> Result<(), Misbehaviour> {
         self.process.exit_status().map_or(Ok(()), |status| Err(self.blame_exit(status)))
     }
@@ -426,7 +427,8 @@ impl Connection {
         }
     }
 
-    /// Adds the place at which the node is now. `signal` makes its interpreter write the stack, and end.
+    /// Adds the node's current source location to `misbehaviour`. `signal` makes the interpreter dump its stack and
+    /// exit.
     pub(crate) fn locate(&mut self, misbehaviour: Misbehaviour, signal: Signal) -> Misbehaviour {
         self.process.signal(signal);
         let mut stall = Stall::default();
@@ -435,7 +437,8 @@ impl Connection {
         while !has_ended && self.stderr.pipe.is_some() && stall.beyond(STACK_TIMEOUT).is_none() {
             has_ended = self.is_stdout_closed() && self.process.exit_status().is_some();
             self.wait(CHECK_INTERVAL);
-            // It may be blocked in a write. What it writes now is not kept, since it has no limit.
+            // The node may be blocked in a write. Its output is discarded, because no output limit applies at this
+            // point.
             self.stdout.read();
             self.stdout.take_rest();
             self.collect_log();

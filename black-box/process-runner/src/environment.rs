@@ -1,7 +1,7 @@
-//! Removes the environment variables of Python and Node with which a program would get another verdict.
+//! Removes the Python and Node environment variables that could change a program's verdict.
 //!
-//! Those that say where the interpreter and its packages are stay, such as `PYTHONHOME`, `PYTHONPATH` and `NODE_PATH`.
-//! Whoever wants one of the others gives the interpreter the option: `python3 -X dev main.py`.
+//! Variables that locate the interpreter and its packages are kept, such as `PYTHONHOME`, `PYTHONPATH` and `NODE_PATH`.
+//! To get the effect of a removed variable, pass the equivalent option to the interpreter: `python3 -X dev main.py`.
 
 use std::{env, process::Command};
 
@@ -46,7 +46,7 @@ const REMOVED: &[&str] = &[
     "VSCODE_INSPECTOR_OPTIONS",
 ];
 
-/// The beginnings of the options that are removed from `NODE_OPTIONS`.
+/// The prefixes of the options that are removed from `NODE_OPTIONS`.
 const REMOVED_OPTIONS: &[&str] = &[
     "--inspect-brk",
     "--inspect-wait",
@@ -77,7 +77,7 @@ pub(crate) fn prepare(command: &mut Command) {
     }
 }
 
-/// A value goes with the option before it. Node accepts `_` for `-` in a name.
+/// An option's value is kept or removed together with the option. Node accepts `_` for `-` in option names.
 fn kept_options(options: &str) -> String {
     let mut is_kept = true;
     let mut is_quoted = false;

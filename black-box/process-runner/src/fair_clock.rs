@@ -8,16 +8,17 @@ use crate::{
     process::Process,
 };
 
-/// Of a longer time between two measurements nothing is known: the whole machine may have stood still.
+/// The most time that counts between two measurements. During a longer gap, the whole machine may have been frozen.
 const STEP_MAX: Duration = Duration::from_millis(300);
-/// If the system does not say whether a process waits for a processor, the clock is so many times slower.
+/// If the operating system does not report whether a process is waiting for a CPU, the clock runs slower by this
+/// factor.
 const MARGIN: u32 = 2;
 
-/// The time in which some processes have computed, or had nothing to do.
+/// A clock that only counts the time in which a set of processes was computing or idle.
 #[derive(Debug, Default)]
 pub struct FairClock {
     time: Duration,
-    /// When they were last measured, and their processor time then.
+    /// When the processes were last measured, and their CPU time at that moment.
     measured: Option<(Instant, Duration)>,
 }
 
@@ -28,7 +29,7 @@ impl FairClock {
         self.time
     }
 
-    /// Measures the processes, if that is due. Whoever waits calls this at least ten times a second.
+    /// Measures the processes if a measurement is due. A waiting caller calls this at least ten times a second.
     pub fn advance(&mut self, processes: &[&Process]) {
         if self.measured.is_some_and(|(at, _)| at.elapsed() < CHECK_INTERVAL) {
             return;

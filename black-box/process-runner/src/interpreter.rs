@@ -29,12 +29,13 @@ pub(crate) struct Interpreter {
     /// The executable itself. A version manager's wrapper is slow, and chooses by the current folder.
     pub(crate) executable: PathBuf,
     loads_shim: bool,
-    /// The real interpreter, if the executable only starts it, as that of a virtual environment does on Windows.
+    /// The real interpreter, if the executable is only a launcher, as in a virtual environment on Windows.
     pub(crate) redirects_to: Option<PathBuf>,
 }
 
 impl Interpreter {
-    /// Runs the interpreter, once for each workspace. Returns `None` if it does not behave like one.
+    /// Probes the interpreter, once per workspace. Returns `None` if the executable does not behave like an
+    /// interpreter.
     ///
     /// # Errors
     /// The reason, if it prints nothing at all.
@@ -56,7 +57,7 @@ impl Interpreter {
         }
         let [output, log] = output_of(command, workspace).map_err(|error| error.to_string())?;
         if output.is_empty() {
-            // Both interpreters may print much else before the cause.
+            // Both Python and Node may print a lot of other output before the cause.
             let cause = log.lines().find(|line| line.to_ascii_lowercase().contains("error"));
             let cause = cause.or_else(|| log.trim().lines().next()).unwrap_or("it prints nothing");
             return Err(cause.to_owned());
@@ -87,7 +88,7 @@ impl Interpreter {
         })
     }
 
-    /// Why this interpreter cannot have virtual time, as a clause.
+    /// Why this interpreter cannot run in virtual time, as a clause.
     pub(crate) fn obstacle(&self) -> Option<String> {
         let (major, minor) = self.version;
         let (versions, known) = self.toolchain.runtime.shim_versions();
@@ -102,12 +103,12 @@ impl Interpreter {
     }
 }
 
-/// What a shim is told when it starts.
+/// The line that is passed to a shim at startup.
 pub(crate) fn start_line(seed: u64, Clock { monotonic_ns, wall_ns }: Clock) -> String {
     format!("{seed} {monotonic_ns} {wall_ns}")
 }
 
-/// What a shim is told in each turn.
+/// The line that is sent to a shim in each turn.
 pub(crate) fn turn_line(Clock { monotonic_ns, wall_ns }: Clock, message: Option<&str>) -> String {
     format!("{monotonic_ns} {wall_ns} {}", message.unwrap_or_default())
 }

@@ -5,20 +5,20 @@ use std::time::Duration;
 /// How often the processes of the nodes are measured.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// What each node may use.
+/// The resource limits of each node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// How long it may compute or be blocked without progress; twice as long while it starts. The time in which it
-    /// waits for a processor does not count, so a busy machine does not cause a false alarm.
+    /// How long a node may compute or block without making progress; doubled during startup. Time spent waiting for a
+    /// CPU does not count, so a busy machine does not cause a false alarm.
     pub stall: Duration,
-    /// In virtual time: how long it may compute for each turn, apart from a reserve of 40 % of `stall`. Without this
-    /// limit, a node whose turns become ever longer can keep a test busy for hours.
+    /// In virtual time: how long a node may compute per turn, apart from a reserve of 40 % of `stall`. Without this
+    /// limit, a node whose turns keep getting longer can keep a test busy for hours.
     pub turn_average: Option<Duration>,
-    /// The memory of all its processes.
+    /// The total memory of a node's processes.
     pub memory_bytes: u64,
-    /// The number of its processes. Wrappers such as `go run` need a few.
+    /// The number of processes per node. Wrappers such as `go run` need a few.
     pub processes: usize,
-    /// What it may write to one stream in a burst.
+    /// How many bytes a node may write to one stream in a burst.
     pub burst_bytes: u64,
 }
 
@@ -34,7 +34,8 @@ impl Default for Limits {
     }
 }
 
-/// A token bucket for the output of one stream. Time and input fill it, so a busy node is not taken for a flood.
+/// A token bucket for the output of one stream. Both elapsed time and input refill it, so that a busy node is not
+/// accused of flooding.
 #[derive(Debug)]
 pub(crate) struct Allowance {
     bytes: u64,
@@ -42,7 +43,7 @@ pub(crate) struct Allowance {
 }
 
 impl Allowance {
-    /// What a line costs beside its bytes, since the lab keeps a record of each.
+    /// The overhead charged per line on top of its bytes, because the lab keeps a record of each line.
     pub(crate) const LINE_BYTES: u64 = 300;
     const BYTES_PER_MILLISECOND: u64 = 4 << 10;
     const BYTES_PER_INPUT: u64 = 16 << 10;
@@ -77,7 +78,7 @@ mod tests {
     use super::Allowance;
 
     #[test]
-    fn steady_output_is_allowed_but_cannot_be_saved_up() {
+    fn steady_output_is_allowed_but_unused_allowance_does_not_accumulate() {
         let mut allowance = Allowance::new(1 << 20);
         for _ in 0..1000 {
             allowance.add_time(100_000_000);

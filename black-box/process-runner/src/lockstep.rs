@@ -33,15 +33,17 @@ use crate::{
     usage::{Growth, Overrun, Stall, Usage},
 };
 
-/// Begins what a shim tells the lab, and separates the messages of one turn. JSON never contains this byte.
+/// Marks the start of a shim's report to the lab, and separates the messages of one turn. JSON never contains this
+/// byte.
 pub(crate) const SHIM_MARK: u8 = 0x1e;
-/// How long a line may stay without its end, in virtual time. The shim for Python allows as much for a flush.
+/// How long a line may remain unterminated, in virtual time. The Python shim allows the same time for a flush.
 const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 
-/// A node with short turns is measured so many times less often while it uses less than this fraction of its memory.
-/// Each measurement reads all processes, and on a busy machine most of a turn is spent waiting for a processor.
+/// A node with short turns is measured less often by this factor while it uses less than its memory limit divided by
+/// this factor. Each measurement scans all processes, and on a busy machine most of a turn is spent waiting for a CPU.
 const SMALL_NODE_RATIO: u32 = 8;
-/// After so many turns, the overrun of a node counts for its whole cluster. Before, its runtime may still be compiling.
+/// After this many turns, a node's overrun counts against its whole cluster. Until then, its runtime may still be
+/// compiling.
 const WARM_UP_TURNS: u64 = 100;
 
 /// The nodes of a cluster in virtual time. It can be used for many runs.
@@ -64,20 +66,21 @@ struct Node {
     held: String,
     /// The wall time of its turns since it was last measured. Measuring is too slow for every turn.
     unchecked: Duration,
-    /// True if it was far below its limit of memory then.
+    /// True if the node was far below its memory limit at the last measurement.
     is_small: bool,
     overrun: Overrun,
-    /// That of the other nodes. They share one reserve, or a larger cluster would take longer to use it up.
+    /// The overrun of the other nodes. All nodes share one reserve; otherwise a larger cluster would take longer to
+    /// exhaust it.
     others_overrun: Duration,
     growth: Growth,
     is_timer_turn: bool,
     now_ns: u64,
-    /// The beginning of a line that an earlier turn has written, and when its end is due.
+    /// An unterminated line from an earlier turn, and the deadline for terminating it.
     unfinished: Option<(Vec<u8>, u64)>,
 }
 
 impl Lockstep {
-    /// Takes one program for each node. Those that have no shim must take turns by themselves.
+    /// Takes one program per node. A program without a shim must implement the turn protocol itself.
     ///
     /// # Errors
     /// If there is no program.
@@ -216,7 +219,8 @@ impl Node {
         self.message_count += u64::from(message.is_some());
         self.turn_count += 1;
         self.is_timer_turn = message.is_none();
-        // Timers must also keep up with the clock. Otherwise, those that multiply would get a thousand turns a second.
+        // A timer turn's allowance is also capped by the elapsed virtual time. Otherwise timers that multiply would get
+        // a thousand turns a second.
         let average = self.connection.limits.turn_average.unwrap_or_default();
         let elapsed =
             Duration::from_nanos(monotonic_ns.saturating_sub(self.now_ns).max(MILLISECOND_NS));
@@ -263,7 +267,8 @@ impl Node {
             let is_long = turn_began_at.elapsed() >= CHECK_INTERVAL;
             let can_wait = self.is_small && !may_overrun && !is_long;
             let interval = CHECK_INTERVAL * if can_wait { SMALL_NODE_RATIO } else { 1 };
-            // An overrun is judged at the end of a turn. If all turns are long, each regular check falls within one.
+            // An overrun is only judged at the end of a turn. If all turns are long, every periodic check falls in the
+            // middle of a turn.
             if self.unchecked >= interval || is_long && end.is_some() {
                 self.check(&mut stall, end.is_some())?;
             }
@@ -277,7 +282,8 @@ impl Node {
         }
     }
 
-    /// Kills a node that has misbehaved, so that it does not go on filling the memory. Finds an endless loop first.
+    /// Kills a misbehaving node, so that it stops filling the memory. If it is in an endless loop, the loop is located
+    /// first.
     fn end(&mut self, misbehaviour: Misbehaviour) -> Misbehaviour {
         let misbehaviour = match (misbehaviour.kind, self.shim) {
             ("hang" | "flood" | "memory", Some(toolchain)) => {
@@ -294,7 +300,7 @@ impl Node {
             let idle = self.connection.accept(line)?;
             return idle.map(|body| self.handle_idle(&body["wake"])).transpose();
         }
-        // Most lines have no mark, which `contains` finds out much sooner.
+        // Most lines contain no mark, and `contains` detects that much faster.
         let find_mark = || line.iter().rposition(|byte| *byte == SHIM_MARK);
         let Some(mark) = line.contains(&SHIM_MARK).then(find_mark).flatten() else {
             match self.unfinished.take() {

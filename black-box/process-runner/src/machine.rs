@@ -1,4 +1,4 @@
-//! What the machine allows, and how its failures are told from those of a program.
+//! The machine's resource limits, and how to tell a machine failure from a program failure.
 
 use std::process::ExitStatus;
 
@@ -6,14 +6,15 @@ use crate::os::{group::fatal_signal, pipes::raise_open_files_limit};
 
 /// The lab keeps one end of each standard stream.
 const FILES_PER_NODE: u64 = 3;
-/// What a cluster needs for a moment, to start or to measure a node.
+/// The files that a cluster opens briefly to start or measure a node.
 const FILES_PER_CLUSTER: u64 = 8;
 const OTHER_FILES: u64 = 32;
 
 /// `SIGKILL` and `SIGTERM`, with which systems end a process when memory runs out. No crash causes them.
 const OUTSIDE_SIGNALS: [i32; 2] = [9, 15];
 
-/// What interpreters write if the system refuses them something, or if they or the shim cannot start. In small letters.
+/// Messages, in lower case, that interpreters print if the operating system denies them a resource, or if they or the
+/// shim cannot start.
 const SYMPTOMS: [&str; 12] = [
     "no space left on device",
     "disk quota exceeded",
@@ -29,7 +30,7 @@ const SYMPTOMS: [&str; 12] = [
     "error in sitecustomize",
 ];
 
-/// An error with one of these texts means that a file has reached the size that the process may write.
+/// An error that contains one of these strings means that a file has reached the process's file size limit.
 pub const FILE_TOO_LARGE: [&str; 2] = ["File too large", "EFBIG"];
 
 /// How many clusters of this size can run side by side within the limit of open files. It is at least 1.

@@ -23,7 +23,7 @@ pub struct Paced {
 #[derive(Debug)]
 struct Node {
     connection: Connection,
-    /// Its start, by the wall clock and in the time of the scene.
+    /// When the node started, in wall-clock time and in scene time.
     started_at: Instant,
     started_ns: u64,
     checked_at: Instant,

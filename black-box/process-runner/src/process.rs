@@ -101,14 +101,14 @@ impl Process {
     /// True if [`Self::set_paused`] has an effect on this system.
     pub const CAN_PAUSE: bool = CAN_PAUSE;
 
-    /// Stops or continues all its processes, without their noticing.
+    /// Pauses or resumes all of the program's processes, without their noticing.
     pub fn set_paused(&mut self, is_paused: bool) {
         self.group.set_paused(is_paused, &self.workspace.cleaner);
     }
 
-    /// Kills all its processes. Unlike dropping it, this does not wait for their end.
+    /// Kills all of the program's processes. Unlike `drop`, this does not wait for them to exit.
     pub fn kill(&mut self) {
-        // This finds the descendants that have left its group, while they still have their parents.
+        // Pausing finds the descendants that have left the process group, while their parents are still alive.
         self.set_paused(true);
         self.signal(Signal::Kill);
     }
@@ -125,7 +125,7 @@ impl Drop for Process {
     }
 }
 
-/// Says how a process has ended, without a subject and a full stop.
+/// Describes how a process exited, as a sentence without its subject and full stop.
 #[must_use]
 pub fn describe_exit(status: ExitStatus, language: Language) -> String {
     blame::how_ended(status.code().unwrap_or_default(), fatal_signal(status), language)

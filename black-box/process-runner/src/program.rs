@@ -33,10 +33,11 @@ use crate::{
     workspace::Workspace,
 };
 
-/// A program that can be started as a node. Its clones share a temporary folder, which goes with the last of them.
+/// A program that can be started as a node. Its clones share a temporary folder, which is removed when the last clone
+/// is dropped.
 #[derive(Clone, Debug)]
 pub struct Program {
-    /// What each of its nodes may use.
+    /// The resource limits of each node.
     pub limits: Limits,
     /// The language in which its misbehaviour is described.
     pub explains_in: node_tester::language::Language,
@@ -49,7 +50,7 @@ pub struct Program {
     script: Option<PathBuf>,
     pub(crate) spares: Arc<Spares>,
     warm_start: Option<Arc<WarmStart>>,
-    /// Each node begins with a clone of it.
+    /// Tracks timer turns that keep getting longer. Each node starts with a clone of this value.
     pub(crate) growth: Growth,
     build: Option<Arc<Build>>,
     /// True if the interpreter is a Node that runs a WebAssembly module.
@@ -68,7 +69,7 @@ impl Program {
         Self::find(&command, Target::Wasi)
     }
 
-    /// The same for a server, which needs no virtual time. A file in Go is compiled for this machine.
+    /// Like `new`, for a server, which needs no virtual time. A Go file is compiled to a native executable.
     ///
     /// # Errors
     /// If the file is missing, or its interpreter or compiler cannot be used.
@@ -181,7 +182,7 @@ impl Program {
         })
     }
 
-    /// The same errors as paragraphs for a learner.
+    /// The compiler's errors, as paragraphs for a learner.
     #[must_use]
     pub fn explain_compiler_errors(
         &self,
@@ -223,7 +224,7 @@ impl Program {
         self
     }
 
-    /// The major and minor version of its interpreter, if that is Python or Node, or of the Go that has compiled it.
+    /// The major and minor version of the program's interpreter (Python or Node), or of the Go compiler that built it.
     #[must_use]
     pub fn interpreter_version(&self) -> Option<(u32, u32)> {
         self.build
@@ -269,7 +270,7 @@ impl Program {
         Ok(())
     }
 
-    /// Why the lab cannot give it virtual time, as a clause.
+    /// Why the lab cannot run the program in virtual time, as a clause.
     pub(crate) fn obstacle(&self) -> Option<String> {
         match &self.interpreter {
             Some(_) if self.is_module => None,
@@ -417,7 +418,7 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
     })
 }
 
-/// The file that the first word of a command means. On Windows, `python3` is also `python` or `py`.
+/// Resolves the first word of a command to a file. On Windows, `python3` also matches `python` or `py`.
 #[must_use]
 pub fn find_on_path(name: &Path) -> Option<PathBuf> {
     let folders = if has_separator(name.as_os_str()) {
@@ -481,7 +482,7 @@ fn interpreter_of(
             }
             "sh" => "sh",
             "bat" | "cmd" if cfg!(windows) => return Ok(None),
-            // Shells and Java, and so Maelstrom, run an executable text without `#!` as a shell script.
+            // Shells and Java, and therefore Maelstrom, run an executable text file without `#!` as a shell script.
             _ if is_text && is_executable(file) => "sh",
             _ if is_executable(file) => return Ok(None),
             _ => {
@@ -509,8 +510,8 @@ fn interpreter_of(
     Ok(Some((interpreter, words[1..].iter().map(OsString::from).collect())))
 }
 
-/// A node runs in an empty folder, so an argument that names a file in the current one must name it in full. A bare
-/// word is left alone, since it may only happen to be the name of a file.
+/// A node runs in an empty folder, so an argument that names a file in the current folder must be made absolute. A bare
+/// word is left alone, because it may match a file name by coincidence.
 fn make_absolute_if_path(argument: &mut OsString) {
     let text = argument.to_str().filter(|text| text.starts_with('-'));
     let (option, value) = match text.and_then(|text| Some(text.split_at(text.find('=')? + 1))) {
@@ -523,7 +524,7 @@ fn make_absolute_if_path(argument: &mut OsString) {
     }
 }
 
-/// The kind of time that the user has asked for.
+/// The user's choice between virtual and real time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeWish {
     /// Virtual time if all programs have a shim, and real time otherwise.
@@ -534,7 +535,7 @@ pub enum TimeWish {
     TakesTurns,
 }
 
-/// The kind of time in which programs run.
+/// Whether programs run in virtual or in real time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Time {
     /// False for real time.
@@ -563,8 +564,9 @@ pub fn choose_time(programs: &[Program], wish: TimeWish) -> Time {
     Time { is_virtual: notice.is_none(), notice }
 }
 
-/// Records that the user has said that programs take turns by themselves. In a mixed cluster, that is said of those
-/// without a shim. If all could have one, it is said of all, and they run without it.
+/// Records the user's claim that the programs implement the turn protocol themselves. In a mixed cluster, this applies
+/// to the programs without a shim. If every program could use a shim, it applies to all of them, and they run without
+/// one.
 pub fn let_take_turns(programs: &mut [Program]) {
     if programs.iter().all(|program| program.obstacle().is_none()) {
         programs.iter_mut().for_each(|program| program.takes_turns = true);

@@ -149,9 +149,9 @@ struct Node {
     is_paused: bool,
     message_count: u64,
     has_written: bool,
-    /// When it got the first request of a client after which it has written nothing, and what it has done since.
+    /// When the node received the first client request since its last output, and how it has spent its time since then.
     silence: Option<(Instant, Stall)>,
-    /// How much input it had read at the last check, and for how long it has read none although more is waiting.
+    /// How much input the node had read at the last check, and for how long it has left pending input unread.
     read_bytes: u64,
     unread: Stall,
 }
@@ -214,7 +214,7 @@ impl Node {
         }
         let Some((_, stall)) = &mut self.silence else { return Ok(()) };
         stall.extend(usage);
-        // Later requests may stay unanswered, for example during a partition. `init` may not.
+        // Later requests may go unanswered, for example during a partition, but `init` must be answered.
         if self.has_written {
             return Ok(());
         }

@@ -34,7 +34,7 @@ use crate::{
 
 /// The folder beside a program in which archipel keeps its own files.
 pub const OWN_FOLDER: &str = ".archipel";
-/// The turns before the stop that the replay announces.
+/// How many of the turns before its stopping point the replay announces.
 const SHOWN_TURNS: usize = 5;
 
 /// The replay of a program in Python or for Node.
@@ -99,7 +99,7 @@ impl Replay {
         self.folder.join("recording.json").is_file()
     }
 
-    /// Writes the recording and what replays it. `escape` prepares a text for the user's terminal.
+    /// Writes the recording and the files that replay it. `escape` escapes text for the user's terminal.
     ///
     /// # Errors
     /// If a file cannot be written.
@@ -137,7 +137,8 @@ impl Replay {
         fs::write(self.folder.join("recording.json"), file.to_string())
     }
 
-    /// Writes the configuration for an editor. Returns false if the folder has another one, which is left as it is.
+    /// Writes the editor configuration. Returns false if the folder already contains a different configuration, which
+    /// is left unchanged.
     ///
     /// # Errors
     /// If a file cannot be written.
@@ -171,12 +172,12 @@ impl Replay {
     }
 }
 
-/// How VS Code names a file of the replay.
+/// The path by which VS Code refers to a file of the replay.
 pub(crate) fn in_editor(path: &str) -> String {
     format!("${{workspaceFolder}}/{OWN_FOLDER}/{path}")
 }
 
-/// The sentences of a replay.
+/// The messages that a replay prints.
 fn texts(language: Language, escape: fn(&str) -> String) -> Value {
     let text = |texts| escape(language.choose(texts));
     json!({

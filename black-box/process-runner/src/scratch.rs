@@ -16,7 +16,7 @@ pub struct ScratchFolder {
 }
 
 impl ScratchFolder {
-    /// Creates one.
+    /// Creates a scratch folder.
     ///
     /// # Errors
     /// If the system's temporary folder cannot be written.

@@ -4,10 +4,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::connection::Attached;
 
-/// At most so many processes wait while a new one is started because none of them fits. Each holds three open files.
+/// The maximum number of spare processes that are kept when none is suitable and a new process is started. Each holds
+/// three open files.
 const UNSUITABLE_MAX: usize = 6;
 
-/// The waiting processes of one program, the oldest first. Those of Python have the hash seed with which they began.
+/// The spare processes of one program, oldest first. A Python process is stored with the hash seed that it was started
+/// with.
 #[derive(Debug, Default)]
 pub(crate) struct Spares(Mutex<Vec<(Option<u64>, Attached)>>);
 

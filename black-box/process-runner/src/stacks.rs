@@ -1,4 +1,4 @@
-//! Thread dumps of a running server, which keeps running.
+//! Takes thread dumps of a server without stopping it.
 //!
 //! A reporter from `shims/stacks/` runs in a thread of the server. When the file `PATH.request` appears, it writes the
 //! stacks into that file and renames it to `PATH`. Unlike signals, files also work on Windows.
@@ -27,7 +27,7 @@ const DUMP_BYTES_MAX: u64 = 1 << 20;
 /// The name under which the compiler sees the reporter for Go.
 pub(crate) const GO_FILE: &str = "./archipel_stack_reporter.go";
 
-/// What a server must be started with, so that it responds to [`request_dump`].
+/// The startup settings that a server needs in order to respond to [`request_dump`].
 #[derive(Debug, Default)]
 pub struct Reporter {
     /// Options for its interpreter.

@@ -15,10 +15,11 @@ use crate::{
     process::Process,
 };
 
-/// If it is unknown whether a node waits for a processor, it gets so many times as long.
+/// If it is unknown whether a node is waiting for a CPU, its time limit is multiplied by this factor.
 const MARGIN: u32 = 4;
 
-/// What a node uses, with all processes that it has started. It has none if the system does not measure them.
+/// The resource usage of a node and all its descendants. The list of processes is empty if the system cannot measure
+/// them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Usage {
     /// The ids of its processes.
@@ -48,13 +49,14 @@ impl Usage {
     }
 }
 
-/// How long a node has made no progress by its own fault.
+/// How long a node has made no progress through its own fault.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stall {
     cpu_before: Option<Duration>,
     /// The time in which it has computed.
     pub(crate) computing: Duration,
-    /// The time in which all its threads were blocked. Checks are counted, so it stands still while the lab is stopped.
+    /// The time in which all of the node's threads were blocked. It is measured by counting checks, so it does not
+    /// advance while the lab is stopped.
     pub(crate) blocked: Duration,
     /// The time in which it could not be measured.
     unmeasured: Duration,
@@ -76,7 +78,7 @@ impl Stall {
         };
     }
 
-    /// True if it is known to have waited for longer than `limit`, and not to have computed that long.
+    /// True if the node is known to have been blocked for longer than `limit`, and has not computed for that long.
     pub(crate) fn is_blocked(&self, limit: Duration) -> bool {
         self.blocked >= limit && self.computing < limit
     }
@@ -96,7 +98,7 @@ impl Stall {
 /// The processor time that a node has used beyond what its turns allow. Quick turns reduce it, but not below zero.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Overrun {
-    /// Its processor time when it was last measured, and what its turns since then may take.
+    /// The node's CPU time at the last measurement, and the CPU time allowed for its turns since then.
     measured: Option<Duration>,
     pub(crate) allowed: Duration,
     pub(crate) time: Duration,
@@ -114,8 +116,9 @@ impl Overrun {
 
 /// The processor time of timer turns that took much longer than all earlier ones of their node, as when timers double.
 ///
-/// An [`Overrun`] finds that late: the turns for messages in between make up for it, and it ends with its process. So
-/// all nodes of a program share this total. A single slow turn, or slow turns of one length, add nothing to it.
+/// An [`Overrun`] detects this too late: the message turns in between compensate for it, and it is lost when the
+/// process ends. So all nodes of a program share this total. A single slow turn, or slow turns of constant length, add
+/// nothing to it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Growth {
     total_ms: Arc<AtomicU64>,
@@ -123,7 +126,8 @@ pub(crate) struct Growth {
 }
 
 impl Growth {
-    /// Adds the [`Stall::computing`] of a timer turn, which lacks up to one interval. Returns the total if it grew.
+    /// Adds the [`Stall::computing`] of a timer turn, which may be up to one check interval too low. Returns the total
+    /// if it grew.
     pub(crate) fn extend(&mut self, computing: Duration) -> Option<Duration> {
         let has_grown =
             self.longest >= CHECK_INTERVAL / 2 && computing > self.longest * 3 / 2 + CHECK_INTERVAL;
@@ -139,7 +143,8 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(1);
 
-    /// What a node is blamed for whose processor time grows by `step` from check to check.
+    /// The stall report for a node whose CPU time grows by `step` between checks, and whether the node counts as
+    /// blocked.
     fn blame(processes: &[u32], step: Duration) -> (String, bool) {
         let mut stall = Stall::default();
         let mut checks = (0..100).map(|check| {

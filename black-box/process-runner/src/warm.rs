@@ -7,7 +7,7 @@
 //!   shim to lab:  \x1e spare LINE...\n             the process can run another node; these lines have not run
 //!                 \x1e spent LINE...\n             the same, but the process must end too
 //! ```
-//! `shims/python/archipel_shim/warm.py` and `shims/node/warm.cjs` explain why nothing of a node reaches the next one.
+//! `shims/python/archipel_shim/warm.py` and `shims/node/warm.cjs` explain why no state leaks from one node to the next.
 
 use std::{
     collections::BTreeSet,
@@ -70,7 +70,7 @@ impl WarmStart {
         connection.send(&format!("!{} {missed_count}", start_line(seed, clock)), None);
     }
 
-    /// Ends a node between two turns. Returns true if its process can run another one.
+    /// Ends a node between two turns. Returns true if its process can be reused for another node.
     pub(crate) fn end_node(&self, connection: &mut Connection) -> bool {
         connection.send(".", None);
         // Without a report, every line may have run.

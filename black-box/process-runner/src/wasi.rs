@@ -16,7 +16,7 @@ const MODULE_VERSION: &[u8] = &[1, 0, 0, 0];
 /// True if the file that begins with `head` is a module.
 ///
 /// # Errors
-/// A sentence, if it is meant to be one but the lab cannot run it.
+/// If the file is meant to be a module, but the lab cannot run it.
 pub(crate) fn is_module(file: &Path, head: &[u8]) -> Result<bool, String> {
     let what = match head.strip_prefix(MAGIC) {
         Some(rest) if rest.starts_with(MODULE_VERSION) => return Ok(true),

@@ -19,7 +19,7 @@ use crate::{
     os::{cleaner::Cleaner, pipes::raise_open_files_limit},
 };
 
-/// How the name of each workspace begins.
+/// The prefix of every workspace's folder name.
 pub(crate) const FOLDER_PREFIX: &str = "archipel-lab-";
 /// The environment variable that holds the working folder of a node, and so marks all its processes.
 pub(crate) const FOLDER_VARIABLE: &str = "ARCHIPEL_LAB_FOLDER";
@@ -125,7 +125,7 @@ impl Workspace {
         Ok(workspace)
     }
 
-    /// True if a file is in this folder, and so goes with it.
+    /// True if a file is inside this folder, and is therefore removed with it.
     pub(crate) fn contains(&self, file: &Path) -> bool {
         file.starts_with(&self.folder)
     }

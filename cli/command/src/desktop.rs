@@ -1,4 +1,4 @@
-//! The user's surroundings: the language, the folder for state, the browser and the console.
+//! The user's desktop environment: the language, the state folder, the browser and the console.
 
 use std::{env, path::PathBuf};
 
@@ -38,15 +38,16 @@ mod system {
             .spawn();
     }
 
-    /// The same for a command that ends right afterwards. The opener is a process of its own, which outlives it.
+    /// Opens the browser for a command that exits right afterwards. The opener is a separate process that outlives the
+    /// command.
     pub fn open_in_browser_before_exit(address: &str) {
         open_in_browser(address);
     }
 
-    /// Lets the terminal interpret escape codes, which it always does here.
+    /// Enables escape codes in the terminal. They are always enabled on this platform.
     pub const fn prepare_console() {}
 
-    /// Terminals set the variables, also on macOS.
+    /// Terminals set the locale variables, even on macOS.
     pub(super) const fn language_tag() -> Option<String> {
         None
     }
@@ -63,7 +64,8 @@ mod system {
         std::thread::spawn(|| open::that_detached(address));
     }
 
-    /// The same for a command that ends right afterwards, which would end the thread before it has opened anything.
+    /// Opens the browser for a command that exits right afterwards. A background thread would be killed before it had
+    /// opened anything.
     pub fn open_in_browser_before_exit(address: &str) {
         let _ = open::that_detached(address);
     }
@@ -71,7 +73,7 @@ mod system {
     /// Lets the console interpret escape codes.
     pub fn prepare_console() {
         for stream in [Term::stdout(), Term::stderr()] {
-            // Asking turns that mode on.
+            // Querying colour support enables escape codes as a side effect.
             stream.features().colors_supported();
         }
     }

@@ -16,8 +16,8 @@ pub const HOUR: u64 = 60 * MINUTE;
 /// A day.
 pub const DAY: u64 = 24 * HOUR;
 
-/// Returns a parser of durations in a range, which rounds up to whole milliseconds. A number without a unit counts in
-/// `bare_unit`.
+/// Returns a parser for durations within a range. It rounds up to whole milliseconds. A number without a unit is
+/// interpreted in `bare_unit`.
 pub fn parser(
     bare_unit: u64,
     range_ms: RangeInclusive<u64>,
@@ -35,7 +35,7 @@ pub fn parser(
     }
 }
 
-/// Parses numbers with units. A number alone counts in `bare_unit`, if there is one.
+/// Parses numbers with units. A number without a unit is interpreted in `bare_unit`, if that is given.
 ///
 /// # Errors
 /// What to write instead.
@@ -46,7 +46,7 @@ pub fn parse(text: &str, bare_unit: Option<u64>) -> Result<Duration, String> {
     })
 }
 
-/// As [`parse`], in the nanoseconds that simulations count.
+/// Like [`parse`], but returns nanoseconds, the unit of simulations.
 ///
 /// # Errors
 /// What to write instead.
@@ -60,7 +60,7 @@ pub fn to_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Writes a duration in the largest unit that loses nothing, so that [`parser`] reads it back.
+/// Formats a duration in the largest unit that represents it exactly, so that [`parser`] can read it back.
 pub fn format(duration: Duration) -> String {
     let ms = to_ms(duration);
     let units = [(DAY, "d"), (HOUR, "h"), (MINUTE, "m"), (SECOND, "s")];
@@ -70,8 +70,8 @@ pub fn format(duration: Duration) -> String {
     }
 }
 
-/// Refuses a bare number under the current name of an option whose old name gave the unit. Otherwise `--ttl 10` would
-/// be ten seconds in `kv put`, and ten milliseconds in `queue put`, where it used to be `--ttl-ms`.
+/// Requires a unit if an option is given under its current name and its old name included the unit. Otherwise
+/// `--ttl 10` would be ten seconds in `kv put`, but ten milliseconds in `queue put`, where it used to be `--ttl-ms`.
 pub fn check_unit(option: &Arg, value: &str) -> Result<(), String> {
     let was_renamed = option.get_aliases().is_some_and(|aliases| !aliases.is_empty());
     let is_duration = option.get_value_parser().type_id() == TypeId::of::<Duration>();

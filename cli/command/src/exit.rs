@@ -88,7 +88,7 @@ const CLOSED_PIPE_ERRORS: &[i32] = if cfg!(windows) { &[109, 232] } else { &[32]
 pub fn handle_closed_stdout() {
     let default_hook = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
-        // host turns panics while it reads damaged files into errors.
+        // While the host reads damaged files, it catches panics and turns them into errors.
         if host_io::catches_panics() {
             return;
         }

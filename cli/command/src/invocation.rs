@@ -19,7 +19,7 @@ static CURRENT: OnceLock<Option<Invocation>> = OnceLock::new();
 pub struct Invocation {
     /// What the user types in place of `archipel`, quoted for the shell.
     pub words: String,
-    /// The words after `archipel` that make it a command, and not the subject of a sentence.
+    /// The subcommands. They distinguish `archipel` as a command from `archipel` as the subject of a sentence.
     pub subcommands: Vec<String>,
 }
 
@@ -34,7 +34,8 @@ pub fn detect(root: &clap::Command) {
     });
 }
 
-/// For a person at a terminal, as after `cargo run`. What scripts read does not depend on where the program is.
+/// The program's own path, if it is not installed (as after `cargo run`) and standard output is a terminal. Output for
+/// scripts never depends on the program's location.
 fn own_path_unless_installed() -> Option<String> {
     let endings: &[&str] = if cfg!(windows) { &["exe", "cmd", "bat"] } else { &[""] };
     let is_installed = || {
@@ -45,16 +46,17 @@ fn own_path_unless_installed() -> Option<String> {
         return None;
     }
     let word = shell::quote(env::current_exe().ok()?.to_str()?);
-    // Without `&`, PowerShell takes a path in quotes for a text.
+    // Without `&`, PowerShell treats a quoted path as a string.
     Some(if cfg!(windows) && word.starts_with(['"', '\'']) { format!("& {word}") } else { word })
 }
 
-/// How the program was started, unless `archipel` starts it.
+/// How the program was started; `None` if typing `archipel` starts it.
 pub fn current() -> Option<&'static Invocation> {
     CURRENT.get()?.as_ref()
 }
 
-/// A message with its commands as this user has to type them. It is not for stored data, which must stay as it is.
+/// Rewrites the commands in a message to the form that this user has to type. Not for stored data, which must stay
+/// unchanged.
 pub fn adapt(text: &str) -> String {
     current().map_or_else(|| text.to_owned(), |invocation| invocation.adapt(text))
 }

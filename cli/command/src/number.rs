@@ -6,8 +6,8 @@ use std::{
     ops::RangeInclusive,
 };
 
-/// Returns a parser of sizes in a range of MiB. A number without a unit counts in MiB. As in Docker's options, `MB` and
-/// `M` mean MiB, and so on.
+/// Returns a parser for sizes within a range of MiB. A number without a unit means MiB. As in Docker's options, `MB`
+/// and `M` mean MiB, and so on.
 pub fn mib_parser(
     range: RangeInclusive<u64>,
 ) -> impl Fn(&str) -> Result<u64, String> + Clone + Send + Sync + 'static {
@@ -45,8 +45,8 @@ fn parse_mib(text: &str) -> Option<u64> {
     Some(format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit_mib)? / scale)
 }
 
-/// What to write instead, if `error` says that a text is no number. The standard library's own words, such as "invalid
-/// digit found in string", do not say that.
+/// Advice on what to write instead, if `error` is a failure to parse a number. The standard library's messages, such as
+/// "invalid digit found in string", give no such advice.
 pub fn advice(error: &(dyn Error + 'static)) -> Option<&'static str> {
     if error.is::<ParseFloatError>() {
         return Some("write a number such as 10 or 0.5");

@@ -25,7 +25,7 @@ impl OriginOptions {
         Origins::new(&self.allow_origins)
     }
 
-    /// The same, as arguments of `archipel node`.
+    /// The accepted host names and origins, as arguments for `archipel node`.
     pub fn args(&self) -> impl Iterator<Item = String> {
         self.allow_origins
             .iter()

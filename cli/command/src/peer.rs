@@ -60,7 +60,7 @@ impl FromStr for Peer {
     }
 }
 
-/// A host as it precedes a port: an IPv6 address has brackets there, `[::1]:3000`.
+/// Formats a host for use before a port: an IPv6 address gets brackets, as in `[::1]:3000`.
 pub fn host_in_address(host: &str) -> String {
     if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
 }

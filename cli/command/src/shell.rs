@@ -2,7 +2,7 @@
 
 use std::{io, process::Command};
 
-/// A word of a command that the user can paste.
+/// Quotes a word for a command that the user can paste into the shell.
 pub fn quote(word: &str) -> String {
     if cfg!(windows) { quote_for_powershell(word) } else { quote_for_posix(word) }
 }
@@ -30,14 +30,15 @@ fn quote_for_powershell(word: &str) -> String {
     if !word.contains(['$', '`', '"', '“', '”', '„']) {
         return format!("\"{word}\"");
     }
-    // PowerShell also takes typographic quotes for plain ones.
+    // PowerShell treats typographic quotes like plain quotes.
     let doubled = ['\'', '‘', '’', '‚', '‛']
         .into_iter()
         .fold(word.to_owned(), |word, quote| word.replace(quote, &format!("{quote}{quote}")));
     format!("'{doubled}'")
 }
 
-/// Lets a program take the place of this process, so that Ctrl-C goes to it alone. Returns only if it cannot start.
+/// Replaces this process with a program (`exec`), so that only that program receives Ctrl-C. Returns only if the
+/// program cannot start.
 #[cfg(unix)]
 pub fn hand_over(command: &mut Command) -> io::Error {
     std::os::unix::process::CommandExt::exec(command)

@@ -30,7 +30,7 @@ pub async fn request_all(cluster: &Cluster) -> Vec<NodeReport> {
         to_visit.extend(report.members().iter().map(|member| member.client_address.clone()));
         nodes.push(NodeReport { address, ..report });
     }
-    // An address that no member has and at which nothing responds is only one of the default addresses.
+    // An unresponsive address that belongs to no member is just one of the default addresses.
     let members = nodes.iter().flat_map(NodeReport::members);
     let members = BTreeMap::from_iter(
         members.map(|member| (member.client_address.clone(), member.id.clone())),
@@ -72,7 +72,7 @@ pub fn part(status: &NodeStatus) -> Option<&str> {
     status.members.iter().find(|member| member.id == status.node.id).map(|own| own.part.as_str())
 }
 
-/// The role for display: a follower without a vote is shown as a learner, and a removed node as no member.
+/// The role for display: a non-voting follower is shown as a learner, and a removed node as "not a member".
 pub fn role(status: &NodeStatus) -> String {
     if status.bootstrap.as_ref().is_some_and(|bootstrap| bootstrap.state == "fenced") {
         return "fenced".to_owned();

@@ -28,7 +28,8 @@ use crate::exit::CommandResult;
 
 /// How long a node may take to respond. This is longer than a node's own limit for `GET /ready`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the other nodes may take after a majority has confirmed one response. A node that hangs costs this much.
+/// How long to wait for the other nodes once a majority has confirmed one response. A hung node delays the survey by
+/// this much.
 const STRAGGLER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long to wait for a confirmed response. An election takes less time than this.
 const ELECTION_MAX: Duration = Duration::from_secs(2);
@@ -62,7 +63,8 @@ impl NodeView {
         Self { address, members: api::read(&json), json, is_confirmed }
     }
 
-    /// False if the node is fenced, or may still turn out to be. Its cluster id then follows only from its options.
+    /// False if the node is fenced, or may still turn out to be fenced. Its cluster id is then derived only from its
+    /// options.
     pub fn is_serving(&self) -> bool {
         self.members.bootstrap.as_ref().is_none_or(|bootstrap| bootstrap.state == "serving")
     }
@@ -80,7 +82,7 @@ impl NodeView {
             && self.belongs_to(&other.members.cluster, other.members.bootstrap.as_ref())
     }
 
-    /// The number of voters. In a system without a leader, all members count.
+    /// The number of voters. In a leaderless system, all members count.
     fn voters(&self) -> usize {
         let members = self.members.members.iter();
         members.filter(|member| matches!(&*member.part, "voter" | "member")).count()
@@ -150,7 +152,7 @@ impl Survey {
     pub async fn of(cluster: &Cluster) -> CommandResult<Self> {
         let deadline = Instant::now() + cluster.timeout().min(ELECTION_MAX);
         loop {
-            // This request is repeated until some node responds, and its error explains why none does.
+            // This request is retried until some node responds. If none does, its error explains why.
             let first = cluster.send(&Request::get("/members")).await?.error_for_status()?;
             let mut survey = Self::once(cluster).await;
             survey.views.retain(|view| !view.json.is_null());
@@ -214,8 +216,8 @@ impl Survey {
         Ok(best)
     }
 
-    /// A client for requests that depend on a current list of members. It tries the confirmed nodes first, and
-    /// never a node of another cluster than that of the [best response](Survey::best).
+    /// A client for requests that depend on a current member list. It tries the confirmed nodes first, and only uses
+    /// nodes from the cluster of the [best response](Survey::best).
     pub fn client(&self, cluster: Cluster) -> Cluster {
         let same_cluster = self.views.iter().filter(|view| view.agrees_with(self.best()));
         let mut addresses: Vec<String> = same_cluster.map(|view| view.address.clone()).collect();
@@ -256,7 +258,7 @@ mod tests {
 
     use super::{NodeView, Survey};
 
-    /// The response of a node whose cluster has this id, and began with this disk of its first member.
+    /// The response of a node, given its cluster's id and the disk id of the cluster's founder.
     fn view(address: &str, cluster: &str, disk: &str, voters: usize, state: &str) -> NodeView {
         let bootstrap = json!({
             "founders": [{ "id": "1", "disk": disk }],
@@ -284,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn an_erased_node_that_leads_itself_is_not_trusted_even_during_an_election_of_the_others() {
+    fn an_erased_node_that_elected_itself_is_not_trusted_even_while_the_others_hold_an_election() {
         let erased = view("erased", "same", "new", 1, "ready");
         let member = |state| view("member", "same", "old", 2, state);
         assert_eq!(choose(&[erased.clone(), member("ready")]).unwrap(), "member");

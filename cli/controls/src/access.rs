@@ -1,4 +1,4 @@
-//! Who may use the controls: those who have the token. Browsers let only the cluster's own pages use it.
+//! Access control: using the controls requires the token. Browsers allow only the cluster's own pages to use it.
 
 use std::{fmt, str::FromStr};
 
@@ -31,7 +31,7 @@ impl Access {
     pub fn allows(&self, headers: &HeaderMap) -> bool {
         let expected = self.authorization();
         let sent = headers.get(AUTHORIZATION).map(HeaderValue::as_bytes).unwrap_or_default();
-        // The time of the comparison does not depend on the first byte that differs.
+        // Constant-time comparison: its duration does not reveal the first byte that differs.
         let differences = expected.bytes().zip(sent).fold(0, |all, (one, two)| all | (one ^ two));
         sent.len() == expected.len() && differences == 0
     }
@@ -71,7 +71,7 @@ pub enum Sender {
     Program,
     /// A page of the cluster.
     OwnPage(HeaderValue),
-    /// A page of another site, or a name that is not this machine (DNS rebinding).
+    /// A page of another site, or a request for a host name other than this machine's (DNS rebinding).
     Foreign,
 }
 
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn only_pages_of_the_cluster_are_its_own() {
+    fn only_the_clusters_pages_count_as_own_pages() {
         let of = |host: &'static str, origin: &'static str| {
             let mut headers = HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]);
             if !origin.is_empty() {

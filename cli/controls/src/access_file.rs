@@ -10,7 +10,7 @@ use super::Access;
 
 const FILE: &str = "controls";
 
-/// The file, which is removed with this value.
+/// The file, which is removed when this value is dropped.
 #[derive(Debug)]
 pub struct AccessFile(PathBuf);
 
@@ -33,7 +33,7 @@ impl AccessFile {
 
 impl Drop for AccessFile {
     fn drop(&mut self) {
-        // If it stays, the controls do not respond, and commands say so.
+        // If the file is left behind, commands report that the controls do not respond.
         let _ = fs::remove_file(&self.0);
     }
 }

@@ -15,7 +15,8 @@ pub enum ActionKind {
     Resume,
     /// Starts a stopped node again.
     Restart,
-    /// [`Self::Resume`] or [`Self::Restart`], whichever the node needs. Earlier versions have only this one.
+    /// [`Self::Resume`] or [`Self::Restart`], whichever the node needs. Earlier versions support only this combined
+    /// action.
     Start,
     /// Cuts the link between two nodes.
     Cut,
@@ -23,18 +24,18 @@ pub enum ActionKind {
     Isolate,
     /// Closes the connections between two nodes.
     Reset,
-    /// Restores the link between two nodes, all links of one, or all.
+    /// Restores the link between two nodes, all links of one node, or every link.
     Heal,
 }
 
 impl ActionKind {
-    /// True if the connections between the nodes must pass through `archipel up` for it.
+    /// True if this action requires `archipel up` to forward the connections between the nodes.
     pub const fn needs_forwarding(self) -> bool {
         matches!(self, Self::Cut | Self::Isolate | Self::Reset)
     }
 }
 
-/// Each kind with its name, and the least and the most nodes that it is about.
+/// Each kind with its name, and the minimum and maximum number of nodes that it takes.
 const KINDS: [(ActionKind, &str, usize, usize); 10] = [
     (ActionKind::Stop, "stop", 1, 1),
     (ActionKind::Kill, "kill", 1, 1),
@@ -48,12 +49,12 @@ const KINDS: [(ActionKind, &str, usize, usize); 10] = [
     (ActionKind::Heal, "heal", 0, 2),
 ];
 
-/// An action on a cluster whose nodes are given by `Node`: by their names, or by their positions.
+/// An action on a cluster. The type `Node` identifies a node, either by name or by index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action<Node> {
     /// What is done.
     pub kind: ActionKind,
-    /// The nodes that it is about.
+    /// The nodes that the action applies to.
     pub nodes: Vec<Node>,
     /// For links: only from the first node to the second.
     pub is_one_way: bool,
@@ -104,8 +105,8 @@ impl Action<usize> {
         Ok(Self { kind, nodes, is_one_way: one_way == Some(true) })
     }
 
-    /// The senders and receivers that it is about, among `count` nodes. Without nodes, it is about all links; with one,
-    /// about all links of that node.
+    /// The (sender, receiver) pairs that the action applies to, among `count` nodes. With no nodes, it applies to all
+    /// links; with one node, to all links of that node.
     pub fn directions(&self, count: usize) -> impl Iterator<Item = (usize, usize)> {
         let pairs = (0..count).flat_map(move |from| (0..count).map(move |to| (from, to)));
         pairs.filter(|(from, to)| from != to).filter(|&(from, to)| match self.nodes[..] {

@@ -17,7 +17,8 @@ const NEW_FILE: &str = "client-addresses.new";
 /// How often to check whether the members have changed.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The addresses in a data folder, that of its own node first. Empty if no node of this version has run there.
+/// The addresses stored in a data folder, starting with the address of the folder's own node. Empty if no node of this
+/// version has run there.
 pub fn read(folder: &Path) -> Vec<String> {
     let text = fs::read_to_string(folder.join(FILE)).unwrap_or_default();
     text.lines().map(str::to_owned).collect()
@@ -29,7 +30,8 @@ pub(crate) async fn keep_current(node: NodeKind, folder: PathBuf, own: String) {
     let mut written = Vec::new();
     while !node.is_stopped() {
         let addresses = addresses(&node.membership(), &own);
-        // Without the file, the doctor has to be told the addresses. So an error, such as a full disk, can wait.
+        // Without the file, the doctor merely has to be given the addresses. So after an error, such as a full disk,
+        // the write is just retried later.
         if addresses != written && write(&folder, &addresses).is_ok() {
             written = addresses;
         }
@@ -37,7 +39,7 @@ pub(crate) async fn keep_current(node: NodeKind, folder: PathBuf, own: String) {
     }
 }
 
-/// The addresses of the members, that of the node itself first.
+/// The members' addresses, starting with this node's own.
 fn addresses(membership: &Membership, own: &str) -> Vec<String> {
     let members = membership.members.values().map(|member| member.client_address.as_str());
     let others = members.filter(|address| *address != own && !address.is_empty());

@@ -59,7 +59,7 @@ pub(crate) fn parse(
         }
         let source = matches.value_source(setting.get_id().as_str());
         if !matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
-            // A start accepts such a path, as it always has.
+            // Only `--check` refuses a suspicious path. A normal start accepts it, for backward compatibility.
             let is_checking = matches!(matches.try_get_one::<bool>("check"), Ok(Some(true)));
             let suspicious = match value.as_str() {
                 Some(text) if is_checking => suspicious_path(setting, text),
@@ -111,7 +111,7 @@ pub(crate) fn place_of(path: &Path, key: &str, value: &str) -> Option<String> {
     lines.find(|line| line.key == key && line.value.as_str() == Some(value)).map(|line| line.place)
 }
 
-/// The error for options that are valid one by one, but not together.
+/// The error for options that are valid individually, but not in combination.
 pub fn combination_error(path: &Path, error: &clap::Error) -> CommandError {
     let text = error.to_string();
     let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
@@ -211,7 +211,7 @@ fn value_text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Integer(number) => Some(number.to_string()),
-        // With its decimal point, so that an option for whole numbers refuses it.
+        // The decimal point is kept, so that an integer option refuses the value.
         Value::Float(number) => Some(format!("{number:?}")),
         _ => None,
     }
@@ -307,7 +307,7 @@ fn setting_line(setting: &Arg, matches: &ArgMatches) -> String {
     match raw.as_slice() {
         [] => format!("# {name} = {}\n", if is_list { "[]" } else { "..." }),
         [value] if !is_list => match value.parse::<i64>() {
-            // A token such as 007 is no number.
+            // A token such as 007 is not a number.
             Ok(number) if number.to_string() == *value => format!("{name} = {number}\n"),
             _ => format!("{name} = {}\n", Value::from(value.as_str())),
         },

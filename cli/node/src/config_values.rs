@@ -1,4 +1,4 @@
-//! Values of a configuration that have an old form and a current one. `config_file` is fuzzed without them.
+//! Configuration values that have both an old and a current form. `config_file` is fuzzed without them.
 
 use std::{any::TypeId, time::Duration};
 
@@ -7,7 +7,7 @@ use command::duration;
 
 use crate::{SampleRate, system::System};
 
-/// Refuses a value that has the unit of an option's old name.
+/// Refuses a value that is written in the unit implied by the option's old name.
 pub fn check_unit(option: &Arg, value: &str) -> Result<(), String> {
     let is_rate = option.get_value_parser().type_id() == TypeId::of::<SampleRate>();
     if is_rate && matches!(value.parse::<u64>(), Ok(2..)) {
@@ -16,7 +16,8 @@ pub fn check_unit(option: &Arg, value: &str) -> Result<(), String> {
     duration::check_unit(option, value)
 }
 
-/// A value as TOML, if it may have been given in an old form, which the current key does not accept.
+/// An option's value as TOML in its current form, if it may have been given in an old form that the current key does
+/// not accept.
 pub(crate) fn current_form(matches: &ArgMatches, id: &str) -> Option<String> {
     if let Ok(Some(length)) = matches.try_get_one::<Duration>(id) {
         return Some(format!("\"{}\"", duration::format(*length)));

@@ -1,6 +1,6 @@
 //! Joins a running cluster: find the members, be added as a learner, catch up, become a voter.
 //!
-//! A node stores its cluster's id for good, so it acts only on a response that a [`Survey`] has confirmed.
+//! A node stores its cluster's id permanently, so it acts only on a response that a [`Survey`] has confirmed.
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
@@ -30,10 +30,10 @@ use crate::{
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long to wait between two attempts.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
-/// After so many attempts, a former member that is not listed says that it was removed. A single node may be behind and
-/// not list it yet.
+/// After this many attempts, a former member that is not listed reports that it was removed. One attempt is not enough,
+/// because a lagging node may not list it yet.
 const NOT_LISTED_ATTEMPTS: u32 = 10;
-/// How long such a node waits between two attempts. Somebody may add it again.
+/// How long a removed node waits between attempts. Somebody may add it again.
 const NOT_LISTED_PAUSE: Duration = Duration::from_secs(10);
 /// How long a node of the leaderless store waits for the member that it replaces to fall silent. Gossip still relays
 /// the last heartbeat of a node after its death, so it may seem to respond for some seconds.
@@ -59,7 +59,7 @@ pub(crate) struct Joiner {
 enum JoinState {
     /// The node was a voter before this step.
     Voter,
-    /// It has become a voter, or is a learner that stays one.
+    /// The node has become a voter, or is meant to remain a learner.
     Done,
     /// It has been added, but is not a voter yet.
     InProgress,
@@ -67,7 +67,7 @@ enum JoinState {
     NotListed,
     /// No node of its own cluster has confirmed the list of members.
     Unconfirmed,
-    /// It has no data, and has stored another cluster id than the one that the nodes confirm.
+    /// The node has no data, and its stored cluster id differs from the id that the other nodes confirm.
     WrongCluster,
 }
 
@@ -89,7 +89,7 @@ impl Joiner {
         })
     }
 
-    /// Asks for the running cluster, until a node has confirmed its response, and plans how this node starts.
+    /// Queries the running cluster until a node gives a confirmed response, and then plans how this node starts.
     pub(crate) async fn plan(&self) -> CommandResult<StartPlan> {
         let mut logged = String::new();
         loop {
@@ -235,7 +235,7 @@ impl Joiner {
         if is_empty && view.members.cluster != own_cluster {
             return Ok(JoinState::WrongCluster);
         }
-        // This node may have the only copy of the data, so it is not told to give that up.
+        // This node may hold the only copy of the data, so it is not told to discard its data.
         if !view
             .belongs_to(&own_cluster, Some(&framework::bootstrap_json(&server.node.bootstrap())))
         {
@@ -273,7 +273,7 @@ impl Joiner {
         }
     }
 
-    /// The same for a system without a leader, whose nodes are members at once.
+    /// Takes the next step towards membership in a leaderless system, where nodes become members immediately.
     async fn advance_leaderless(
         &self,
         cluster: &Cluster,

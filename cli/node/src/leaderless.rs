@@ -1,5 +1,5 @@
-//! What is different for a node of a system without a leader: it does not have all options, and knows the members
-//! before it joins.
+//! How a node of a leaderless system differs: it does not support all options, and it gets the member list before it
+//! joins.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use kernel::{ClusterId, Member, Membership, NodeId};
 
 use crate::options::NodeOptions;
 
-/// Options that would have no effect are refused, because somebody relies on them.
+/// Refuses options that would have no effect, because the user who gave them is relying on them.
 pub(crate) fn check(options: &NodeOptions) -> CommandResult<()> {
     let system = options.system;
     if options.learner {

@@ -47,7 +47,7 @@ pub use run::{Pages, folder_error};
 use security::Security;
 use traces::SampleRate;
 
-/// Checks the data of a node as its start does. A node that is running has checked it already.
+/// Checks a node's data in the same way as at startup. A running node has already checked its data.
 pub fn check_folder(folder: &Path, identity: &FolderIdentity) -> Result<(), StartError> {
     match host_io::check_folder(&HostConfig::new(
         folder.to_owned(),
@@ -112,7 +112,8 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
     result
 }
 
-/// `--check` refuses a name or a host with spaces around it, which nobody sees. A node with data keeps its name.
+/// `--check` refuses a name or host with leading or trailing spaces, which are invisible. A node that already has data
+/// keeps its name.
 fn check_spaces(options: &NodeOptions) -> CommandResult<()> {
     for (key, value) in [("name", Some(&options.name)), ("host", options.host.as_ref())] {
         let Some(value) = value.filter(|value| value.trim() != value.as_str()) else { continue };

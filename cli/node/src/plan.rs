@@ -16,7 +16,8 @@ use crate::{
     system,
 };
 
-/// So many low bits of a cluster's id follow from the options alone. The others also depend on a restored backup.
+/// This many low bits of a cluster id are derived from the options alone. The remaining bits also depend on the
+/// restored backup, if any.
 const ORIGIN_SHIFT: u32 = 96;
 
 /// The addresses of a node: those it listens on, and those at which others reach it.
@@ -196,8 +197,8 @@ pub(crate) fn check_bootstrap(options: &NodeOptions) -> CommandResult<()> {
     )))
 }
 
-/// How a node starts: it resumes if `identity` was found in its folder, and is a first member of a new cluster
-/// otherwise.
+/// Plans a node's start: it resumes if `identity` was found in its folder, and otherwise becomes a first member of a
+/// new cluster.
 pub(crate) fn first_member(
     options: &NodeOptions,
     addresses: &Addresses,
@@ -209,8 +210,8 @@ pub(crate) fn first_member(
     if let Some(identity) = identity {
         return resume(options, identity, cluster);
     }
-    // The ids of a chat's rooms and messages depend on that of the cluster, and must not repeat after a start on an
-    // empty folder. A random id is possible if no other node has to derive it.
+    // A chat's room and message ids depend on the cluster id, and must not be reused after a start on an empty folder.
+    // The cluster id can be random if no other node has to derive it.
     let own = if draws_cluster_id(options) { host_io::random_cluster_id() } else { cluster };
     let varying_cluster_bits = varying_cluster_bits(options, cluster, own);
     Ok(StartPlan { varying_cluster_bits, ..bootstrap(options, addresses, own) })
@@ -220,8 +221,8 @@ fn draws_cluster_id(options: &NodeOptions) -> bool {
     options.system.name() == "chat" && !names_cluster(options)
 }
 
-/// In which bits the id of an earlier cluster with these options may differ from `own`. A restored cluster replaces the
-/// earlier one on purpose, so it does not look for its members.
+/// The bits in which the id of an earlier cluster with these options may differ from `own`. A restored cluster
+/// deliberately replaces the earlier cluster, so it does not look for that cluster's members.
 fn varying_cluster_bits(options: &NodeOptions, derived: ClusterId, own: ClusterId) -> u128 {
     if own == derived {
         u128::MAX << ORIGIN_SHIFT
@@ -232,7 +233,7 @@ fn varying_cluster_bits(options: &NodeOptions, derived: ClusterId, own: ClusterI
     }
 }
 
-/// True if two ids differ at most by a restored backup.
+/// True if two cluster ids are equal except for the bits that depend on a restored backup.
 const fn has_same_options(one: ClusterId, other: ClusterId) -> bool {
     (one.0 ^ other.0).trailing_zeros() >= ORIGIN_SHIFT
 }
@@ -310,8 +311,8 @@ fn resume(
     Ok(StartPlan { node: identity.node, start_mode: StartMode::Resume, varying_cluster_bits })
 }
 
-/// How a node without data joins the running cluster `cluster`. Without a leader, it must know the members from the
-/// start.
+/// The start plan of a node without data that joins the running cluster `cluster`. In a leaderless system, the node
+/// needs the member list from the start.
 pub(crate) fn joiner(cluster: ClusterId, members: Option<Membership>) -> StartPlan {
     let start_mode = match members {
         Some(membership) => StartMode::Bootstrap { cluster, membership },
@@ -383,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn the_port_for_other_nodes_is_a_thousand_above() {
+    fn the_peer_port_is_the_client_port_plus_1000() {
         let addresses = addresses(&options("--port 3001")).unwrap();
         assert_eq!(addresses.client_listen, "127.0.0.1:3001");
         assert_eq!(addresses.peer, "127.0.0.1:4001");

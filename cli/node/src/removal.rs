@@ -1,7 +1,7 @@
 //! Finds out whether this node was removed from its cluster.
 //!
 //! A removed node does not receive the log entry that removes it, so Raft cannot tell a removal from a partition. While
-//! the node has no leader, it therefore asks the other members over their addresses for clients.
+//! the node has no leader, it therefore asks the other members at their client addresses.
 
 use std::{sync::Arc, time::Duration};
 

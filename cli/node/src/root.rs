@@ -6,12 +6,13 @@ use command::exit::{CommandError, CommandResult};
 use framework::{CommonServer, access, text_encoding};
 use tokio::time::sleep;
 
-/// The environment variable with root's password. There is no option for it, which other users could see.
+/// The environment variable with root's password. There is no command-line option for it, because other users could see
+/// that.
 const VARIABLE: &str = "ARCHIPEL_ROOT_PASSWORD";
 /// The pause between two attempts to create root.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// Root's password: the first line of `--root-password-file`, or else the variable if root is required.
+/// Root's password: the first line of `--root-password-file`, or else, if root is required, the environment variable.
 pub fn root_password(file: Option<&Path>, is_required: bool) -> CommandResult<Option<String>> {
     let (source, text) = match (file, env::var_os(VARIABLE)) {
         (Some(file), _) => (format!("--root-password-file {}", file.display()), read(file)),
@@ -34,10 +35,10 @@ fn read(file: &Path) -> Result<String, String> {
     text_encoding::decode_lines(bytes).map_err(|why| format!("It is not text: {why}."))
 }
 
-/// Creates a required root as soon as there is a majority. Without a password, it logs how to give one.
+/// Creates the required root user as soon as there is a majority. If no password was given, logs how to provide one.
 pub(crate) async fn create(server: Arc<CommonServer>, has_password: bool) {
     loop {
-        // After this read, the node has a root that was created earlier.
+        // After this read, the node sees any root user that was created earlier.
         if server.requires_login().await.is_ok() {
             match access::ensure_required_root(&server).await {
                 Ok(true) => return,

@@ -157,15 +157,16 @@ pub(crate) fn check(options: &NodeOptions, addresses: &Addresses) -> CommandResu
         )));
     }
     let has_authentication = security.require_client_certs || security.users.is_some();
-    // Whether users in the tables exist is not known yet. Until then, the node admits no clients.
+    // It is not yet known whether the tables contain users. The node admits no clients until it is.
     if has_authentication || matches!(options.system.spec().users, UserLocation::Tables { .. }) {
         return Ok(());
     }
     Err(no_authentication(&address, "Give a file of users with --users"))
 }
 
-/// The exposed address of a node that must not serve clients before authentication is known to be on, and advice if it
-/// is off. Users in the tables can only be read with a majority, and a node that joins has no tables yet.
+/// If the node must not serve clients until authentication is known to be on: its exposed address, and the advice to
+/// show if authentication is off. Reading the users in the tables needs a majority, and a joining node has no tables
+/// yet.
 pub(crate) fn address_to_protect(
     options: &NodeOptions,
     addresses: &Addresses,
@@ -218,7 +219,8 @@ fn exposed_address(options: &NodeOptions, addresses: &Addresses) -> Option<Strin
     all.into_iter().find(is_public).map(|address| address.to_string())
 }
 
-/// The addresses for clients and for nodes at which other machines need no certificate. IRC administers nothing.
+/// The client address and the peer address that other machines can use without a certificate. IRC is left out, because
+/// it offers no administration.
 pub(crate) fn addresses_without_certificates(
     options: &NodeOptions,
     addresses: &Addresses,

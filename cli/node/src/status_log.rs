@@ -40,7 +40,7 @@ pub(crate) async fn log_changes(node: NodeKind) {
     }
 }
 
-/// The same for a node of a system without a leader: which other nodes respond.
+/// For a node of a leaderless system: logs changes in which other nodes respond.
 async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
     let mut old = Vec::new();
     while !node.is_stopped() {
@@ -64,8 +64,9 @@ async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
     }
 }
 
-/// For a node whose options would create a cluster: logs for whom it waits, and warns once most voters have joined
-/// later. Those can go on without any first member, so erased first members could form a second cluster beside them.
+/// For a node whose options would create a cluster: logs which members it is waiting for, and warns once most voters
+/// are not first members. Those voters can continue without any first member, so erased first members could form a
+/// second cluster beside them.
 pub(crate) async fn log_bootstrap(node: NodeKind, cluster: ClusterId) {
     let mut logged = Vec::new();
     while !node.is_stopped() {

@@ -8,15 +8,15 @@ use serde_json::{Number, Value, value::RawValue};
 /// A number as its sign, its significant digits and its exponent.
 type Decimal = (bool, String, i64);
 
-/// Gives the spellings of a number the same bytes. A string stands for a number only if the history has that number
-/// too: by themselves, `"1"` and `"1.0"` are different.
+/// Maps all spellings of a number to the same bytes. A string counts as a number only if that number also occurs in the
+/// history: on their own, `"1"` and `"1.0"` are different.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers(BTreeMap<Decimal, Spellings>);
 
 #[derive(Debug)]
 struct Spellings {
     first: Box<str>,
-    /// The first two different strings.
+    /// The first two distinct JSON strings that spell this number.
     strings: [Option<Box<str>>; 2],
     has_number: bool,
 }
@@ -55,8 +55,8 @@ impl Numbers {
     }
 }
 
-/// Replaces each number in `value` that is not exact with the text of its digits. `text` is the JSON from which the
-/// value was parsed. The checker treats a number and the text of its digits as equal.
+/// Replaces each number in `value` that lost precision in parsing with a string of its original digits. `text` is the
+/// JSON that `value` was parsed from. The checker treats a number and the string of its digits as equal.
 pub(crate) fn restore(value: &mut Value, text: &str) {
     match value {
         Value::Number(number) if number.is_f64() => {

@@ -8,7 +8,8 @@ use serde_json::{Map, Value, json};
 
 use super::exact::{self, Numbers};
 
-/// The most values in a line. An event has only a few fields, and parsing more would need much memory.
+/// The maximum number of JSON values in a line. An event has only a few fields, and parsing more would take a lot of
+/// memory.
 const JSON_PARTS_MAX: usize = 1_000;
 
 /// The content of a line.
@@ -232,7 +233,7 @@ fn parse_function(fields: &Map<String, Value>) -> Result<Function, String> {
     })
 }
 
-/// Refuses a field such as `"Key"` in place of an optional one, because ignoring it would change the verdict.
+/// Refuses a misspelling of an optional field, such as `"Key"`, because ignoring the field would change the verdict.
 fn check_spelling(fields: &Map<String, Value>, name: &str) -> Result<(), String> {
     if fields.contains_key(name) {
         return Ok(());

@@ -15,7 +15,7 @@ use etcd_messages::etcdserverpb::{
 };
 use kv::transaction::OPERATIONS_MAX;
 
-/// Word processors and chats replace straight quotes by these.
+/// Word processors and chat apps replace straight quotes with these.
 const TYPOGRAPHIC_QUOTES: [char; 7] =
     ['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}', '\u{201a}', '\u{ab}'];
 
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parenthesis_ends_only_the_key_of_a_condition() {
+    fn a_parenthesis_ends_a_key_only_in_a_condition() {
         assert_eq!(operation("put r f(x)"), Ok(operation("put r \"f(x)\"").unwrap()));
         assert_eq!(condition("value(r) = f(x)"), Ok(condition("value(r) = \"f(x)\"").unwrap()));
         assert!(operation(")").is_err());

@@ -19,7 +19,7 @@ thread_local! {
     static PANIC_LOCATION: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// What responds to the requests of a page.
+/// A handler for a page's requests.
 pub trait Responder {
     /// Handles a request and returns the response, both in JSON.
     fn respond(&mut self, request: &str) -> String;
@@ -31,7 +31,7 @@ impl Responder for PlayResponder {
     }
 }
 
-/// The responder of one page, in a thread that ends when the last copy of this is dropped.
+/// Runs one page's responder in a thread that ends when the last clone of this handle is dropped.
 #[derive(Clone, Debug)]
 pub struct ResponderThread(Sender<PageRequest>);
 

@@ -156,7 +156,7 @@ pub(crate) struct ShopDemo {
 }
 
 impl ShopDemo {
-    /// A request of the demo itself to the shop.
+    /// Builds a request that the demo itself sends to the shop.
     fn own_request(&self, method: &str, path: &str, body: String) -> ForwardedRequest {
         let header = self.shopkeeper.as_ref().map_or("", |shopkeeper| &shopkeeper.header);
         ForwardedRequest::new(method, path, body).with_headers(header)
@@ -268,7 +268,7 @@ fn up_options(
 
 /// Gives the shop the bank's address, adds sample data, and opens the page.
 async fn set_up(demo: Arc<ShopDemo>, port: u16) {
-    // With a shared log the proxy is not needed: the same nodes have the routes of the bank.
+    // With a shared log, no proxy is needed: the shop's nodes also serve the bank's routes.
     let bank_address = if demo.mode == Mode::SingleLog {
         demo.shop.addresses.join(",")
     } else {

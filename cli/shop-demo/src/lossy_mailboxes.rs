@@ -14,7 +14,7 @@ use tokio::{
 
 use super::{ForwardedRequest, Mode, ShopDemo};
 
-/// Of ten messages, so many are lost, and so many are duplicated.
+/// How many messages out of ten are lost, and how many are duplicated.
 const LOST_OF_TEN: u64 = 2;
 const DUPLICATED_OF_TEN: u64 = 2;
 /// The longest delay of a message, in milliseconds.

@@ -28,7 +28,7 @@ const PAGE: &str = include_str!("page.html");
 /// The page may load only itself and pictures from the store.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src 'self'; \
                       img-src 'self'; frame-ancestors 'none'";
-/// The largest request, which is one with a picture.
+/// The maximum request size, which allows for a picture upload.
 const BODY_BYTES_MAX: usize = 2 << 20;
 
 /// A response of this server or of a service.
@@ -92,8 +92,8 @@ pub(super) async fn serve<F>(
     page_server::serve(listener, demo, respond).await;
 }
 
-/// Reads a request. Requests from pages of other sites are refused, also if their host name resolves to this machine
-/// (DNS rebinding).
+/// Reads a request. Requests from other sites' pages are refused, even if their host name resolves to this machine (DNS
+/// rebinding).
 async fn read(
     request: Request<Incoming>,
     origins: &Origins,
@@ -164,7 +164,7 @@ pub(super) async fn respond(
     }
     let is_order = first == "shop" && request.method == "POST" && rest.starts_with("orders/");
     let response = service.send(&ForwardedRequest { path: format!("/{rest}"), ..request }).await;
-    // With a shared log the bank sends no response to the shop, so the one to the customer is lost instead.
+    // With a shared log, the bank sends no response to the shop, so the response to the customer is dropped instead.
     if is_order && demo.mode == super::Mode::SingleLog && !demo.response_gets_through().await {
         return None;
     }
@@ -178,8 +178,8 @@ pub(super) async fn respond(
     Some(response.map_or_else(no_response, ServiceResponse::from))
 }
 
-/// True if somebody wants to become the customer root. Only that customer could then sell animals, see all orders and
-/// set the bank's address, which the page and the next start of the demo need.
+/// True if a new customer asks for the name root. Only that customer could then sell animals, see all orders and set
+/// the bank's address, and both the page and the demo's next start need those rights.
 fn is_named_root(new_customer: &str) -> bool {
     serde_json::from_str(new_customer).is_ok_and(|customer: Value| customer["name"] == "root")
 }

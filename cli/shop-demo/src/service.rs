@@ -7,7 +7,7 @@ use client::{ConnectOptions, Connection, Request, Response};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep, timeout};
 
-/// How long other nodes are tried. It is longer than an election takes.
+/// How long a request is retried on other nodes. This is longer than an election takes.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);

@@ -52,8 +52,8 @@ fn write_password(folder: &Path, path: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
-/// The refusal of a request that needs root and has another sender. The bank and the store have no users, so the page
-/// asks the shop who that is.
+/// The error response if a request requires root but comes from somebody else. The bank and the store have no users, so
+/// the page's server asks the shop to identify the sender.
 pub(super) async fn refusal(shop: &Service, request: &ForwardedRequest) -> Option<ServiceResponse> {
     if is_for_customers(request) {
         return None;

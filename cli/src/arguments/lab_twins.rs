@@ -10,7 +10,8 @@ use node_tester::translate;
 
 use crate::learn;
 
-/// Names the `lab` command if its twin is typed in the folder of a lab or a project, or with such a folder after it.
+/// Suggests the `lab` command if the top-level command of the same name is run in the folder of a lab or project, or
+/// with such a folder as its argument.
 ///
 /// This runs before the arguments are parsed, because those meant for the `lab` command are usually invalid here.
 pub(super) fn print_note(args: &[OsString]) {

@@ -136,7 +136,8 @@ fn exit_with(error: &clap::Error) -> ! {
     std::process::exit(error.exit_code())
 }
 
-/// Replaces a help text by the one with old names if the user wants that, and adds suggestions to other errors.
+/// Replaces a help text with the version that lists old names, if the user asked for it, and adds suggestions to other
+/// errors.
 fn improve_error(error: clap::Error, args: &[OsString]) -> clap::Error {
     if error.kind() == ErrorKind::DisplayHelp && old_names::are_listed() {
         let listed = old_names::listed(Arguments::command());
@@ -147,7 +148,7 @@ fn improve_error(error: clap::Error, args: &[OsString]) -> clap::Error {
         .unwrap_or_else(|| suggest_group(error, args))
 }
 
-/// The error in plain words, if it is about a value that is no number.
+/// Rewords the error in plain language if a value could not be parsed as a number.
 fn explain_number(error: &clap::Error) -> Option<clap::Error> {
     let advice = command::number::advice(std::error::Error::source(error)?)?;
     let value = error.get(ContextKind::InvalidValue)?;

@@ -1,12 +1,12 @@
-//! Each fault and each system has one name, but not every command has every fault or system. Such a command names the
-//! nearest thing that exists. This module does that for the errors of clap; options with a parser of their own, such as
-//! `--nemesis`, do it themselves.
+//! Each fault and each system has one name, but not every command supports all of them. For an unsupported name, a
+//! command suggests the nearest alternative. This module adds the suggestion to clap's errors; options with a custom
+//! parser, such as `--nemesis`, add it themselves.
 
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ErrorKind};
 
-/// The error in plain words, if it is about a fault or a system that the command does not have.
+/// Rewords the error in plain language if it concerns a fault or system that the command does not support.
 pub(super) fn explain(error: &clap::Error, args: &[OsString]) -> Option<clap::Error> {
     let context = match error.kind() {
         ErrorKind::InvalidSubcommand => ContextKind::InvalidSubcommand,
@@ -18,7 +18,7 @@ pub(super) fn explain(error: &clap::Error, args: &[OsString]) -> Option<clap::Er
     Some(clap::Error::raw(error.kind(), format!("{advice}\n")))
 }
 
-/// What to type if `command` does not know `name`. If the command itself is unknown, both are the same.
+/// What to type instead if `command` does not accept `name`. For an unknown command, `command` and `name` are equal.
 fn advice(command: &str, name: &str) -> Option<&'static str> {
     Some(match (command, name) {
         ("fault", "power-cut" | "crash") => {

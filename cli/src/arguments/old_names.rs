@@ -91,7 +91,8 @@ fn unhide(option: Arg) -> Arg {
     }
 }
 
-/// An option for each hidden alias. Its default has the old name too.
+/// A separate help entry for each hidden alias of an option. The entry's default value is also shown under its old
+/// name.
 fn entries_for_aliases(option: &Arg) -> Vec<Arg> {
     let values = option.get_possible_values();
     let old_default = option.get_default_values().first().and_then(|default| {
@@ -124,7 +125,7 @@ pub(super) fn note_kill(matches: &ArgMatches) {
     }
 }
 
-/// Applies [`check_unit`] to the options that `args` has under their current names.
+/// Applies [`check_unit`] to the options that appear in `args` under their current names.
 pub(super) fn check_units(
     command: &Command,
     matches: &ArgMatches,

@@ -205,7 +205,7 @@ fn the_name_of_a_fault_chooses_a_scenario_of_chaos() {
 }
 
 #[test]
-fn the_number_of_nodes_has_both_names_in_every_command() {
+fn nodes_and_node_count_are_interchangeable_in_every_command() {
     const NAMES: [&str; 2] = ["nodes", "node-count"];
     let mut count = 0;
     for (path, command) in visible_commands() {
@@ -240,7 +240,7 @@ fn every_size_accepts_units() {
 }
 
 #[test]
-fn a_value_that_is_no_number_gets_advice() {
+fn a_value_that_is_not_a_number_gets_advice() {
     for line in ["node --port 30o0", "kv list --limit 1,000", "dht up --nodes many"] {
         let error = Arguments::command().try_get_matches_from(words(line)).unwrap_err();
         let error = super::improve_error(error, &words(line));

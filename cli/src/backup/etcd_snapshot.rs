@@ -17,7 +17,8 @@ use tonic::{
 
 use super::{grpc, live::Node, output::Output};
 
-/// How long a chunk may take while the node responds to other requests. Before the first, it reads the whole store.
+/// How long a chunk may take, provided that the node still responds to other requests. The node reads the whole store
+/// before it sends the first chunk.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Writes the node's snapshot to `output`.

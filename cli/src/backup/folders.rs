@@ -3,8 +3,8 @@
 //! ```text
 //! folders ─▶ the log that would win an election among these nodes ─▶ apply all entries ─▶ FILE
 //! ```
-//! The folders of a majority contain a log with every acknowledged write. With fewer folders, a warning says what may
-//! be missing.
+//! Among the folders of a majority, at least one log contains every acknowledged write. With fewer folders, a warning
+//! says what may be missing.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -24,10 +24,10 @@ use super::{
 /// A node that responds later than this is tried last.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The pause before a request is repeated.
+/// The pause before a request is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The shortest lease, however short the timeout is. A few renewals may be late.
+/// The minimum lease duration, regardless of the timeout. It allows a few renewals to be late.
 const LEASE_SECONDS_MIN: u64 = 5;
 
 /// The warning for a backup that was read without asking a majority.
@@ -80,8 +80,8 @@ async fn preferred_first(cluster: &Cluster) -> Vec<String> {
     serving.into_iter().map(address).chain(silent).chain(fenced.into_iter().map(address)).collect()
 }
 
-/// Tells the nodes of the backup's cluster that it was stored. The alert uses the latest time of any node, so some may
-/// miss it.
+/// Tells the nodes of the backed-up cluster that the backup was stored. The alert uses the latest time reported by any
+/// node, so it is harmless if some nodes miss this.
 async fn record_backup(cluster: &Cluster, origin: &Origin) {
     for address in cluster.addresses() {
         let members = Node { cluster, address }.probe(cluster.timeout()).await;
@@ -100,14 +100,14 @@ pub(super) struct Node<'a> {
 }
 
 impl Node<'_> {
-    /// The node's system and cluster, if it responds. A server of etcd names neither, and can be backed up too.
+    /// The node's system and cluster, if it responds. An etcd server reports neither, but can still be backed up.
     pub(super) async fn probe(self, wait: Duration) -> Option<Members> {
         let reply =
             self.cluster.send_to(self.address, &Request::get("/members"), wait).await.ok()?;
         Some(api::read(&reply.body))
     }
 
-    /// Writes a backup. Once standard output has a part of it, no other node may start again.
+    /// Writes a backup. Once part of it has gone to standard output, it must not be restarted from another node.
     async fn back_up(
         self,
         options: &BackupOptions,
@@ -140,7 +140,7 @@ impl Node<'_> {
         Ok((output.finish()?, Origin { cluster, disks }))
     }
 
-    /// The disk ids of the node's cluster, which a snapshot of etcd does not come with.
+    /// The disk ids of the node's cluster, which an etcd snapshot does not include.
     async fn disks(
         self,
         is_stale: bool,
@@ -157,7 +157,8 @@ impl Node<'_> {
         }
     }
 
-    /// Begins a backup in the common format, and returns its path. Its lease is the timeout.
+    /// Begins a backup in the common format, and returns its URL path. The lease duration is derived from the client's
+    /// timeout.
     async fn begin(
         self,
         is_stale: bool,
@@ -199,7 +200,7 @@ impl Node<'_> {
         Ok(())
     }
 
-    /// Sends a request, and repeats it until the timeout while the node is busy or its response is lost.
+    /// Sends a request, and retries it until the timeout if the node is busy or the response is lost.
     async fn send(self, request: &Request<'_>) -> CommandResult<(Reply, Vec<u8>)> {
         let start = Instant::now();
         let timeout = self.cluster.timeout();

@@ -155,7 +155,7 @@ pub(crate) async fn run(options: &BackupOptions) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Prints the result; to standard error if standard output has the backup.
+/// Prints the result, to standard error if the backup itself goes to standard output.
 fn report(options: &BackupOptions, backup: &FinishedBackup, rotation: &Rotation) {
     let FinishedBackup { file, from, summary, missing_writes, .. } = backup;
     let Rotation { deleted, foreign } = rotation;

@@ -1,7 +1,7 @@
 //! [`Origin`]: the cluster that a backup was read from.
 //!
-//! The cluster's id is not enough. It follows from the nodes' options, so nodes that start again on empty folders have
-//! the same one. But each data folder has a random disk id, which a node keeps for as long as it is a member.
+//! The cluster id is not enough. It is derived from the nodes' options, so nodes that restart on empty folders get the
+//! same id. But each data folder has a random disk id, which a node keeps for as long as it is a member.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +15,8 @@ pub(super) struct Origin {
 }
 
 impl Origin {
-    /// True if both have a node in common, and each common node has the same disk. One common disk is not enough: a
-    /// node on an empty folder may have met a node of the old cluster.
+    /// True if the two origins share a node, and every shared node has the same disk id in both. One matching disk id
+    /// is not enough: a node on an empty folder may have been in contact with a node of the old cluster.
     pub(super) fn is_same_cluster(&self, other: &Self) -> bool {
         let common = || self.disks.keys().filter(|node| other.disks.contains_key(*node));
         self.cluster == other.cluster

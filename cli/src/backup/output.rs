@@ -16,7 +16,7 @@ use node::backup::{
 use super::watchdog::Watchdog;
 use crate::output_file::OutputFile;
 
-/// Standard output, or a file that gets its name when it is complete. An incomplete file is deleted.
+/// Standard output, or a file that is renamed to its final name once complete. An incomplete file is deleted.
 pub(super) struct Output {
     file: OutputFile,
     checker: Checker,

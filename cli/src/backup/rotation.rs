@@ -24,14 +24,15 @@ use super::origin::Origin;
 #[derive(Default)]
 pub(super) struct Rotation {
     pub(super) deleted: Vec<String>,
-    /// Those that were kept because they are of another cluster, or have no record.
+    /// The backups that were kept because they belong to another cluster or have no record.
     pub(super) foreign: Vec<String>,
 }
 
-/// What is stored beside a backup.
+/// The metadata stored beside a backup.
 struct Record {
     origin: Origin,
-    /// Higher than those of the earlier backups. Their names may be in another order, if the clock was wrong.
+    /// A sequence number, higher than that of any earlier backup. File names may sort differently if the clock was
+    /// wrong.
     number: u64,
 }
 
@@ -83,7 +84,7 @@ fn list(folder: &Path, system: System, suffix: &str) -> io::Result<Vec<PathBuf>>
     Ok(paths)
 }
 
-/// Deletes what killed backups have left. This comes before the next backup, for which they may leave no room.
+/// Deletes the leftovers of killed backups. This runs before the next backup, which may need the disk space.
 pub(super) fn delete_abandoned(folder: &Path, system: System) {
     for path in list(folder, system, ".part").unwrap_or_default() {
         if File::options().write(true).open(&path).is_ok_and(|part| part.try_lock().is_ok())
@@ -114,8 +115,8 @@ pub(super) fn rotate(
 
 fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io::Result<Rotation> {
     let folder = newest.parent().expect("the backup is in a folder");
-    // The records are read before this one is written. So of two simultaneous runs, at most one sees the record of the
-    // other, and they cannot delete each other's backups.
+    // The existing records are read before the new record is written. So at most one of two concurrent runs sees the
+    // other's record, and they cannot delete each other's backups.
     let earlier = list(folder, system, "")?.into_iter().filter(|path| path != newest);
     let mut earlier: Vec<_> = earlier.map(|path| (Record::read(&path), path)).collect();
     let number_of = |record: &Option<Record>| record.as_ref().map_or(0, |record| record.number);
@@ -133,7 +134,7 @@ fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io:
             rotation.foreign.push(path.display().to_string());
             continue;
         };
-        // An older backup may have only nodes that have been replaced since.
+        // An older backup may list only nodes that have since been replaced.
         own.origin.disks.extend(record.origin.disks);
         if kept < keep {
             kept += 1;
@@ -145,7 +146,7 @@ fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io:
                 let _ = fs::remove_file(Record::path(&path));
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            // One such file must not keep the others until the disk is full.
+            // One undeletable file must not stop the others from being deleted, or the disk would fill up.
             Err(error) => errors.push(format!("{}: {error}", path.display())),
         }
     }

@@ -1,7 +1,7 @@
 //! [`Watchdog`]: a thread that releases what a backup holds when a signal stops the command.
 //!
-//! The backup itself cannot do that, because it may wait for a pipe or a disk. For the same reason this thread renews
-//! the lease of the backup at its node. If the process is killed or its machine fails, the lease expires.
+//! The backup's own thread cannot clean up, because it may be blocked on a pipe or a disk. For the same reason, the
+//! watchdog renews the backup's lease on the node. If the process is killed or its machine fails, the lease expires.
 
 use std::{
     convert::Infallible,
@@ -33,11 +33,11 @@ const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long each step of a stop may take.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A handle to the thread. Once a signal has arrived, all its methods wait for the end of the process, so that the
-/// backup neither begins again nor reports the consequences as an error.
+/// A handle to the watchdog thread. Once a signal has arrived, every method blocks until the process exits, so that the
+/// backup neither restarts nor reports the effects of the cleanup as an error.
 pub(super) struct Watchdog(Arc<Mutex<Held>>);
 
-/// What a backup holds.
+/// The resources that a backup holds.
 #[derive(Default)]
 struct Held {
     /// The incomplete file.
@@ -84,7 +84,7 @@ impl Watchdog {
         Ok(file)
     }
 
-    /// Sets the backup to renew, and to end after a signal.
+    /// Registers the backup whose lease the watchdog renews, and which it ends after a signal.
     pub(super) fn watch_lease(&self, cluster: &Cluster, address: &str, path: &str) {
         let address = address.to_owned();
         let path = path.to_owned();
@@ -106,7 +106,7 @@ fn lock(held: &Mutex<Held>) -> MutexGuard<'_, Held> {
     held.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A connection works only while the event loop runs that has opened it.
+/// A connection only works while the event loop that opened it is running.
 fn with_new_connections(cluster: &Cluster) -> Cluster {
     cluster.clone().with_connect_options(cluster.connect_options().clone())
 }

@@ -14,7 +14,7 @@ use load::empty_histogram;
 
 /// The size of each write in bytes: a small entry with its frame fits into one sector.
 const WRITE_BYTES: usize = 512;
-/// The most writes of a measurement, each to its own offset.
+/// The maximum number of writes in a measurement. Each goes to a different offset.
 const WRITES_MAX: u64 = 4000;
 /// The longest duration of a measurement, for slow disks.
 const DURATION_MAX: Duration = Duration::from_secs(3);
@@ -29,7 +29,7 @@ pub(crate) fn measure(folder: &Path) -> CommandResult<Histogram<u32>> {
     })
 }
 
-/// Measures some thousand writes, each with its fdatasync, in microseconds. The file is filled with zeros first, like
+/// Measures a few thousand writes, each with its fdatasync, in microseconds. The file is filled with zeros first, like
 /// the log's segments, so that a flush writes only data and no metadata.
 pub(crate) fn flush_times(folder: &Path) -> io::Result<Histogram<u32>> {
     let path = folder.join(format!("archipel-bench-{}.tmp", std::process::id()));

@@ -127,7 +127,7 @@ pub(super) async fn run(options: &KvBenchOptions) -> CommandResult {
     let measured = tokio::select! {
         measured = measure(options, &nodes, &workload) => measured,
         _ = signals.next() => {
-            // Writes that are under way would create keys again after the deletion.
+            // Writes still in flight would recreate keys after the deletion.
             sleep(LAST_WRITES_TIMEOUT).await;
             Err(CommandError::new(Exit::Refused, "Stopped."))
         }

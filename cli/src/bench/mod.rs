@@ -1,4 +1,5 @@
-//! `archipel bench`: all measurements. Those of `redis`, `dynamo`, `dht` and `sim` are in their own modules.
+//! `archipel bench`: all benchmarks. The benchmarks of `redis`, `dynamo`, `dht` and `sim` are in the modules of those
+//! commands.
 //!
 //! ```text
 //!   kv ─▶ step ─▶ client    one step: a number of clients, one operation, a duration

@@ -8,7 +8,7 @@ use command::exit::{CommandError, CommandResult};
 use super::report::StepRow;
 use command::plot::{self, Axis, Line, Panel, Point};
 
-/// The lines and their quantiles of the latency.
+/// The name and the latency quantile of each plotted line.
 const QUANTILES: [(&str, f64); 3] = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999)];
 
 /// Writes the plot to a file.

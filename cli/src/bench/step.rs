@@ -15,7 +15,7 @@ use super::{
 
 /// How many connections write the initial values.
 const FILL_CONNECTIONS: u64 = 64;
-/// The part of a step that only warms up: a tenth.
+/// The warm-up takes a tenth of a step.
 const WARM_UP: u32 = 10;
 
 /// The parameters of a step.

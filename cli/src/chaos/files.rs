@@ -27,7 +27,7 @@ pub(super) fn remove_earlier(folder: &Path, scenarios: &[Scenario]) {
     }
 }
 
-/// The page of `archipel check` for the violation of the story: for its model, or else for its key.
+/// The `archipel check` page for the reported violation: for the violated model, or else for the affected key.
 fn history_page(report: &ScenarioReport, history: History) -> Option<String> {
     let ScenarioVerdict::Violated(violation) = &report.verdict else { return None };
     if let BrokenRule::Model(model) = violation.rule {

@@ -8,7 +8,7 @@ use super::text;
 pub(super) struct TestCase {
     name: &'static str,
     seconds: f64,
-    /// The element that says why it has not passed, and its message.
+    /// The XML element that says why the test case did not pass, and its message.
     ending: Option<(&'static str, String)>,
     text: String,
 }

@@ -147,7 +147,7 @@ struct Printer<'a> {
     details: Vec<String>,
     json: Vec<Value>,
     test_cases: Vec<TestCase>,
-    /// What the scenarios that have passed do not show. The random one counts only if it runs alone.
+    /// Caveats about what the passed scenarios do not prove. The `random` scenario is included only if it runs alone.
     caveats: Vec<String>,
 }
 
@@ -164,7 +164,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Why a run is undecided: the first scenario that is, or else the first that was skipped.
+    /// Why a run is undecided: the reason of the first undecided scenario, or else of the first skipped scenario.
     fn reason_for_no_verdict(&self) -> Option<String> {
         let is_undecided = |(_, verdict): &&(Scenario, ScenarioVerdict)| {
             matches!(verdict, ScenarioVerdict::Undecided(_))
@@ -225,7 +225,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     if options.init {
         return write_example(options);
     }
-    // This shows early that the report cannot be written, and leaves no earlier report that CI could take for this one.
+    // Writing a placeholder fails early if the report is not writable, and replaces any old report that CI could
+    // mistake for this run's.
     write_junit(options, &[TestCase::of_run("The run has not finished. Its output says why.")])?;
     let config = read_config(&options.file)?;
     let warnings = warn(&options.file, &config);

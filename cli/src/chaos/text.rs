@@ -7,7 +7,7 @@ use command::table::{escape_line, truncate};
 
 use super::files::TIMELINE;
 
-/// The lines of each node's log in a story. After a crash, they must hold a stack trace.
+/// How many lines of each node's log a story shows. After a crash, they must be enough for a stack trace.
 const LOG_LINES: usize = 5;
 const CRASH_LOG_LINES: usize = 20;
 const LINE_CHARACTERS_MAX: usize = 160;
@@ -51,7 +51,7 @@ pub(super) fn counts(report: &ScenarioReport) -> String {
     format!("requests: {done} done, {not_done} not done, {unknown} unknown")
 }
 
-/// What there is to say about a scenario that has not passed.
+/// The details of a scenario that did not pass.
 pub(super) fn details(report: &ScenarioReport) -> Option<String> {
     let name = report.scenario.name();
     let mut text = match &report.verdict {
@@ -71,7 +71,7 @@ pub(super) fn details(report: &ScenarioReport) -> Option<String> {
     Some(text)
 }
 
-/// The last lines of the nodes that matter, `factor` times as many as a terminal gets.
+/// The last log lines of the relevant nodes, `factor` times as many as are shown in a terminal.
 pub(super) fn logs(report: &ScenarioReport, factor: usize) -> Vec<(&str, Vec<String>)> {
     let (nodes, until, count) = match &report.verdict {
         ScenarioVerdict::Violated(violation) if violation.crash.is_some() => {

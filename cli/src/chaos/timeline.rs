@@ -10,15 +10,15 @@ const WIDTH_MIN_PX: f64 = 1100.0;
 const SECOND_MIN_PX: f64 = 120.0;
 const NAME_PX: f64 = 36.0;
 const TOP_PX: usize = 22;
-/// A lane has the names of its faults above a band for the writes and one for the reads.
+/// The height of a lane: the names of its faults, above one band for writes and one for reads.
 const LANE_PX: usize = 96;
 const FAULT_NAME_PX: usize = 18;
 const BAND_PX: usize = 38;
-/// Requests that overlap get different rows of their band, as far as there are any.
+/// Overlapping requests go in different rows of their band, as long as a row is free.
 const ROWS: usize = 8;
 const ROW_PX: usize = 4;
 const BAR_MIN_PX: f64 = 2.0;
-/// The least time that is shown before and after a violation, and the most that is shown at all.
+/// The minimum time shown before and after a violation, and the maximum time shown in total.
 const MARGIN_MIN: Duration = Duration::from_millis(500);
 const SHOWN_MAX: Duration = Duration::from_mins(2);
 
@@ -31,7 +31,8 @@ pub(super) struct Timeline<'a> {
 }
 
 impl<'a> Timeline<'a> {
-    /// The timeline of a violation has just its story, and fits the page, so that nobody has to search for it.
+    /// A violation's timeline covers only the time span of its story and fits the page, so that nobody has to search
+    /// for the violation.
     pub(super) fn new(report: &'a ScenarioReport, violation: Option<&'a Violation>) -> Self {
         let (first, last) =
             violation.map_or((Duration::ZERO, report.time), |violation| report.span(violation));

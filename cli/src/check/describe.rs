@@ -5,7 +5,7 @@ use command::table;
 
 use super::history_file::RecordedHistory;
 
-/// The most characters of a key or a value.
+/// The maximum number of characters shown for a key or a value.
 const CHARS_MAX: usize = 24;
 
 /// A key or a value, shortened if it is long.
@@ -18,7 +18,7 @@ pub(super) fn optional(value: Option<&Vec<u8>>) -> String {
     value.map_or_else(|| String::from("nothing"), |value| shorten(value))
 }
 
-/// A key. The only key of a history may have no name.
+/// Describes a key. In a single-key history, the key may be unnamed.
 pub(super) fn key(key: &[u8]) -> String {
     if key.is_empty() { String::from("the key") } else { shorten(key) }
 }
@@ -94,7 +94,7 @@ pub(super) fn operation_with_lines(recorded: &RecordedHistory, operation: &Opera
     format!("process {}: {} ({lines})", operation.process.0, operation_text(operation))
 }
 
-/// The operations that violate a model on their own, one a line, at most `count_max`.
+/// Lists up to `count_max` of the operations that suffice to violate a model, one per line.
 pub(super) fn evidence(
     recorded: &RecordedHistory,
     evidence: &Evidence,

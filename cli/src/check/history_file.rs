@@ -76,7 +76,7 @@ fn read_from(
             return Err(error_at_line("the line is longer than 16 MiB, the limit for an event"));
         }
         if number == 1 && !text.ends_with(b"\n") && text.contains(&b'\r') {
-            // The file has only carriage returns, so this is all of it.
+            // The file uses only carriage returns as line endings, so this first line is the whole file.
             let lines = text.iter().map(|byte| if *byte == b'\r' { b'\n' } else { *byte });
             source = Box::new(io::Cursor::new(lines.collect::<Vec<u8>>()));
             number = 0;

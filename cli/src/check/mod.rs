@@ -127,7 +127,7 @@ pub(crate) fn page_of_model(name: &str, history: History, model: Consistency) ->
     )
 }
 
-/// The page for one key of such a history, if that violates a model.
+/// The page for one key of a history, if that key's operations violate a model.
 pub(crate) fn page_of_key(name: &str, whole: &History, key: &str) -> Option<String> {
     let mut history = History::default();
     let mut lines = Vec::new();

@@ -10,7 +10,7 @@ use command::table::Table;
 
 use super::{describe, history_file::RecordedHistory};
 
-/// The most operations that are listed.
+/// The maximum number of operations listed.
 const OPERATIONS_MAX: usize = 10;
 
 /// Prints whether the history is linearizable, the operation that cannot be explained, and the results for all models.
@@ -56,7 +56,7 @@ pub(super) fn verdict(recorded: &RecordedHistory, results: &ConsistencyReport) -
     format!("{} {is} ({operations} on {keys}).", recorded.name)
 }
 
-/// Says why a history without a violation shows little, if it does.
+/// A warning if the history contains no violation but proves little, with the reason.
 pub(super) fn warning(
     recorded: &RecordedHistory,
     results: &ConsistencyReport,

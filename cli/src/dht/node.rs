@@ -17,7 +17,7 @@ use torrent::join::{DEFAULT_PORT, JoinOptions, start_node};
 
 use super::put::count_noun;
 
-/// The longest time in which a stopped node may hand over its values, so that its user need not wait longer.
+/// The maximum time that a stopping node spends handing over its values, so that the user is not kept waiting.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Run one node until it is stopped.

@@ -11,7 +11,7 @@ use dht::ring::{SmallRing, VirtualRing, fnv1a_32};
 
 use super::{ring_svg, svg_file};
 
-/// How many keys are used to count those that move.
+/// How many sample keys are used to measure how many keys move.
 const KEYS: u32 = 100_000;
 /// How many positions of the ring share a character of the line.
 const POSITIONS_PER_MARK: u8 = 4;
@@ -86,7 +86,7 @@ fn owners_table(ring: &SmallRing, keys: &[String]) -> Table {
     table
 }
 
-/// Returns a table of how many keys get another owner when a node joins.
+/// Returns a table of how many keys change owner when a node joins.
 fn moved_keys_table(nodes: u32, virtual_nodes: u32) -> Table {
     let title = format!("{nodes} nodes, then one joins");
     let mut table = Table::new(&[&title, "keys that move", "largest share before"]);

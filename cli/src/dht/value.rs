@@ -2,7 +2,7 @@
 
 use dht::bencode::{self, Raw};
 
-/// Encodes a text as a string of bencode.
+/// Encodes text as a bencode string.
 pub(super) fn encode_text(text: &str) -> Vec<u8> {
     let mut value = Vec::new();
     bencode::string(&mut value, text.as_bytes());

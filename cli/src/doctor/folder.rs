@@ -18,8 +18,8 @@ use node::{
 use super::entry;
 use crate::bench;
 
-/// Checks the folder, and measures how fast its disk flushes. `reports` are those of the cluster, unless it is unknown
-/// where that is.
+/// Checks the folder, and measures how fast its disk flushes. `reports` are the reports of the cluster's nodes, if
+/// their addresses are known.
 pub(super) fn check(
     dir: &Path,
     reports: &[NodeReport],
@@ -37,7 +37,7 @@ pub(super) fn check(
             findings.extend(is_unknown.then(|| unknown_cluster(dir)));
             findings.extend(other_cluster(&path, &identity, reports));
             findings.extend(removed_node(&path, &identity, reports));
-            // A running node reports an old copy itself.
+            // A running node reports by itself that its folder is an old copy.
             let id = identity.node.to_string();
             let is_running = reports.iter().any(|report| report.status.node.id == id);
             if !is_running && host_io::is_old_copy(dir)? {
@@ -68,7 +68,7 @@ pub(super) fn check(
             &format!("{REPLACE_NODE_ADVICE} `archipel docs replace-disk` lists the commands."),
         ));
     }
-    // A node that reads a damaged page also stops at an entry, which is not the cause.
+    // A node that reads a damaged page also stops at an entry, but that entry is not the cause.
     if findings.iter().all(|finding| finding.severity != Severity::Damaged) {
         findings.extend(entry::check(dir));
     }
@@ -87,7 +87,8 @@ pub(super) fn check(
     Ok(findings)
 }
 
-/// Measures how fast the disk flushes. The other findings matter most when nothing can be written, so this is one too.
+/// Measures how fast the disk flushes. A failed write is a finding rather than an error, because the other findings
+/// matter most when nothing can be written.
 fn check_disk(dir: &Path) -> Option<Finding> {
     let path = dir.display().to_string();
     match bench::disk::flush_times(dir) {
@@ -130,7 +131,7 @@ fn no_node(dir: &Path) -> Finding {
     Finding::problem("no-node", format!("There is no node in {}.", dir.display()), advice)
 }
 
-/// The finding for a folder of which it is not known where its cluster is.
+/// The finding for a folder whose cluster's addresses are unknown.
 fn unknown_cluster(dir: &Path) -> Finding {
     Finding::problem(
         "unknown-cluster",
@@ -143,7 +144,7 @@ fn unknown_cluster(dir: &Path) -> Finding {
     .with(Severity::Hint)
 }
 
-/// The finding for a folder that belongs to another cluster than the nodes that were queried.
+/// The finding for a folder that does not belong to the cluster of the queried nodes.
 fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Option<Finding> {
     let own_cluster = format!("{:032x}", own.cluster.0);
     let reference = reference(reports)?;
@@ -167,7 +168,8 @@ fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Op
     ))
 }
 
-/// The finding for the folder of a stopped node that is no longer a member. A running one is found by its own report.
+/// The finding for the folder of a stopped node that is no longer a member. If the node is running, its own report
+/// reveals the removal.
 fn removed_node(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Option<Finding> {
     let id = own.node.to_string();
     let cluster = format!("{:032x}", own.cluster.0);

@@ -79,7 +79,7 @@ pub(crate) async fn run(options: &DoctorOptions, matches: &ArgMatches) -> Comman
             if options.others_refused { vec![] } else { node_report::request_all(&cluster).await };
         return entry::refuse(dir, index, &running);
     }
-    // Whatever runs at the default addresses may be another cluster than that of the folder.
+    // The cluster at the default addresses may not be the folder's cluster.
     let (reports, mut findings) =
         if is_unknown { Default::default() } else { check_until_stable(&cluster).await };
     if let Some(dir) = &options.dir {
@@ -96,7 +96,7 @@ pub(crate) async fn run(options: &DoctorOptions, matches: &ArgMatches) -> Comman
     Ok(exit)
 }
 
-/// Repeats the checks until two in a row find the same: an election or a node that is busy for a moment is no problem.
+/// Repeats the checks until two consecutive rounds agree, because an election or a briefly busy node is not a problem.
 async fn check_until_stable(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>) {
     let (mut reports, mut findings) = check_once(cluster).await;
     for _ in 1..CHECKS_MAX {

@@ -1,4 +1,5 @@
-//! `archipel bench partition`: the same partition for a system with a leader and for one without (the CAP theorem).
+//! `archipel bench partition`: applies the same network partition to a leader-based and a leaderless system (the CAP
+//! theorem).
 
 use std::{path::Path, time::Duration};
 
@@ -54,7 +55,7 @@ pub(crate) struct CompareOptions {
     json: bool,
 }
 
-/// What a client has seen while the cluster was cut.
+/// What a client observed during the partition.
 #[derive(Default)]
 struct SideResult {
     /// The keys whose writes were accepted.
@@ -62,7 +63,7 @@ struct SideResult {
     writes: usize,
     reads: usize,
     successful_reads: usize,
-    /// The times of all requests.
+    /// The latencies of all requests.
     times: Vec<Duration>,
 }
 
@@ -74,7 +75,7 @@ struct SystemResult {
     lost: usize,
     /// The values of the key that both sides wrote.
     conflict: Vec<String>,
-    /// How long it took after the cut until each side had all writes of the other.
+    /// How long after the partition it took until each side had all of the other side's writes.
     merged_after: Duration,
 }
 
@@ -100,7 +101,7 @@ async fn run_all(options: &CompareOptions, folder: &Path) -> CommandResult<Vec<S
     Ok(results)
 }
 
-/// Cuts the nodes apart for this time, with a client on each side.
+/// Partitions the nodes for the given duration, with a client on each side.
 async fn partition(
     nodes: &OwnNodes,
     has_leader: bool,
@@ -135,8 +136,8 @@ async fn partition(
     Ok(SystemResult { sides: [one, other], lost, conflict: values(&conflict), merged_after })
 }
 
-/// Waits until the hinted handoff has ended. Before that, a read can miss a write that only the nodes have that stood
-/// in for its replicas: it is late, and not lost.
+/// Waits until hinted handoff has finished. Until then, a read can miss a write that is stored only on fallback nodes.
+/// Such a write is delayed, not lost.
 async fn wait_for_handoff(nodes: &OwnNodes) -> CommandResult<()> {
     let started = Instant::now();
     while has_handoff_ended(nodes).await != Some(true) {
@@ -148,7 +149,7 @@ async fn wait_for_handoff(nodes: &OwnNodes) -> CommandResult<()> {
     Ok(())
 }
 
-/// Nothing if a node does not respond.
+/// `None` if a node does not respond.
 async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
     let mut hashes = Vec::new();
     for node in 0..NODES {
@@ -163,8 +164,8 @@ async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
     Some(is_in_place(&ring.partitions, &hashes))
 }
 
-/// True if the replicas of each partition have the same hash, and no other node has anything of it. The ring lists the
-/// members by name, so a node's position is its number.
+/// True if the replicas of each partition have the same hash, and no other node stores data of that partition. The ring
+/// lists the members by name, so a node's position is its number.
 fn is_in_place<Hash: Eq>(partitions: &[Vec<usize>], hashes: &[Vec<Option<Hash>>]) -> bool {
     partitions.iter().enumerate().all(|(partition, replicas)| {
         let hash = |node: &usize| hashes.get(*node)?.get(partition)?.as_ref();
@@ -174,7 +175,8 @@ fn is_in_place<Hash: Eq>(partitions: &[Vec<usize>], hashes: &[Vec<Option<Hash>>]
     })
 }
 
-/// Reads a key after the cut; nothing if it does not exist. A request that fails says neither, and is repeated.
+/// Reads a key after the partition; `None` if the key does not exist. A failed request is inconclusive, so it is
+/// retried.
 async fn read(cluster: &Cluster, address: &str, key: &str) -> CommandResult<Option<Value>> {
     let path = format!("/key/{key}");
     let started = Instant::now();
@@ -252,7 +254,7 @@ fn values(body: &Value) -> Vec<String> {
 }
 
 impl SideResult {
-    /// The median time of a request, and the longest, in milliseconds.
+    /// The median and the maximum latency, in milliseconds.
     fn times_ms(&self) -> [f64; 2] {
         let mut times = self.times.clone();
         times.sort_unstable();
@@ -332,7 +334,7 @@ mod tests {
     use super::{is_in_place, values};
 
     #[test]
-    fn a_handoff_has_ended_when_only_the_replicas_have_a_partition_and_are_equal() {
+    fn handoff_has_ended_when_only_a_partitions_replicas_store_it_and_they_agree() {
         let partitions = [vec![0, 1], vec![1, 2]];
         let has_ended =
             |hashes: [[Option<&str>; 2]; 3]| is_in_place(&partitions, &hashes.map(Vec::from));

@@ -1,4 +1,4 @@
-//! The options of one request, and the output of which nodes took part.
+//! The options of one request, and the output that lists the nodes involved.
 
 use api::dynamo::RegisterReply;
 use clap::{Args, ValueEnum};
@@ -83,7 +83,7 @@ fn query(parameter: &str, count: Option<u8>, is_strict: bool) -> String {
     if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) }
 }
 
-/// Prints the result of a change: the whole reply with `--json`, otherwise who has it.
+/// Prints the result of a write: the whole reply with `--json`, otherwise the nodes that stored it.
 pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
     // Elsewhere this status means that nothing was done. Here some nodes may have made the change.
     if reply.code() == "too_few_nodes" {

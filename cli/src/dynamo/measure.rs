@@ -1,4 +1,5 @@
-//! `archipel bench dynamo`: the speed of this store beside that of the Redis-compatible store, and of a repair.
+//! `archipel bench dynamo`: compares the leaderless store with the Redis-compatible store in request speed and repair
+//! time.
 
 use std::{
     path::Path,
@@ -65,7 +66,8 @@ pub(crate) struct MeasureOptions {
 
 /// The results of one system.
 struct SystemResult {
-    /// Writes and reads, then the same at the four other nodes while one is slow, and writes at these before it is.
+    /// In order: writes, reads, writes and reads at the four other nodes while one node is slow, and writes at those
+    /// four nodes before the slowdown.
     speeds: [Measurement; 5],
     repair: Repair,
 }
@@ -102,7 +104,8 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         let slow = nodes.leader().await.unwrap_or_default();
         let others = (0..NODES).filter(|node| *node != slow).map(|node| nodes.address(node));
         let others = Cluster::new(others.collect());
-        // The links and the choice of nodes have a cost of their own, so the rate to compare with is measured here too.
+        // The proxied links and the choice of nodes have their own cost, so the baseline rate is measured in the same
+        // setup.
         let before = load(&others, "PUT", "before", &Arc::default(), u32::MAX, duration).await;
         nodes.slow_down(slow, DELAY);
         let slow_speeds = measure(&others, duration).await;
@@ -126,7 +129,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
     Ok(results)
 }
 
-/// Measures writes of new keys, and then reads of these.
+/// Measures writes of new keys, and then reads of those keys.
 async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
     let written = Arc::new(AtomicU32::new(0));
     let writes = load(cluster, "PUT", "key", &written, u32::MAX, duration).await;
@@ -135,8 +138,8 @@ async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
     [writes, reads]
 }
 
-/// Sends requests for keys that begin with `name`, one after the other. Ends after this time, or when all keys have had
-/// one.
+/// Sends requests for consecutive keys with the prefix `name`. Stops after `duration`, or once every key has been
+/// requested.
 async fn load(
     cluster: &Cluster,
     method: &'static str,
@@ -171,7 +174,7 @@ async fn load(
     Measurement { duration: load.measure_from.elapsed(), ..load.measurement() }
 }
 
-/// Kills a node, and writes new keys until the others have acknowledged so many writes.
+/// Kills a node, and writes new keys until the other nodes have acknowledged `writes` writes.
 async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()> {
     nodes.kill(AWAY);
     let others = Cluster::new((0..AWAY).map(|node| nodes.address(node)).collect());

@@ -45,11 +45,11 @@ pub(super) async fn run(options: &PutOptions) -> CommandResult {
     let mut context = options.context.clone();
     if options.context.is_none() && !options.blind {
         let mut reply = send(&cluster, &Request::get(&path)).await?;
-        // If fewer nodes than a majority are enough for the write, they are enough for this read too.
+        // If the write needs fewer nodes than a majority, this read need not reach a majority either.
         if reply.code() == "too_few_nodes" && options.quorum.write_quorum == Some(1) {
             reply = send(&cluster, &Request::get(&format!("{path}?r=1"))).await?;
         }
-        // A key that does not exist has a context too, if it was deleted.
+        // A deleted key still has a context.
         let reply = if reply.status == 404 { reply } else { reply.error_for_status()? };
         context = api::read::<RegisterReply>(&reply.body).context;
     }

@@ -1,7 +1,7 @@
-//! Measures how long a node that was away takes until it has everything, and how many bytes it receives until then.
+//! Measures how long a node that was down takes to catch up, and how many bytes it receives meanwhile.
 //!
-//! With a leader, it has everything when it has applied what the others have committed. Without one, it has everything
-//! when each of its partitions has the same hash as on the other replicas.
+//! In a leader-based system, the node has caught up once it has applied what the others have committed. In a leaderless
+//! system, it has caught up once each of its partitions has the same hash as on the other replicas.
 
 use std::time::Duration;
 
@@ -15,30 +15,30 @@ use serde_json::Value;
 use supervisor::own_nodes::{NODES, OwnNodes, start_error};
 use tokio::time::{Instant, sleep};
 
-/// The node that is away during the writes that it must then get.
+/// The node that is down during the writes, and must catch up afterwards.
 pub(super) const AWAY: u16 = NODES - 1;
 
-/// The longest time of a repair.
+/// The timeout of a repair.
 const TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// The longest wait for the other nodes to agree, and for a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How often the node is asked what it has.
+/// How often the node's progress is polled.
 const POLL_EVERY: Duration = Duration::from_millis(50);
 
-/// Replicas that have not changed for this time have all writes.
+/// Replicas that have not changed for this long are assumed to have received all writes.
 const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 /// The cost of a repair.
 pub(super) struct Repair {
     /// The time from the start of the process.
     pub(super) time: Duration,
-    /// All that the node has received from other nodes in this time.
+    /// The bytes that the node received from other nodes during the repair.
     pub(super) bytes: u64,
 }
 
-/// What the node has after the repair.
+/// The state that the node must reach for the repair to be complete.
 #[derive(PartialEq, Eq)]
 enum Goal {
     /// It has applied the entry with this index.
@@ -47,7 +47,7 @@ enum Goal {
     Hashes(Vec<(usize, Option<String>)>),
 }
 
-/// Starts the node [`AWAY`] again, and waits until it has everything.
+/// Restarts the node [`AWAY`], and waits until it has caught up.
 pub(super) async fn measure(nodes: &mut OwnNodes) -> CommandResult<Repair> {
     let what = "The nodes that kept running have not converged";
     let goal = poll(RESPONSE_TIMEOUT, what, async || Goal::when_settled(nodes).await).await?;
@@ -64,7 +64,7 @@ pub(super) async fn measure(nodes: &mut OwnNodes) -> CommandResult<Repair> {
 }
 
 impl Goal {
-    /// What the other nodes have, if it does not change any more: the last writes may still be on their way.
+    /// The state of the other nodes, if it has stopped changing. The last writes may still be in flight.
     async fn when_settled(nodes: &OwnNodes) -> Option<Self> {
         let goal = Self::of_others(nodes).await?;
         if matches!(goal, Self::Applied(_)) {
@@ -74,7 +74,7 @@ impl Goal {
         Self::of_others(nodes).await.filter(|later| *later == goal)
     }
 
-    /// What the other nodes have; nothing if one does not respond, or if replicas still differ.
+    /// The state of the other nodes; `None` if one does not respond, or if replicas still differ.
     async fn of_others(nodes: &OwnNodes) -> Option<Self> {
         if let Some(leader) = nodes.leader().await {
             let status: NodeStatus = api::read(&get(nodes, leader, "/status").await?);
@@ -102,7 +102,7 @@ impl Goal {
         Some(Self::Hashes(wanted))
     }
 
-    /// Nothing if the node does not respond.
+    /// `None` if the node does not respond.
     async fn is_reached(&self, nodes: &OwnNodes) -> Option<bool> {
         Some(match self {
             Self::Applied(index) => {

@@ -15,7 +15,7 @@ use crate::send_once::send;
 /// How many partitions share a character of the drawing.
 const PARTITIONS_PER_MARK: usize = 4;
 
-/// A character for each number of partitions that the node stores.
+/// The character to draw, indexed by how many of its partitions the node stores.
 const MARKS: [char; PARTITIONS_PER_MARK + 1] = ['·', '░', '▒', '▓', '█'];
 
 /// Show which node stores what.
@@ -119,7 +119,7 @@ fn print_ring(members: &[RingMember], partitions: &[Vec<usize>]) {
     table.print();
 }
 
-/// Who comes and goes, how much moves, and how much of that has arrived.
+/// Describes which nodes join and leave, how much data moves, and how much of it has arrived.
 fn describe_movement(movement: &RingMovement) -> String {
     let mut who = Vec::new();
     for (names, verb) in [(&movement.joining, "joins"), (&movement.leaving, "leaves")] {
@@ -131,13 +131,14 @@ fn describe_movement(movement: &RingMovement) -> String {
     format!("{who}: {moved} % of the data moves, and {arrived} % of that has arrived.")
 }
 
-/// The part of all replicas of all partitions that are new after a change.
+/// The percentage of all partition replicas that are new after a change.
 fn moved_percent(new: u64, partitions: &[Vec<usize>]) -> u64 {
     let all = partitions.iter().flatten().count() as u64;
     (100 * new + all / 2).checked_div(all).unwrap_or_default()
 }
 
-/// The nodes that hold up the ring, and the buckets with settings, a sentence each.
+/// Describes the nodes that block further ring changes, and the buckets that have their own settings, in one sentence
+/// each.
 fn describe_state(body: &RingState) -> Vec<String> {
     let mut lines = Vec::new();
     let is_silent =
@@ -181,7 +182,7 @@ mod tests {
     use super::{describe_movement, describe_state, draw};
 
     #[test]
-    fn what_moves_is_a_part_of_all_replicas() {
+    fn moved_data_is_reported_as_a_percentage_of_all_replicas() {
         let movement = json!({
             "joining": ["node6"], "leaving": [], "copied": 1, "needed": 3, "moving": 1, "newReplicas": 1,
             "partitions": [[0, 1, 5], [2, 3, 4]],
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_node_that_does_not_respond_may_have_to_be_removed() {
+    fn removal_is_suggested_only_for_an_unresponsive_node() {
         let members =
             json!([{ "name": "a", "suspected": false }, { "name": "b", "suspected": true }]);
         let lines =

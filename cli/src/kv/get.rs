@@ -51,7 +51,7 @@ pub(super) async fn run(options: &GetOptions) -> CommandResult {
     write(&value)
 }
 
-/// If the reader has closed the pipe, that is no error.
+/// It is not an error if the reader has closed the pipe.
 fn write(value: &[u8]) -> CommandResult {
     let mut out = stdout().lock();
     match out.write_all(value).and_then(|()| out.flush()) {

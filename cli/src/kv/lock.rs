@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 
 use super::supervise::Supervised;
 
-/// The time to live of the lock's lease, in seconds: so long others wait if this process dies.
+/// The time to live of the lock's lease, in seconds. Other clients wait this long if this process dies.
 const TTL_S: u64 = 10;
 /// How often the lease is extended. Two attempts may fail before it expires.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(2500);
@@ -61,7 +61,7 @@ pub(crate) struct LockOptions {
 struct HeldLease<'a> {
     cluster: &'a Cluster,
     id: i64,
-    /// Until then nobody else can have the lock.
+    /// Nobody else can acquire the lock before this time.
     valid_until: Cell<Instant>,
 }
 

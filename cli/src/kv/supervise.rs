@@ -71,8 +71,8 @@ impl Supervised {
         Ok(Self { supervisor, descendants })
     }
 
-    /// Waits until the command has ended, and returns its exit code as a shell would. If this process is asked to stop,
-    /// so is the command.
+    /// Waits until the command has exited, and returns its exit code as a shell would. A stop request to this process
+    /// also reaches the command.
     pub(super) async fn wait(&mut self) -> io::Result<i32> {
         let mut signals = StopSignals::listen().map_err(|error| io::Error::other(error.message))?;
         let _ignored = signal(SignalKind::quit())?;
@@ -87,7 +87,7 @@ impl Supervised {
                     return Ok(exit_code(status));
                 }
                 signal = signals.next() => {
-                    // A terminal sends its signals to the command too, and `kill` does not.
+                    // Signals from a terminal also reach the command directly, but signals from `kill` do not.
                     if signal == StopSignal::Terminate || !is_in_foreground() {
                         self.send(TERMINATE);
                     }

@@ -10,8 +10,8 @@ use tokio::time::sleep;
 
 use super::bytes;
 
-/// How long a node may hold a request until there is a change (long polling). If it hangs, the next one is asked a
-/// second later.
+/// How long a node may hold a request while it waits for a change (long polling). If the node hangs, the next node is
+/// tried a second after this timeout.
 const LONG_POLL: Duration = Duration::from_secs(5);
 /// How long to wait before the next attempt if no node responds.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);

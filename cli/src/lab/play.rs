@@ -44,13 +44,14 @@ pub(super) struct PageOptions {
 }
 
 impl PageOptions {
-    /// The same for a page that may be opened several times.
+    /// These options with any free port, for a page that may be opened several times.
     pub(super) const fn on_a_free_port(&self) -> Self {
         Self { port: 0, no_open: self.no_open }
     }
 }
 
-/// A run to which the page cannot add faults. The function returns it, in the language of the page if it can.
+/// A run that the page can only watch, without adding faults. The function returns the run's report, in the page's
+/// language if possible.
 #[derive(Clone)]
 pub(super) struct Watched(pub(super) Arc<dyn Fn(Language) -> Arc<Report> + Send + Sync>);
 
@@ -87,7 +88,8 @@ pub(super) fn run(options: &PlayOptions) -> CommandResult {
     serve_run(setup, watched, command, &options.page)
 }
 
-/// Serves the player. It runs the programs, unless it can only watch a report. `command` says how to repeat a run.
+/// Serves the player, which either runs the programs or only shows an existing report. `command` says how to reproduce
+/// a run.
 pub(super) fn serve_run(
     setup: Setup,
     watched: Option<Watched>,

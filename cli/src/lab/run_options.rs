@@ -254,7 +254,7 @@ fn parse_nemesis(text: &str) -> Result<BTreeSet<Nemesis>, String> {
     }
 }
 
-/// Parses a duration into nanoseconds. A plain number counts in this unit.
+/// Parses a duration into nanoseconds. A plain number is interpreted in `UNIT`.
 fn parse_duration<const UNIT: u64>(text: &str) -> Result<u64, String> {
     parse_ns(text, Some(UNIT))
 }

@@ -30,7 +30,7 @@ use crate::play::SYSTEM_PAGE;
 
 /// The port for clients, unless an option names another one.
 const DEFAULT_PORT: u16 = 3001;
-/// How long the program may take to answer `init`, and to read from its full input.
+/// How long the program may take to answer `init`, or to resume reading when its input is full.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(30);
 /// A shorter secret could be guessed from a recorded greeting within hours.
 const SECRET_CHARACTERS_MIN: usize = 12;

@@ -17,7 +17,7 @@ use super::{
 };
 
 const OUTPUT: &str = "Output";
-/// The attempts with which a failure is shrunk. Runs here are longer than those of a lab.
+/// The maximum number of attempts to shrink a failure. Runs here are longer than a lab's runs.
 const ATTEMPTS: usize = 100;
 
 /// Run your program as a cluster, with random requests and faults, and check its behaviour.

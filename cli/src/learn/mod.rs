@@ -1,4 +1,4 @@
-//! `archipel learn`: the course. Its figures are the cluster of `archipel play`.
+//! `archipel learn`: the course. Its figures use the simulated cluster of `archipel play`.
 //!
 //! ```text
 //!   start     opens the course in the running server, or starts one
@@ -171,12 +171,13 @@ fn find(name: &str, find_play_file: fn(&str) -> Option<ServedFile>) -> Option<Se
     Some(ServedFile { content_type: file.content_type, cache_control: "no-cache", body })
 }
 
-/// A page with its commands as this reader has to type them. Programs and configuration files stay as they are.
+/// Rewrites the commands in a page to the form that this reader has to type. Programs and configuration files stay
+/// unchanged.
 fn adapt_page(page: &str, mut invocation: Invocation) -> String {
     const KINDS: [&str; 6] = ["sh", "bash", "shell", "console", "powershell", "text"];
     invocation.words = notation::html::escape(&invocation.words);
     if cfg!(windows) {
-        // The others are typed in the course's container.
+        // On Windows, all other commands are typed inside the course's container.
         invocation.subcommands.retain(|name| book::WINDOWS_COMMANDS.contains(&name.as_str()));
     }
     let adapt = |part: &str| {

@@ -8,8 +8,8 @@
 //!   second command ── POST /learn/identify with the challenge ──▶ server
 //!                  ◀────────── the proof, and its folder ────────
 //! ```
-//! The challenge and the proof are random, are in the same file, and permit nothing else. The secret itself is not
-//! part of this exchange.
+//! The challenge and the proof are random, are stored in the same file, and grant no other access. The secret itself is
+//! not part of this exchange.
 
 use std::{
     fs,
@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 const TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 
-/// How a server proves that it has written its file.
+/// The challenge and the proof with which a server shows that it wrote its file.
 #[derive(Debug)]
 pub(crate) struct Identity {
     challenge: String,

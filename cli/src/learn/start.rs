@@ -28,11 +28,11 @@ use crate::{
     play::{self, EditorBackend},
 };
 
-/// How many ports after the default one are tried. They are tried in order because a browser keeps the data of each
-/// port apart, so the course should get the same one again.
+/// How many ports after the default port are tried. They are tried in order so that the course tends to get the same
+/// port again, because a browser stores data separately for each port.
 const SPARE_PORTS: u16 = 19;
 
-/// Which of the options with a default are on the command line. It adds no option.
+/// Records which options with a default were given explicitly. It defines no option of its own.
 #[derive(Debug)]
 pub(super) struct GivenOptions {
     has_port: bool,
@@ -123,7 +123,7 @@ fn listen(options: &LearnOptions) -> CommandResult<TcpListener> {
             Err(_) => break,
         }
     }
-    // A failed check prints a command with a page, which must open whatever uses the port.
+    // A failed check prints a command that opens a page. That command must work even if another program uses the port.
     let must_use_port = options.given.has_port && options.page.is_none();
     if must_use_port {
         return play::listen((options.listen, options.port).into());
@@ -137,7 +137,7 @@ fn listen(options: &LearnOptions) -> CommandResult<TcpListener> {
     })
 }
 
-/// The secret is in the fragment, which a browser sends to no server.
+/// The secret is in the URL fragment, which a browser never sends to a server.
 fn page_address(server: SocketAddr, page: &str, secret: &str) -> String {
     format!("http://{server}/{page}#token={secret}")
 }

@@ -1,12 +1,12 @@
-//! The files of the book's editor, in `editor/`. Its modules are part of this program if `cargo xtask play` has built
-//! them before.
+//! The files of the book's editor, in `editor/`. Its modules are embedded in the executable if `cargo xtask play` built
+//! them first.
 
 use std::sync::LazyLock;
 
 use framework::PageFile;
 use serde_json::{Map, Value};
 
-/// For each module: what the page calls it, the name of its file, which contains a hash, and its content.
+/// For each module: its name in the page, its hashed file name, and its content.
 const MODULES: &[(&str, &str, &[u8])] = &include!(concat!(env!("OUT_DIR"), "/editor_modules.rs"));
 
 /// The scripts, the modules, and `modules.json` with their names.

@@ -7,9 +7,8 @@ use player::ModuleNames;
 
 use super::serve::ServedFile;
 
-/// The simulated cluster as WebAssembly, the Redis-compatible store, and the judge of the labs.
-/// They are empty if `cargo xtask
-/// play` has not built them before this program.
+/// The WebAssembly modules of the simulated cluster, the Redis-compatible store and the lab judge. They are empty
+/// unless `cargo xtask play` built them before this executable.
 static CLUSTER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/cluster.wasm.gz"));
 static STORE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/store.wasm.gz"));
 static COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.wasm.gz"));
@@ -34,7 +33,7 @@ static WITH_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
 pub(crate) static WITHOUT_MODULES: LazyLock<Vec<PageFile>> =
     LazyLock::new(|| text_files(None).collect());
 
-/// The files that the page for the running cluster shares with this one.
+/// The files that the running cluster's page shares with the player's page.
 const SHARED: [&str; 2] = ["elements.js", "base.css"];
 
 /// The page for the running cluster.

@@ -162,7 +162,7 @@ fn show_recording(options: &PlayOptions) -> CommandResult {
     })
 }
 
-/// The hash of the page's address. Without options, the page chooses a cluster.
+/// The fragment of the page's URL. Without options it is empty, and the page chooses a cluster.
 fn address(options: &ScenarioOptions) -> CommandResult<String> {
     if options.is_empty() {
         return Ok(String::new());
@@ -219,7 +219,7 @@ pub(crate) fn write_files<'a>(
     })
 }
 
-/// The files of the page with the cluster as WebAssembly, for other web servers than this program.
+/// The files of the page, including the WebAssembly cluster, for hosting on another web server.
 pub(crate) fn files_for_web_servers() -> CommandResult<impl Iterator<Item = &'static PageFile>> {
     pages().map(|pages| pages.iter().chain(&*EDITOR_FILES)).ok_or_else(|| {
         CommandError::usage(

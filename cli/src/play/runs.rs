@@ -15,7 +15,7 @@ use std::{
 use player::PlayResponder;
 use responder_thread::{Responder, ResponderThread, store_panic_location};
 
-/// The most tabs with a run. Another one closes the run that was used least recently.
+/// The maximum number of tabs with a run. Opening another closes the least recently used run.
 const RUNS_MAX: usize = 16;
 
 /// The runs of all tabs, ordered by their last use.
@@ -48,13 +48,13 @@ struct Run {
 }
 
 impl Runs {
-    /// Creates an empty list. From now on the page shows a panic of its run, instead of this terminal.
+    /// Creates an empty list. From now on, a panic in a run is shown on its page rather than in this terminal.
     pub(crate) fn new() -> Self {
         set_hook(Box::new(store_panic_location));
         Self::default()
     }
 
-    /// The same, for pages with other responders.
+    /// Like `new`, for pages that use other responders.
     pub(crate) fn of_responders(
         make_responder: impl Fn() -> Box<dyn Responder> + Send + Sync + 'static,
     ) -> Self {

@@ -23,9 +23,9 @@ use hyper::{
 use super::runs::Runs;
 use crate::learn::Identity;
 
-/// The most bytes of a request.
+/// The maximum size of a request, in bytes.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
-/// The same for a request that may contain a program and its modules.
+/// The maximum size of a request that may contain a program and its modules.
 const PROGRAM_REQUEST_BYTES_MAX: usize = 2 << 20;
 
 /// What the server serves.
@@ -181,9 +181,9 @@ impl Site {
     }
 }
 
-/// True for requests of programs, and of pages that this server sent. This protects against other web sites, also if
-/// their host name resolves to this machine (DNS rebinding). A server for other machines is reached by
-/// its address.
+/// True for requests from programs and from this server's own pages. This protects against other web sites, even if
+/// their host name resolves to this machine (DNS rebinding). A server that is open to other machines must be addressed
+/// by its IP address.
 pub(crate) fn is_same_origin(headers: &HeaderMap, is_on_loopback: bool) -> bool {
     let header = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let host = header(HOST).unwrap_or_default();
@@ -195,13 +195,14 @@ pub(crate) fn is_same_origin(headers: &HeaderMap, is_on_loopback: bool) -> bool 
     let address = name.trim_matches(['[', ']']).parse::<IpAddr>();
     let is_ours = name == "localhost"
         || address.is_ok_and(|address| address.is_loopback() || !is_on_loopback);
-    // A forwarder that ends TLS, as in Codespaces, puts our address into both headers but may keep the scheme. Without
-    // a port, `https` would mean another port, and so another server.
+    // A TLS-terminating proxy, as in Codespaces, puts our address into both headers but may keep the scheme. Without an
+    // explicit port, `https` would mean a different port, and so a different server.
     let is_own_origin = |origin: &str| {
         origin.strip_prefix("http://") == Some(host)
             || (name != host && origin.strip_prefix("https://") == Some(host))
     };
-    // Some forwarders also rewrite the origin of pages on their other ports. The browser's own statement is unchanged.
+    // Some proxies also rewrite the origin of pages on their other ports, but they leave the browser's `sec-fetch-site`
+    // header unchanged.
     let is_own_page = headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin");
     is_ours && header(ORIGIN).is_none_or(|origin| is_own_origin(origin) && is_own_page)
 }

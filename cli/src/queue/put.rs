@@ -115,8 +115,8 @@ const fn exit_code(all_are_new: bool) -> Exit {
     if all_are_new { Exit::Success } else { Exit::Missing }
 }
 
-/// Adds a task for each line. All lines that arrive within a second are read first, and a file to its end, so that
-/// nothing is added if one of them is invalid. Standard input may go on for ever.
+/// Adds a task for each line. It first reads a whole file, or all lines that arrive within a second, so that nothing is
+/// added if one of those lines is invalid. Standard input may never end.
 async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
     let is_stdin = options.payload == "-";
     let lines = if is_stdin {
@@ -185,7 +185,7 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
     }
 }
 
-/// A warning if the lines are one document, and so probably not one task each.
+/// A warning if the lines look like a single document rather than one task per line.
 fn document_warning(lines: &[&str]) -> Option<&'static str> {
     if lines.iter().any(|line| line.trim_start().starts_with("```")) {
         return Some(
@@ -205,7 +205,7 @@ fn document_warning(lines: &[&str]) -> Option<&'static str> {
     }
 }
 
-/// A task that was put, or the one that already has its key.
+/// A newly added task, or the existing task with the same key.
 struct PutTask {
     body: Value,
     id: String,
@@ -228,7 +228,7 @@ async fn put(options: &PutOptions, cluster: &Cluster, payload: &str) -> CommandR
 struct AddedTasks {
     /// How many lines were read.
     lines: u64,
-    /// For how many of them there already was a task with the same key.
+    /// How many lines had the same key as an existing task.
     duplicates: u64,
     /// The ids of the first and the last new task.
     first: Option<String>,

@@ -18,7 +18,7 @@ pub(super) struct Player {
     pub(super) recorded: String,
     /// The number of the first input.
     pub(super) first: u64,
-    /// The number of the last input given.
+    /// The number of the last input passed to the node.
     pub(super) number: u64,
     node: Raft,
     printer: Printer,
@@ -41,7 +41,7 @@ pub(super) struct Step {
 pub(super) struct BrokenInvariant {
     /// The message of the assertion.
     pub(super) message: String,
-    /// The file and line of the assertion, if it is one.
+    /// The file and line of the assertion, if an assertion failed.
     pub(super) location: Option<String>,
     /// The node handled the input without an error, but its state afterwards violates an invariant.
     pub(super) is_found_by_check: bool,

@@ -58,7 +58,7 @@ fn verdict(player: &Player) -> String {
     }
 }
 
-/// Joins the lines of a message: an assertion that compares two values has three.
+/// Joins the lines of a message. The message of an assertion that compares two values has three lines.
 fn one_line(message: &str) -> String {
     message.lines().map(str::trim).collect::<Vec<_>>().join("; ")
 }

@@ -1,4 +1,4 @@
-//! What takes the place of the servers' commands on Windows. `--help` lists them, and each says how to get it.
+//! Placeholders for the server commands on Windows. `--help` lists them, and each explains how to get the real command.
 #![cfg_attr(unix, allow(dead_code, unused_imports, reason = "only its table is tested here"))]
 
 use std::ffi::OsString;
@@ -34,7 +34,7 @@ const COMMANDS: [(&str, &str); 21] = [
     ("openapi", "Print the HTTP API of a node as an OpenAPI document"),
 ];
 
-/// The name of a command that this program does not have.
+/// The name of a command that this build does not include.
 #[derive(Debug)]
 pub(crate) struct ServerCommand(String);
 

@@ -33,7 +33,7 @@ use crate::{
     user::{self, UserCommand},
 };
 
-// The comment of their options is their help text. One here would replace that of the program.
+// Each command's help text is the doc comment of its options. A doc comment here would replace the program's help text.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ServerCommand {
     Up(UpOptions),

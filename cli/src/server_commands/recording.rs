@@ -7,7 +7,7 @@ use player::PlayResponder;
 
 use crate::play::{RecordingOptions, Runs};
 
-/// The last inputs of a running cluster, or those in files; `None` if they were only to be saved.
+/// Loads the last inputs of a running cluster, or recordings from files; `None` if the user only asked to save them.
 pub(crate) fn load_recording(options: &RecordingOptions) -> CommandResult<Option<Runs>> {
     let recording = if options.cluster.is_empty() {
         recording::read_files(&options.recording)?

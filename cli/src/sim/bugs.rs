@@ -9,7 +9,8 @@ use std::{
 use clusters::{Bug, FoundBug, Scenario};
 use command::exit::{CommandError, CommandResult};
 
-/// Adds a failure to the corpus, unless it has an open bug like it. Returns the path of the new file.
+/// Adds a failure to the corpus, unless the corpus already contains a similar open bug. Returns the path of the new
+/// file.
 pub(super) fn add_bug(
     corpus: &Path,
     scenario: &Scenario,

@@ -17,7 +17,7 @@ use engine::{Observer, TraceEvent};
 use super::command;
 use crate::check::history_file;
 
-/// Repeats a scenario that found a bug, and writes its trace, page and history into `folder`. Returns the paths of the
+/// Reruns a scenario that found a bug, and writes its trace, page and history into `folder`. Returns the paths of the
 /// files.
 pub(super) fn write(
     folder: &Path,

@@ -60,7 +60,7 @@ const fn exit(kind: clusters::BugKind) -> Exit {
     }
 }
 
-/// The command that repeats a scenario.
+/// The command that reproduces a scenario.
 fn command(scenario: &clusters::Scenario) -> String {
     adapt(&format!("archipel sim {scenario}"))
 }

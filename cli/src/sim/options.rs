@@ -98,7 +98,7 @@ impl SimOptions {
         (!self.no_shrink).then(|| self.shrink_seconds.map_or(self.shrink_time, Duration::from_secs))
     }
 
-    /// How long new seeds are started, if that is limited.
+    /// The time after which no new seeds are started, if there is a limit.
     pub(super) fn search_time(&self) -> Option<Duration> {
         let of_minutes = |minutes: u64| Duration::from_secs(minutes.saturating_mul(60));
         self.search_time.or_else(|| self.minutes.map(of_minutes))

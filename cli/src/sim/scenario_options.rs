@@ -43,7 +43,7 @@ impl ScenarioOptions {
         self.value("mutant") == Some("")
     }
 
-    /// Returns the scenario of these options. Without a seed it is 0.
+    /// Returns the scenario for these options. The seed defaults to 0.
     pub(crate) fn scenario(&self) -> CommandResult<Scenario> {
         let mut scenario = Scenario::default();
         for (name, value) in &self.values {
@@ -55,7 +55,7 @@ impl ScenarioOptions {
             })?;
         }
         scenario.check().map_err(|malformed| mismatch(&malformed))?;
-        // Otherwise each seed of a search has another number of nodes.
+        // In the other cases, the number of nodes varies from seed to seed, so the targets cannot be checked.
         if self.has("seed") || scenario.is_fault_free {
             scenario.check_action_targets().map_err(|malformed| mismatch(&malformed))?;
         }
@@ -68,7 +68,7 @@ impl ScenarioOptions {
     }
 }
 
-/// The value of an option as a scenario and its link have it: there a duration always has a unit.
+/// Converts an option's value to the syntax of scenarios and their links, in which a duration always has a unit.
 fn in_syntax_of_scenario(name: &str, value: &str) -> Result<String, String> {
     let kind = OVERRIDES.iter().find(|option| option.name == name).map(|option| option.kind);
     if !matches!(kind, Some(ValueKind::Milliseconds | ValueKind::Microseconds)) {
@@ -103,7 +103,7 @@ fn arguments(spec: OptionSpec) -> impl Iterator<Item = Arg> {
         None => switch(name),
     };
     let opposite = opposite_of(name);
-    // Clients are only scripted on request, so that opposite changes nothing.
+    // Clients are only scripted on request, so the opposite of `--scripted-clients` has no effect and is not mentioned.
     let option = match opposite {
         Some(opposite) if name != "scripted-clients" => {
             option.help(format!("{help}; the opposite is --{opposite}"))

@@ -64,10 +64,11 @@ fn search_options(options: &SimOptions) -> CommandResult<Search> {
     })
 }
 
-/// Returns a new seed from the clock's milliseconds. It is multiplied, so that two searches have no seeds in common.
+/// Returns a new seed from the clock's milliseconds. The value is multiplied so that the seed ranges of two searches do
+/// not overlap.
 fn fresh_seed() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    // The remainder leaves room for the following seeds, whatever the clock shows.
+    // The modulo leaves room for the following seeds, whatever the clock shows.
     u64::try_from(since.as_millis() % (1 << 46)).unwrap_or_default() * 100_000
 }
 
@@ -104,7 +105,7 @@ const fn severity(kind: BugKind) -> u8 {
     }
 }
 
-/// Different failures, each with the lowest seed that has it.
+/// The distinct failures, each with the lowest seed that triggers it.
 struct Failures<'a> {
     options: &'a SimOptions,
     found: Vec<FinishedRun>,

@@ -39,7 +39,8 @@ const FAULTS: &[&str] = &[
     "state machines rebuilt",
 ];
 
-/// The faults that are injected directly. The others are their details, so each fault is counted once.
+/// The faults that are injected directly. The other fault counters are details of these, and are left out so that each
+/// fault is counted once.
 const INJECTED: &[&str] = &[
     "random faults",
     "messages lost",
@@ -91,8 +92,8 @@ fn summary(counters: &Counters) -> [String; 3] {
     [line("random faults", &injected), line("cluster", &effects), line("operations", &operations)]
 }
 
-/// Prints the table. Counters that all systems have are effects, unless they are listed as faults or client counters.
-/// Counters of a single system belong to its clients.
+/// Prints the table. A counter shared by all systems is shown under effects, unless it is listed as a fault or client
+/// counter. System-specific counters are shown under clients.
 fn print_table(exercised: &[(&'static str, u64)]) {
     let common = Counters::default().each().map(|(name, _)| name);
     let is_client_counter = |name: &str| CLIENTS.contains(&name) || !common.contains(&name);

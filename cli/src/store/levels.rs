@@ -19,7 +19,7 @@ use super::staleness_probe::{
     NodePair, ReadStatistics, StalenessProbe, connect, exchange, format_duration,
 };
 
-/// The write concerns: who must have a write before it is acknowledged.
+/// The write concerns: which nodes must store a write before it is acknowledged.
 const ACKS: [&str; 3] = ["leader", "majority", "all"];
 
 /// How long a request may take with `--delay`.
@@ -149,7 +149,8 @@ async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Writes a new value, and reads another node until it has it. Returns for how long that node had the old value.
+/// Writes a new value, and polls another node until it returns that value. Returns how long that node served the old
+/// value.
 async fn measure_replication_delay(
     cluster: &Cluster,
     pair: &NodePair,

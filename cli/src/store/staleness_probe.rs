@@ -45,12 +45,12 @@ pub(super) struct ReadStatistics {
     pub(super) measured: Measurement,
     /// How many reads returned a value that had been replaced.
     pub(super) stale: u64,
-    /// The longest time for which a returned value had been replaced.
+    /// The maximum staleness: the longest time since a returned value was overwritten.
     pub(super) age_max: Duration,
 }
 
 impl NodePair {
-    /// Finds them in a cluster that runs the Redis-compatible store.
+    /// Finds the leader and a follower in a cluster that runs the Redis-compatible store.
     pub(super) async fn find(cluster: &Cluster) -> CommandResult<Self> {
         let mut leader = None;
         let mut follower = None;
@@ -97,7 +97,7 @@ pub(super) async fn connect(cluster: &Cluster, node: &NodeAddress) -> CommandRes
     })
 }
 
-/// Sends a request over a connection. A response without success is an error.
+/// Sends a request over a connection. An unsuccessful response is an error.
 pub(super) async fn exchange(
     connection: &mut Connection,
     cluster: &Cluster,
@@ -127,7 +127,7 @@ impl StalenessProbe {
         Self { key, written_at: RefCell::default() }
     }
 
-    /// Writes the next numbers without end.
+    /// Writes increasing numbers forever.
     pub(super) async fn write_continuously(
         &self,
         cluster: &Cluster,
@@ -177,7 +177,7 @@ impl StalenessProbe {
         Ok(ReadStatistics { measured: load.measurement(), stale, age_max })
     }
 
-    /// Returns for how long a number had been replaced when it was requested; `None` if it had not.
+    /// Returns how long before the read was sent `number` had been overwritten; `None` if it was still current.
     fn age(&self, number: &Value, sent_at: Instant) -> Option<Duration> {
         let number = usize::try_from(number.as_u64()?).ok()?;
         let replaced = *self.written_at.borrow().get(number + 1)?;

@@ -1,7 +1,8 @@
 //! [`Descendants`]: the children of this process, their children, and so on.
 //!
-//! A process whose parent ends gets another parent. On Linux that is this process, which becomes a subreaper. macOS has
-//! no subreapers, so the descendants are remembered. One that loses its parent within a second of its start is missed.
+//! An orphaned process is reparented. On Linux, its new parent is this process, which registers as a subreaper. macOS
+//! has no subreapers, so the descendants are tracked by polling. A descendant that is orphaned within a second of its
+//! start is missed.
 
 use std::{
     collections::BTreeMap, convert::Infallible, future::pending, io, thread, time::Duration,
@@ -11,10 +12,10 @@ use process_table::{RunningProcess, with_descendants};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::sleep;
 
-/// True if this process becomes the parent of its descendants whose own parent has ended.
+/// True if this process adopts its orphaned descendants.
 const ADOPTS_ORPHANS: bool = cfg!(target_os = "linux");
 
-/// How often to look for new descendants otherwise.
+/// How often to poll for new descendants where orphans are not adopted.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
 /// How often to check whether all processes have ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -22,12 +23,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The descendants of this process.
 #[derive(Debug)]
 pub struct Descendants {
-    /// The start of each one that was running at the last look, by its id.
+    /// The start time of each descendant that was running at the last poll, by process id.
     known: BTreeMap<u32, String>,
 }
 
 impl Descendants {
-    /// Begins to keep track of them.
+    /// Starts tracking the descendants.
     ///
     /// # Errors
     /// If the system refuses.
@@ -48,14 +49,14 @@ impl Descendants {
         }
     }
 
-    /// Waits until all have ended.
+    /// Waits until all descendants have exited.
     pub async fn wait(&mut self) {
         while !self.list().is_empty() {
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Sends a signal to all. `child` gets it even if the system lists no processes.
+    /// Sends a signal to all descendants. `child` gets it even if the system lists no processes.
     pub fn signal(&mut self, child: Option<u32>, signal: Signal) {
         let mut all = self.list();
         all.extend(child.filter(|child| !all.contains(child)));
@@ -67,7 +68,7 @@ impl Descendants {
     /// Kills `child` and all others, until none is left.
     pub fn kill(&mut self, child: Option<u32>) {
         if !ADOPTS_ORPHANS {
-            // A stopped process starts no child, which would become an orphan before it is seen.
+            // A stopped process cannot spawn a child, which could be orphaned before it is noticed.
             self.signal(child, Signal::STOP);
         }
         self.signal(child, Signal::KILL);
@@ -77,7 +78,7 @@ impl Descendants {
         }
     }
 
-    /// The ids of those that are running.
+    /// The ids of the running descendants.
     fn list(&mut self) -> Vec<u32> {
         let Some(table) = process_table::running() else { return Vec::new() };
         self.update(std::process::id(), &table);
@@ -112,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn an_orphan_stays_a_descendant_but_a_later_process_with_its_id_is_none() {
+    fn an_orphan_stays_a_descendant_but_a_process_that_reuses_its_id_is_not_one() {
         let descendants = &mut Descendants { known: BTreeMap::new() };
         let tree = [(10, 1, "a"), (12, 11, "a"), (11, 10, "a"), (20, 1, "a")];
         assert_eq!(update(descendants, &tree), [11, 12]);

@@ -18,7 +18,7 @@ use crate::options::UpOptions;
 
 const CLUSTER_FILE: &str = "cluster.toml";
 const LOCK_FILE: &str = "up.lock";
-/// The highest port of a first node that leaves ports for all others.
+/// The highest port for the first node that still leaves enough ports for the other nodes.
 const LAST_FIRST_PORT: u16 = 65_000;
 const HEADER: &str =
     "# Written by `archipel up`. The nodes' data is in the folders beside this file.\n";
@@ -50,7 +50,7 @@ impl ClusterPorts {
         Self { client: client + index, peer: peer + index, native: native.map(|port| port + index) }
     }
 
-    /// Each port with those who use it.
+    /// Each port, with a description of who connects to it.
     pub(crate) fn with_users(self) -> impl Iterator<Item = (u16, &'static str)> {
         let native = self.native.map(|port| (port, "clients of beanstalkd, Redis or IRC"));
         [(self.client, "clients"), (self.peer, "the other nodes")].into_iter().chain(native)
@@ -64,7 +64,7 @@ pub(crate) struct ClusterFolder {
     token: String,
     system: System,
     nodes: u16,
-    /// N of the leaderless store, if it was chosen.
+    /// The replication factor N of the leaderless store, if it was chosen.
     replicas: Option<u8>,
     ports: ClusterPorts,
     /// Nodes that have had data. If the folder of one of them is empty, its data is lost.
@@ -148,7 +148,7 @@ impl ClusterFolder {
             let names = table.get(name).and_then(Value::as_array).ok_or_else(invalid_file)?;
             Ok(names.iter().filter_map(Value::as_str).map(str::to_owned).collect())
         };
-        // Earlier versions had no choice of these ports.
+        // In earlier versions, these ports were not configurable.
         let optional = |name: &str| table.contains_key(name).then(|| number(name)).transpose();
         let peer_port = optional("peer-port")?;
         let native_port = optional("native-port")?;

@@ -13,7 +13,7 @@ use tokio::{
 
 /// How long the first node may take to respond. On a busy machine all of them are slow, above all with TLS.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(3);
-/// How much longer the others may take. A node that hangs delays the news of the others by so much.
+/// How much longer the other nodes may take. A hung node delays the status of the rest by this much.
 const OTHERS_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// The status of a node, as shown in the table.
@@ -63,12 +63,12 @@ pub(crate) async fn query_all(addresses: &[String], entry: &ConnectOptions) -> V
 fn of(status: &NodeStatus) -> Option<Health> {
     (status.node.process_id > 0).then(|| Health {
         role: status::role(status),
-        // A system without a leader has none of these.
+        // A leaderless system has no term, commit index or applied index.
         term: status.term,
         commit: status.commit,
         applied: status.applied,
         process_id: status.node.process_id,
-        // Systems without a leader have no voters.
+        // Leaderless systems have members instead of voters.
         is_voter: matches!(status::part(status), Some("voter" | "member")),
         is_old_copy: is_old_copy(status),
     })

@@ -1,11 +1,11 @@
-//! The links between the nodes of a cluster. Each direction of a link has a port of this process, to which the sender
-//! connects in place of the receiver's. So this process can cut a link without reading what passes.
+//! The links between the nodes of a cluster. This process proxies each direction of a link: the sender connects to a
+//! proxy port instead of the receiver's port. So this process can cut a link without parsing its traffic.
 //!
 //! ```text
 //!   node1 ──▶ the port for node1 ─▶ node2 ── is it cut? ──▶ port 4002, on which node2 listens
 //! ```
-//! Forwarding takes time, so the nodes connect directly until somebody wants to cut a link. Members that this process
-//! has not started always do.
+//! Forwarding adds latency, so the nodes connect directly until somebody wants to cut a link. Members that this process
+//! did not start always connect directly.
 //!
 //! A node opens the connections over which it sends, so each connection belongs to one direction of a link.
 
@@ -61,7 +61,7 @@ impl Links {
         self.directions[from][to].set_cut(is_cut);
     }
 
-    /// Closes the connections of one direction, as a router does that loses its state.
+    /// Closes the connections of one direction, like a router that has lost its state.
     pub(crate) fn reset(&self, from: usize, to: usize) {
         self.directions[from][to].reset();
     }
@@ -83,7 +83,7 @@ mod tests {
     use super::Links;
 
     #[test]
-    fn each_direction_is_cut_for_itself() {
+    fn each_direction_is_cut_independently() {
         let links = Links::new(3);
         links.set_cut(0, 1, true);
         links.set_cut(2, 0, true);

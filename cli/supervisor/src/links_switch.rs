@@ -1,5 +1,5 @@
-//! Lets the connections between the nodes pass through this process, once somebody wants to cut a link. For that, the
-//! nodes restart one after the other, and the cluster serves clients meanwhile.
+//! Reroutes the connections between the nodes through this process, once somebody wants to cut a link. This takes a
+//! rolling restart, during which the cluster keeps serving clients.
 
 use std::{
     collections::VecDeque,
@@ -12,22 +12,23 @@ use framework::{Exclusion, doctor::LEADERLESS_ROLE};
 
 use crate::{controls::ActionRequest, supervisor::Supervisor};
 
-/// How long the first leader may take to lead again after the restarts.
+/// How long the original leader may take to regain leadership after the restarts.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long the next restart waits for a node that does not serve clients, for example because all others are stopped.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The restart of all nodes.
+/// A rolling restart of all nodes.
 #[derive(Debug)]
 pub(crate) struct LinksSwitch {
     /// The nodes that have not restarted yet. The leader is the last one.
     left: VecDeque<usize>,
-    /// The node that is restarting, and its old process, and since when.
+    /// The node that is restarting, its old process id, and when the restart began.
     restarting: Option<(usize, Option<u32>, Instant)>,
-    /// The name of the leader, which leads again at the end: people choose a link by the roles that they see.
+    /// The name of the original leader. It gets its leadership back at the end, because users choose a link by the
+    /// roles that they see.
     leader: Option<String>,
-    /// What is carried out afterwards.
+    /// The actions to carry out after the restart.
     action_requests: Vec<ActionRequest>,
 }
 
@@ -63,7 +64,7 @@ impl Supervisor {
         self.links_switch = Some(LinksSwitch { left, restarting: None, leader, action_requests });
     }
 
-    /// True if a node has ended because it restarts for its links.
+    /// True if a node has exited because it is being restarted to reroute its links.
     pub(crate) fn is_restarting_for_links(&self, node: usize) -> bool {
         let restarting = self.links_switch.as_ref().and_then(|switch| switch.restarting);
         restarting.is_some_and(|(restarting, ..)| restarting == node)
@@ -102,7 +103,8 @@ impl Supervisor {
         }
     }
 
-    /// True if a node serves clients in a new process, never will, or was stopped by somebody.
+    /// True if there is no need to wait for a node any longer: it serves clients in a new process, will never do so, or
+    /// was stopped by somebody.
     fn is_back(&self, node: usize, old: Option<u32>) -> bool {
         let process = &self.processes[node];
         let health = if process.process_id() == old { None } else { self.healths[node].as_ref() };
@@ -115,7 +117,8 @@ impl Supervisor {
         serves || process.is_held()
     }
 
-    /// Asks the cluster for another leader. If it has users, this process may not do that, and the leader stays.
+    /// Requests a leadership transfer. If the cluster has users, this process lacks the permission, and the leader
+    /// stays the same.
     async fn transfer_leadership(&self, to: &str) {
         let addresses = (0..self.processes.len()).map(|node| self.address(node)).collect();
         let entry = self.certificates.as_ref().map(|tls| tls.entry.clone()).unwrap_or_default();

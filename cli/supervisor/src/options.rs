@@ -103,7 +103,7 @@ impl UpOptions {
     }
 }
 
-/// The page and `archipel fault` connect to 127.0.0.1, so the address must include that one.
+/// The page and `archipel fault` connect to 127.0.0.1, so the listen address must cover 127.0.0.1.
 fn parse_controls_address(text: &str) -> Result<SocketAddrV4, String> {
     let is_reachable = |address: &SocketAddrV4| {
         [Ipv4Addr::LOCALHOST, Ipv4Addr::UNSPECIFIED].contains(address.ip())

@@ -31,13 +31,13 @@ pub const SYSTEMS: [&str; 2] = ["store", "dynamo"];
 /// The number of nodes in a comparison of systems.
 pub const NODES: u16 = 5;
 
-/// The first nodes are on the smaller side of a cut.
+/// The number of nodes on the minority side of a partition. They are the first nodes.
 const SMALLER_SIDE: u16 = 2;
 
 /// The longest wait for the nodes to start.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Runs a comparison with a folder for the data of its nodes. The folder is removed in the end, also after Ctrl-C.
+/// Runs a comparison with a folder for its nodes' data. The folder is removed afterwards, even after Ctrl-C.
 pub async fn with_folder<T>(
     compare: impl AsyncFnOnce(&Path) -> CommandResult<T>,
 ) -> CommandResult<T> {
@@ -61,7 +61,7 @@ pub fn by_system(results: impl Iterator<Item = Value>) -> Value {
     SYSTEMS.into_iter().zip(results).collect()
 }
 
-/// The nodes of one system. They end with this value.
+/// The nodes of one system. They are killed when this value is dropped.
 pub struct OwnNodes {
     nodes: Vec<OwnNode>,
     count: u16,
@@ -191,7 +191,7 @@ impl OwnNodes {
         Cluster::new((0..self.count).map(|node| self.address(node)).collect())
     }
 
-    /// A node of each side: the smaller and the larger one.
+    /// One node from each side of the partition: the minority first, then the majority.
     pub fn sides(&self) -> [String; 2] {
         [0, SMALLER_SIDE].map(|node| self.address(node))
     }

@@ -2,7 +2,7 @@
 
 use std::{io, os::unix::process::parent_id, thread, time::Duration};
 
-/// How often to look at the parent's id, where the system gives no notice.
+/// How often to poll the parent's id on systems that provide no notification.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Calls `action` on another thread when the process `parent` has ended.
@@ -22,7 +22,7 @@ pub fn when_ended(parent: u32, action: impl FnOnce() + Send + 'static) -> io::Re
     thread::Builder::new().name("parent".to_owned()).spawn(watch).map(drop)
 }
 
-/// Asks Linux to kill this process when `parent` ends, also after it has been replaced by another program.
+/// Asks Linux to kill this process when `parent` exits, even after an `exec`.
 ///
 /// # Errors
 /// If that is not the parent any more.
@@ -50,7 +50,7 @@ fn wait_for_notice(parent: u32) {
     };
 
     let process = getppid().and_then(|id| pidfd_open(id, PidfdFlags::empty()).ok());
-    // If the parent has ended in between, this is another process.
+    // If the parent has exited in the meantime, `process` refers to a different process.
     if let Some(process) = process
         && parent_id() == parent
     {

@@ -18,7 +18,7 @@ use crate::folder::ClusterFolder;
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The ports for outgoing connections on a system that does not report them: those of RFC 6335, which macOS uses.
+/// The ephemeral port range on a system that does not report it: the range of RFC 6335, which macOS uses.
 const DYNAMIC_PORTS: RangeInclusive<u16> = 49_152..=65_535;
 
 /// The warning about outgoing ports is printed once. `archipel shop` starts several clusters with neighbouring ports.

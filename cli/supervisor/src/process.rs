@@ -111,7 +111,7 @@ impl Process {
         self.is_paused || self.child.as_ref().is_some_and(is_stopped)
     }
 
-    /// Lets the process stay stopped once it has ended.
+    /// Keeps the process from being restarted once it has exited.
     pub(crate) const fn hold(&mut self) {
         self.is_held = true;
     }
@@ -168,8 +168,8 @@ impl Process {
         })
     }
 
-    /// Asks the process to stop, by closing its standard input. If it was paused (SIGSTOP), it continues, because it
-    /// could not stop otherwise.
+    /// Asks the process to stop by closing its standard input. A paused process (SIGSTOP) is resumed, because it could
+    /// not stop otherwise.
     pub(crate) fn request_stop(&mut self) {
         if let Some(child) = &mut self.child {
             drop(child.stdin.take());

@@ -39,7 +39,7 @@ const CONTROLS_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)
 
 /// Runs the nodes of one cluster.
 pub(crate) struct Supervisor {
-    /// They are dropped before the folder, whose lock protects their file.
+    /// The controls are dropped before the folder, whose lock protects their access file.
     controls: Controls,
     folder: ClusterFolder,
     pub(crate) certificates: Option<Certificates>,
@@ -50,7 +50,7 @@ pub(crate) struct Supervisor {
     pub(crate) links: Arc<Links>,
     /// True if nodes that start from now on get their connections through this process.
     pub(crate) forwards_links: bool,
-    /// The restart of all nodes for that, while it is in progress.
+    /// The rolling restart that enables link forwarding, while it is in progress.
     pub(crate) links_switch: Option<LinksSwitch>,
     view: View,
 }
@@ -136,7 +136,7 @@ impl Supervisor {
             }
             // A paused node does not respond, so the loop does not wait for the responses.
             if let Some(finished) = health_check.take_if(|check| check.is_finished()) {
-                // The status may be that of a process that has ended since.
+                // A status may come from a process that has since exited.
                 let healths = finished.await.unwrap_or_else(|_| vec![None; self.processes.len()]);
                 let current =
                     self.processes.iter().map(|process| process.process_id().map(u64::from));

@@ -57,7 +57,7 @@ pub(crate) struct View {
     is_terminal: bool,
     /// The start of each line that is not part of a table.
     prefix: String,
-    /// The address of the page for this cluster, with the access to its controls.
+    /// The URL of the cluster's page, including the access token for its controls.
     page: String,
     /// The path of the data.
     folder: String,
@@ -157,7 +157,7 @@ impl View {
             None => "The nodes are starting.",
         };
         let mut lines = vec![self.page.clone(), state.to_owned(), String::new()];
-        // Without a leader there are neither terms nor a common log.
+        // A leaderless system has neither terms nor a shared log.
         let fitting = if self.system.has_leader() { width } else { 0 };
         let table = table.without_columns_to_fit(fitting, &["applied", "commit", "term"]);
         lines.extend(table.lines(width));
@@ -194,7 +194,7 @@ impl View {
         examples.iter().flat_map(|line| wrap_example(line, width)).collect()
     }
 
-    /// The leader. In a system without one, any node that serves clients.
+    /// The leader or, in a leaderless system, any node that serves clients.
     fn find_contact<'a>(&self, rows: &'a [NodeRow]) -> Option<&'a NodeRow> {
         let role = if self.system.has_leader() { "leader" } else { LEADERLESS_ROLE };
         rows.iter().find(|row| row.health.as_ref().is_some_and(|health| health.role == role))

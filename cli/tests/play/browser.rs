@@ -33,7 +33,7 @@ const OPTIONS: &[&str] = &[
     "--enable-features=NetworkServiceInProcess2",
     "--disable-features=SpareRendererForSitePerProcess,BackForwardCache,Translate,MediaRouter,OptimizationHints,\
      AutofillServerCommunication,SegmentationPlatform,WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI",
-    // No work besides the page.
+    // No background activity, only the page.
     "--no-startup-window",
     "--no-first-run",
     "--disable-background-networking",
@@ -44,7 +44,7 @@ const OPTIONS: &[&str] = &[
     "--disable-extensions",
     "--disable-sync",
     "--password-store=basic",
-    // A busy machine must not make Chromium slow down the page or give it up.
+    // On a busy machine, Chromium must not throttle or abandon the page.
     "--disable-background-timer-throttling",
     "--disable-hang-monitor",
     "--disable-ipc-flooding-protection",
@@ -68,7 +68,7 @@ impl Browser {
         Self::start_with(harness::command("sh"))
     }
 
-    /// The same through this `sh`, which may run on a test host.
+    /// Starts a browser through this `sh`, which may run on a test host.
     pub(crate) fn start_with(mut shell: Command) -> Self {
         require_program("chromium");
         let folder = Folder::new("browser");

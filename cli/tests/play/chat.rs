@@ -163,7 +163,7 @@ fn a_draft_stays_in_its_room() {
     assert!(browser.evaluate("$('lines').innerText").as_str().unwrap().contains("hello"));
     browser.evaluate("enter('@vic')");
     assert_eq!(browser.evaluate("$('text').value"), "a secret");
-    // The same holds for the message that the user is about to reply to.
+    // The message that the user is about to reply to also stays with its room.
     browser.press("Enter");
     browser.wait_for("shown.last === 1");
     browser.evaluate("shown.list.querySelector('.answer').click()");
@@ -196,7 +196,8 @@ fn an_open_page_follows_a_cluster_that_starts_again_on_an_empty_folder() {
         node.kill_all();
         std::fs::remove_dir_all(&node.nodes[0].folder).unwrap();
         node.start_all();
-        // Whether the epoch repeats depends on the order of the first log entries, so the test makes it so.
+        // Whether the new cluster reuses the old epoch depends on the order of the first log entries, so the test
+        // forces the epochs to match.
         let epoch = post(&mut browser, messages);
         browser.evaluate(&format!("shown.epoch = {epoch}; connect()"));
         let texts = "[...shown.list.querySelectorAll('.text')].map(it => it.textContent).join()";

@@ -75,7 +75,7 @@ fn messages_that_arrived_between_two_visits_are_announced_and_drafts_are_kept() 
     anna.wait_for("$('status').textContent.includes('2 new messages in @bo')");
     anna.evaluate("document.querySelector('#rooms [data-name=\"@bo\"]').click()");
     anna.wait_for("document.querySelector('#rooms .count') === null");
-    // They are read now, also for the next visit.
+    // The messages now count as read, also on the next visit.
     open(&mut anna, &node);
     anna.wait_for("rooms.get('@bo')?.last === 2");
     assert_eq!(anna.evaluate("rooms.get('@bo').unread"), 0);
@@ -162,7 +162,7 @@ fn links_names_dates_and_directions_of_writing_are_recognised() {
     let direction = "getComputedStyle([...shown.list.querySelectorAll('.text')].at(-1)).direction";
     assert_eq!(browser.evaluate(direction), "rtl");
     browser.save_screenshot("chat-looks");
-    // Each day has one date, also when earlier messages are loaded before others.
+    // Each day's date is shown once, even when older messages are loaded above the others.
     let days = "(() => {
         const line = (sequence, day) => ({ id: `${shown.epoch}-${sequence}`, room: 'general', user: 'bo', sequence,
             content: `${sequence}`, timestamp: new Date(2024, 0, day).getTime() });
@@ -208,9 +208,9 @@ fn messages_can_be_edited_deleted_and_found() {
     browser.wait_for("shown.last === 4");
     assert_eq!(shown_texts(&mut browser), ["what?"]);
 
-    // Finds an old message, and loads what is between.
+    // Finds an old message, and loads the messages in between.
     for begin in [0, 20, 40, 60, 80, 100] {
-        // Each user may send only so many messages at once.
+        // Each user may send only a limited number of messages in a burst.
         connect_other(&mut browser, &format!("carl{begin}"), &["general"]);
         browser.evaluate(&format!(
             "says(...Array(20).keys().map(it => \
@@ -270,7 +270,7 @@ fn operators_clear_a_room_and_remove_a_user_on_every_open_page() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_room_with_a_key_or_without_a_place_can_be_joined_later() {
+fn a_room_that_needs_a_key_or_is_full_can_be_joined_later() {
     let node = start_chat(&[]);
     let mut browser = Browser::start();
     open(&mut browser, &node);
@@ -370,7 +370,7 @@ fn catching_up_with_a_long_conversation_is_quick() {
     let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &node);
-    // The pages are those that a node sends.
+    // The history pages are built like the pages that a node sends.
     let script = "(async () => {
         const line = sequence => ({ id: `${shown.epoch}-${sequence}`, room: 'general', user: 'bo' + sequence % 7,
             sequence, content: `message ${sequence} for somebody`, timestamp: Date.now() - 1e6 + sequence });
@@ -404,7 +404,7 @@ fn layout_count(browser: &mut Browser) -> u64 {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_partner_is_shown_as_online_and_a_refused_nickname_leaves_its_field() {
+fn a_partner_is_shown_as_online_and_a_refused_nickname_is_reset_in_its_field() {
     let node = start_chat(&[]);
     let mut browser = Browser::start();
     open(&mut browser, &node);

@@ -47,7 +47,7 @@ impl Nodes {
         page.expect("it prints the address of the page").to_owned()
     }
 
-    /// Opens the page of a node as somebody does who types its address.
+    /// Opens a node's page as if the user had typed its address.
     fn open(&self, browser: &mut Browser, index: u16) {
         browser.open(&format!("http://127.0.0.1:{}/", self.up.port + index));
         browser.wait_for("!!document.querySelector('#stage .node')");
@@ -83,7 +83,7 @@ fn leader(browser: &mut Browser) -> u16 {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_page_tells_a_silent_node_from_its_own() {
+fn the_page_distinguishes_another_nodes_silence_from_that_of_its_own_node() {
     let nodes = Nodes::start(3, &[], &[]);
     let mut browser = Browser::start();
     browser.resize(1280, 900);
@@ -119,7 +119,7 @@ fn the_page_tells_a_silent_node_from_its_own() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_page_shows_a_system_without_a_leader() {
+fn the_page_shows_a_leaderless_system() {
     let nodes = Nodes::start(3, &["--system", "dynamo"], &[]);
     let mut browser = Browser::start();
     nodes.open(&mut browser, 2);

@@ -8,7 +8,7 @@ use crate::play::{browser::Browser, cluster::Nodes};
 /// The text beside the picture.
 const CONTROLS: &str = "(document.querySelector('#controls')?.innerText ?? '')";
 
-/// Presses a button of the controls, and agrees.
+/// Presses a button of the controls, and confirms the dialog.
 fn press(browser: &mut Browser, label: &str) {
     let find = format!(
         "[...document.querySelectorAll('main button')].find(it => it.textContent === '{label}')"
@@ -61,7 +61,8 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
     press(&mut browser, "Heal the link");
     wait_for_label(&mut browser, "node1 node2", "works");
 
-    // The picture stays current without the node that serves the page, and the pages of the others get the controls.
+    // The diagram stays current when the node that serves the page is down, and the other nodes' pages get the controls
+    // too.
     choose(&mut browser, "node1");
     press(&mut browser, "Kill");
     wait_for_label(&mut browser, "node1", "stopped");

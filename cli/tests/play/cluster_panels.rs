@@ -37,7 +37,7 @@ pub(crate) fn request(browser: &mut Browser, method: &str, path: &str, body: &st
     request_as(browser, "", method, path, body)
 }
 
-/// The same with a password.
+/// Like `request`, with a password.
 pub(crate) fn request_as(
     browser: &mut Browser,
     user: &str,
@@ -48,7 +48,7 @@ pub(crate) fn request_as(
     let login = format!("'Basic ' + btoa('{user}:{PASSWORD}')");
     let headers = if user.is_empty() { String::new() } else { format!("Authorization: {login}") };
     let body = if body.is_empty() { String::new() } else { format!("body: {body:?},") };
-    // A request that meets an election is repeated.
+    // A request that coincides with an election is retried.
     let response = browser.wait_for_value(&format!(
 "fetch({path:?}, {{ method: {method:?}, {body} headers: {{ {headers} }} }}).then(async (response) => \
          ![503, 504].includes(response.status) && [response.ok, await response.text()])"
@@ -72,7 +72,7 @@ pub(crate) fn click(browser: &mut Browser, text: &str) {
     browser.evaluate(&format!("({control}).click()"));
 }
 
-/// Clicks a button that changes something, and agrees.
+/// Clicks a button that changes something, and confirms the dialog.
 pub(crate) fn click_and_confirm(browser: &mut Browser, text: &str) {
     click(browser, text);
     browser.wait_for("!!document.querySelector('dialog[open] button.main')");
@@ -121,7 +121,7 @@ fn a_key_is_found_changed_and_deleted() {
     request(&mut browser, "POST", "/kv", r#"{"key":"<img src=x>","value":"<b>bold</b>"}"#);
     request(&mut browser, "POST", "/kv", r#"{"key":"bytes","valueBase64":"/wAB"}"#);
     click(&mut browser, "Refresh");
-    // Pages follow each other, and HTML in keys and values is text.
+    // Pagination works, and HTML in keys and values is shown as text.
     click(&mut browser, "<img src=x>");
     wait_for_text(&mut browser, "<b>bold</b>");
     assert_eq!(browser.evaluate(&format!("{PANEL}.querySelector('img, b')")), Value::Null);
@@ -207,7 +207,7 @@ pub(crate) fn write_users_file(folder: &Path) -> String {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_dead_letter_is_retried_by_those_who_may() {
+fn a_dead_letter_can_be_retried_by_users_with_permission() {
     let folder = Folder::new("users");
     let cluster = start("queue", &["--users", &write_users_file(&folder)]);
     let mut browser = Browser::start();
@@ -393,7 +393,7 @@ fn orders_and_accounts_are_listed() {
     browser.wait_for("location.hash === '#data?order=1'");
     browser.wait_for("document.querySelector('.detail').innerText.includes('120.50')");
     browser.save_screenshot("panel-shop");
-    // Everybody administers a shop without root, but nobody gets the data of its customers in a recording.
+    // Anybody may administer a shop that has no root user, but nobody gets its customers' data in a recording.
     expect_refusal(&mut browser, "has no user root yet");
     assert_eq!(browser.evaluate("fetch('/recording').then((it) => it.status)"), 403);
     let root = format!(r#"{{"name":"root","password":"{PASSWORD}"}}"#);

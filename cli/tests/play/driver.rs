@@ -14,7 +14,7 @@ pub(super) trait Driver {
     fn switch_to(&mut self, tab: &str);
     /// Presses a key for each character.
     fn type_keys(&mut self, text: &str);
-    /// Presses a letter with Ctrl, and a capital one also with Shift.
+    /// Presses Ctrl with a letter, adding Shift for a capital letter.
     fn press_control(&mut self, letter: char);
 }
 

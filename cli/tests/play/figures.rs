@@ -10,7 +10,7 @@ const CLUSTER: &str =
 /// The widths of a figure in the book, on a desktop and on a phone of 375 pixels.
 const WIDTHS: [u32; 2] = [734, 345];
 
-/// Runs, each with what its view must show.
+/// The parameters of each run, with the texts that its view must show.
 const VIEWS: [(&str, &[&str]); 8] = [
     (
         "view=messages&seed=7&sessions-percent=0&actions=1000:write:0@2,1000:power-cut:2&at=1020",
@@ -67,7 +67,7 @@ const LIST_LABELS: &str =
 const DIAGRAM_FITS: &str =
     "(it) => it.querySelector('ol svg')?.getBoundingClientRect().width <= it.clientWidth";
 
-/// The labels of diagrams that cover another label or leave their drawing.
+/// The diagram labels that overlap another label or extend outside their drawing.
 const COVERED_LABELS: &str = "[...document.querySelectorAll('.diagram svg')].flatMap((svg) => {
     const lines = [...svg.querySelectorAll('tspan')].map((it) => [it, it.getBoundingClientRect()]);
     const { left, right } = svg.getBoundingClientRect();
@@ -199,7 +199,7 @@ fn the_figure_of_the_introduction_continues_after_its_end() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_pause_lasts_although_nothing_happens_during_it() {
+fn a_pause_is_drawn_at_full_length_even_if_no_event_happens_during_it() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     let run = "view=messages&seed=7&at=1200&until=1300&speed=0.00001&lang=en";

@@ -92,7 +92,8 @@ pub(super) fn start_course() -> Learn {
     start_course_with(|_| {})
 }
 
-/// While the usual port of the page is taken, its systems leave the usual ports of nodes to other tests.
+/// Starts the course after occupying the page's default port, so that its systems leave the nodes' default ports to
+/// other tests.
 pub(super) fn start_course_with(configure: fn(&mut Command)) -> Learn {
     static PAGE_PORT: OnceLock<Option<TcpListener>> = OnceLock::new();
     PAGE_PORT.get_or_init(|| TcpListener::bind("127.0.0.1:7600").ok());
@@ -107,7 +108,7 @@ pub(super) fn solution(name: &str) -> Folder {
 }
 
 #[test]
-fn a_restart_keeps_the_data_until_the_system_begins_again() {
+fn a_restart_keeps_the_data_until_the_system_is_reset() {
     let taken = TcpListener::bind(("127.0.0.1", free_ports(1))).unwrap();
     let up = Up::start_in(solution("one-node"), taken.local_addr().unwrap().port());
     assert!(up.process.output().contains("these ports are used instead"));

@@ -45,7 +45,7 @@ pub(super) fn start_with_program(lab: &str, file: &str, program: &str) -> Up {
 
 #[test]
 fn a_lost_write_is_traced_to_its_message_through_a_cut_and_a_flush() {
-    // Only n2 copies its writes, so they displace those of n0.
+    // Only n2 replicates its writes, so they replace the writes of n0.
     let program = r#"
 from node import Disk, Node
 node = Node()
@@ -143,7 +143,7 @@ fn the_traffic_of_a_project_is_recorded_also_at_a_cut() {
 
 #[test]
 #[ignore = "needs many open files: `cargo xtask ci --only play` runs it"]
-fn a_node_that_multiplies_its_connections_is_stopped() {
+fn a_node_that_keeps_opening_more_connections_is_stopped() {
     let program = r#"
 import os, socket, time
 server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])), backlog=1024)

@@ -23,8 +23,8 @@ fn open(page: &mut Browser, address: &str) {
 
 /// Sends a form as the page has filled it in, and fails unless the program answers without an error.
 ///
-/// A node of Raft may refuse a request because it does not lead, and a node may not have its peers yet. A learner then
-/// tries again, at the next node if the request is not meant for a certain one.
+/// A Raft node may refuse a request because it is not the leader, and a node may not be connected to its peers yet.
+/// Like a learner, this then retries, on the next node unless the request is meant for a specific node.
 fn send_form(page: &mut Browser, form: &str, is_for_any_node: bool) {
     let script = format!(
         "(async () => {{
@@ -82,13 +82,13 @@ fn solutions_answer_what_their_page_proposes(code_language: CodeLanguage) {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn each_solution_in_python_answers_what_its_page_proposes() {
+fn each_python_solution_answers_the_requests_that_its_page_suggests() {
     solutions_answer_what_their_page_proposes(CodeLanguage::Python);
 }
 
 #[test]
 #[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
-fn each_solution_in_typescript_answers_what_its_page_proposes() {
+fn each_typescript_solution_answers_the_requests_that_its_page_suggests() {
     solutions_answer_what_their_page_proposes(CodeLanguage::TypeScript);
 }
 

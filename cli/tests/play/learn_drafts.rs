@@ -178,7 +178,7 @@ fn a_deletion_and_an_overwrite_can_be_undone_and_download_needs_no_server() {
     let rest = lines("rest");
     open_lab(&mut browser, &page, Python);
     type_program(&mut browser, &format!("{first}{rest}"));
-    // Comments and indentation are no deletions, which would displace the real one.
+    // Commenting out and indenting do not count as deletions, which would displace the real deletion.
     for prefix in ["", "# ", "", "  ", "    ", "  # ", ""] {
         type_program(&mut browser, &rest.replace("rest", &format!("{prefix}rest")));
     }

@@ -1,4 +1,4 @@
-//! The editor itself: its colours, its keys, and the way from one TODO and one session to the next.
+//! The editor itself: its colours, its keys, and navigation to the next TODO and the next session.
 
 use labs::{
     CodeLanguage::{Python, TypeScript},

@@ -1,4 +1,4 @@
-//! TypeScript in each browser's sandbox. Modules mean the same as in Node, and a slip gets its line and its advice,
+//! TypeScript in each browser's sandbox. Modules behave as in Node, and a mistake is reported with its line and advice,
 //! although the engines word errors differently.
 
 use std::{
@@ -24,7 +24,7 @@ use crate::play::{browser::Browser, driver::Driver, firefox::Firefox, learn_site
 const BEGINNING: &str =
     "import { Node } from './library/node.ts'; const node = new Node(), body: any = {};";
 
-/// Its second line, and a part of the advice or of the log.
+/// The second line of each program, and an expected part of the advice or the log.
 const SLIPS: [(&str, &str); 16] = [
     ("const term = 0; function next() { term += 1; } next();", "with `let` instead"),
     (
@@ -51,7 +51,7 @@ fn node() -> Command {
     command(env::var_os("ARCHIPEL_NODE").unwrap_or_else(|| foreign("node/bin/node").into()))
 }
 
-/// A site with only the editor, and with Amaro and Acorn out of Node, as `cargo xtask play` takes them.
+/// A site with only the editor, and with Amaro and Acorn extracted from Node, as `cargo xtask play` does.
 fn serve_editor() -> Site {
     let [amaro, acorn] = ["amaro/dist/index", "acorn/acorn/dist/acorn"].map(|name| {
         let source = format!("process.binding('natives')['internal/deps/{name}']");

@@ -77,7 +77,7 @@ fn the_front_page_names_the_subject_and_starts_or_continues_the_course() {
         }
     }
 
-    // Neither a page for reference nor the secret becomes the place to continue at.
+    // Neither a reference page nor the secret is saved as the place to resume.
     for page in ["sessions/02.html#demo", "troubleshooting.html", "sessions/03-plan.html"] {
         browser.open(&format!("http://{}/en/{page}", learn.host));
         wait_for_page(browser, page);
@@ -136,7 +136,7 @@ fn the_primary_actions_lead_from_the_front_page_through_the_labs_of_session_1() 
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_solved_lab_offers_the_next_one_above_its_costs() {
+fn a_solved_lab_offers_the_next_lab_above_its_cost_summary() {
     let learn = Learn::start(|_| {});
     let browser = &mut start_laptop();
     open_lab(browser, &address(&learn, "queue-labs/echo"), Python);

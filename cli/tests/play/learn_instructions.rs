@@ -22,12 +22,12 @@ pub(super) fn cases(table: &str) -> Vec<(&str, Vec<&str>)> {
     cases
 }
 
-/// Everything in the course that needs a case.
+/// All places in the course that need a test case.
 fn places(course: &Course, browser: &mut Browser) -> BTreeSet<String> {
     course.open(browser, "en/index.html");
     let files = book::site_files();
     let pages = files.iter().filter_map(|name| name.strip_prefix("en/")?.strip_suffix(".html"));
-    // The figures of a session are those of its lessons. `session_steps.rs` uses them in the session.
+    // A session reuses the figures of its lessons. `session_steps.rs` tests them within the session.
     let pages: Vec<&str> =
         pages.filter(|name| *name != "print" && !name.starts_with("sessions/")).collect();
     let script = format!("Promise.all({}.map(listPlaces)).then((all) => all.flat())", json!(pages));

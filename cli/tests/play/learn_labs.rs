@@ -48,7 +48,7 @@ pub(super) fn result(browser: &mut Browser) -> String {
     result_of(browser, ".lab")
 }
 
-/// The same for the lab that a selector finds, if the page has several.
+/// Like `result`, for the lab that matches a selector on a page with several labs.
 pub(super) fn result_of(browser: &mut Browser, lab: &str) -> String {
     let result = format!("{lab} .result");
     loop {
@@ -119,7 +119,7 @@ fn a_lab_is_solved_in_each_language_with_the_folder_on_disk() {
         assert_eq!(fs::read_to_string(learn.path(file)).unwrap(), solution);
         assert_eq!(has_tick(&mut browser, "queue-labs/echo"), true);
     }
-    // The terminal has the same progress, and gives it to a browser that has stored nothing.
+    // The terminal shares the same progress, which is restored to a browser with empty storage.
     browser.evaluate("localStorage.clear()");
     browser.open(&address(&learn, "index"));
     wait_until("the tick", || has_tick(&mut browser, "queue-labs/echo") == true);
@@ -142,7 +142,7 @@ fn the_page_and_another_editor_share_one_file() {
     fs::write(&file, "# outside").unwrap();
     browser.wait_for("learner.read() === '# outside'");
 
-    // Both change it while the page cannot reach the server.
+    // The page and the other editor both change the file while the page cannot reach the server.
     browser.evaluate("window.realFetch = fetch; window.fetch = () => Promise.reject()");
     browser.wait_for("document.querySelector('.lab .place').textContent.includes('has ended')");
     type_program(&mut browser, "# mine");

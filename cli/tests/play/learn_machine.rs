@@ -42,7 +42,7 @@ impl Learn {
         self.restart_in("labs");
     }
 
-    /// The same in another folder beside `labs`, with the same progress.
+    /// Restarts the server in another folder beside `labs`, with the same progress.
     pub(super) fn restart_in(&mut self, name: &str) {
         self.process.kill();
         let folder = self.folder.join(name);
@@ -126,7 +126,7 @@ pub(super) fn program(lab: &str, text: &str, version: &Value) -> Value {
 }
 
 #[test]
-fn without_the_secret_of_this_start_the_book_can_only_be_read() {
+fn without_the_current_servers_secret_the_book_is_read_only() {
     let learn = Learn::start(|_| {});
     let other = Learn::start(|_| {});
     assert!(
@@ -208,7 +208,7 @@ fn the_secret_is_not_enough_for_another_origin_another_host_or_a_link() {
 
 #[test]
 fn only_the_option_listen_opens_the_server_to_other_addresses() {
-    // A server that listens on all addresses also takes its port at this one.
+    // A server that listens on all addresses also occupies its port on this second loopback address.
     let has_other_addresses =
         |learn: &Learn| TcpListener::bind(learn.host.replace(".1:", ".2:")).is_err();
     assert!(!has_other_addresses(&Learn::start(|_| {})));
@@ -232,7 +232,7 @@ fn no_request_reaches_a_path_outside_the_folders_of_the_labs() {
             assert_eq!(learn.post(action, &program(lab, "", &Value::Null)).0, 400, "{lab}");
         }
     }
-    // A link to a folder, and a link in a folder.
+    // A symbolic link to a folder, and a symbolic link inside a folder.
     symlink(&outside, learn.path("echo")).unwrap();
     fs::create_dir(learn.path("echo-python")).unwrap();
     fs::write(learn.path("echo-python/lab.toml"), "lab = \"echo\"").unwrap();
@@ -253,7 +253,7 @@ fn no_request_reaches_a_path_outside_the_folders_of_the_labs() {
         "the server sees each first request"
     );
 
-    // Somebody's own folder has the name of a lab.
+    // An unrelated folder of the user happens to be named like a lab.
     fs::create_dir(learn.path("shop")).unwrap();
     fs::write(learn.path("shop/main.py"), "private").unwrap();
     assert_eq!(
@@ -350,7 +350,7 @@ fn the_program_of_a_lesson_is_ended_at_the_limit_of_its_memory() {
 }
 
 #[test]
-fn the_short_and_the_full_starter_have_a_folder_each_whatever_their_texts_are() {
+fn the_short_and_the_full_starter_get_separate_folders_whatever_their_contents() {
     let learn = Learn::start(|_| {});
     let write = |lab: &str, is_short: bool, text: &str| {
         let mut fields = program(lab, text, &Value::Null);
@@ -360,7 +360,7 @@ fn the_short_and_the_full_starter_have_a_folder_each_whatever_their_texts_are() 
         assert_eq!(saved["text"], text);
         saved["place"].as_str().unwrap().to_owned()
     };
-    // An earlier release has left the program of a session, and has not noted its starter.
+    // An earlier release has left a session's program without recording which starter it came from.
     let short =
         code(Lab::named("work-queue").unwrap(), CodeLanguage::Python, Version::ShortStarter);
     fs::create_dir(learn.path("work-queue")).unwrap();

@@ -43,7 +43,7 @@ fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_review_that_was_finished_with_its_former_questions_keeps_its_tick() {
+fn a_finished_review_stays_ticked_after_its_questions_have_changed() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "en/glossary.html");

@@ -1,4 +1,4 @@
-//! The labs on the static site: a plain file server has it below a path, and programs run in the browser.
+//! The labs on the static site: a plain file server hosts the site under a subpath, and programs run in the browser.
 
 use std::{
     env, fs,
@@ -32,7 +32,8 @@ pub(super) struct Site {
 impl Site {
     pub(super) fn start() -> Self {
         let folder = Folder::new("site");
-        // It computes for seconds, beside browsers that raise their own priority when they run as root.
+        // The export takes seconds of CPU time, and competes with browsers that raise their own priority when they run
+        // as root.
         run_within(10 * TIMEOUT, archipel().args(["learn", "--out"]).arg(folder.join("course")))
             .success();
         Self::serve(folder)
@@ -141,7 +142,7 @@ def answer(line):
     return json.dumps({'src': message['dest'], 'dest': message['src'], 'body': body}) + '\\n'
 ";
 
-/// Its end: ways to read and write that work in a terminal.
+/// Endings for that `echo` solution: different ways to read and write, all of which work in a terminal.
 const LOOPS: [&str; 5] = [
     "def main():\n    for line in sys.stdin: print(answer(line), end='', flush=True)\nmain()",
     "while True: os.write(1, answer(input()).encode())",
@@ -206,7 +207,7 @@ const SLIPS: [(&str, CodeLanguage, &str, &str); 13] = [
 
 #[test]
 #[ignore = "needs Chromium, Node and the modules for browsers: `cargo xtask ci --only play` runs it"]
-fn on_the_site_a_wrong_solution_gets_the_story_of_the_terminal() {
+fn on_the_site_a_wrong_solution_gets_the_same_story_as_in_the_terminal() {
     let site = Site::start();
     let mut browser = Browser::start();
     let slips = SLIPS.map(|(name, code_language, old, new)| {
@@ -240,7 +241,7 @@ fn on_the_site_a_wrong_solution_gets_the_story_of_the_terminal() {
 
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
-fn on_the_site_a_program_can_be_stopped_and_reaches_nothing() {
+fn on_the_site_a_program_can_be_stopped_and_is_sandboxed() {
     let site = Site::start();
     let mut browser = Browser::start();
     open_lab(&mut browser, &site.page(named("echo")), Python);

@@ -110,7 +110,7 @@ fn buttons_and_links_open_the_slides_and_escape_returns_to_their_part() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_notes_have_the_answer_first_and_either_window_turns_the_slides() {
+fn the_notes_show_the_answer_first_and_either_window_advances_the_slides() {
     let course = Course::start();
     let mut browser = Browser::start();
     let slides = browser.open_tab();

@@ -39,8 +39,8 @@ fn canonical(learn: &Learn, name: &str) -> String {
 #[test]
 fn a_second_start_opens_the_page_in_the_running_course_and_ends() {
     let learn = Learn::start(|_| {});
-    // These scripts stand in for the browser. Another process writes them, because a file cannot run while a fork of
-    // this one has it open.
+    // These scripts replace the browser. A separate process writes them, because a file cannot be executed while a fork
+    // of the test process has it open.
     let script =
         "printf '#!/bin/sh\\necho \"$1\" > opened\\n' | tee open > xdg-open; chmod +x *open";
     run(command("sh").args(["-c", script]).current_dir(learn.folder.path())).success();
@@ -71,7 +71,7 @@ fn without_a_port_a_start_joins_the_running_course_unless_it_names_another_folde
         (process, line)
     };
     let (_first, first_line) = start(&[]);
-    // The first server's port is taken, and no option has asked for it.
+    // The first server's port is taken, and that port was not requested explicitly.
     let (_other, other_line) = start(&["--dir", "../other"]);
     assert_ne!(first_line.split('#').next(), other_line.split('#').next());
     for (options, expected) in [(["--dir", "."], &first_line), (["--dir", "../other"], &other_line)]
@@ -104,7 +104,7 @@ fn only_the_user_can_read_the_secret_and_the_challenge_permits_nothing_else() {
 }
 
 #[test]
-fn another_program_on_the_port_of_an_ended_course_is_not_opened() {
+fn another_program_that_took_over_a_stopped_courses_port_is_not_opened() {
     let mut learn = Learn::start(|_| {});
     learn.process.kill();
     let listener = TcpListener::bind(&learn.host).unwrap();

@@ -9,7 +9,7 @@ use node_tester::language::Language;
 use crate::play::{learn_labs::code, learn_machine::Learn, learn_start::second_start};
 
 const REPLY: &str = "print(json.dumps(message), flush=True)";
-/// What replaces that line in the solution of `echo`.
+/// Faulty replacements for the `REPLY` line in the solution of `echo`.
 const MISTAKES: [&str; 4] =
     ["nothing()", "pass", "print(json.dumps(message))", "print('note', flush=True)"];
 /// The checker needs seconds to tell this from a slow program.

@@ -1,8 +1,8 @@
 //! A random walk of a learner with two tabs, who types, undoes, reloads, restarts the server and fills the storage.
 //!
-//! Each line that is typed is unique. Until the learner discards it, it must be in its tab's editor, in the saved
-//! program, or among the unsaved texts that the page offers. What they discard or undo must be
-//! under "Versions".
+//! Every typed line is unique. Until the learner discards a line, it must be in its tab's editor, in the saved program,
+//! or among the unsaved texts that the page offers. Anything that the learner discards or undoes must be under
+//! "Versions".
 
 use std::{env, fs};
 
@@ -36,7 +36,7 @@ struct Line {
 struct Walk<B> {
     learn: Learn,
     is_running: bool,
-    /// Without the secret, the page is that of a static site.
+    /// Without the secret, the page behaves as on a static site.
     has_secret: bool,
     browser: B,
     tabs: Vec<Tab>,
@@ -136,7 +136,8 @@ impl<B: Driver> Walk<B> {
         "type"
     }
 
-    /// Unless the other tab's text arrives in between, each key leads exactly to the text before the last change.
+    /// Undo and redo each restore exactly the text before the last change, unless the other tab's text arrives in
+    /// between.
     fn type_undo_and_redo(&mut self, text: String) -> &'static str {
         let line = format!("\n{text}");
         self.type_line(text);
@@ -181,7 +182,7 @@ impl<B: Driver> Walk<B> {
         "new tab"
     }
 
-    /// Presses a button that gives up a text, if the page has it.
+    /// Presses a button that discards a text, if the page shows that button.
     fn discard(&mut self, button: &str) -> &'static str {
         let press = format!("learner.press('.lab {button}')");
         if self.browser.evaluate(&press) == false {
@@ -191,7 +192,7 @@ impl<B: Driver> Walk<B> {
         "discard"
     }
 
-    /// A line may leave the editor if these versions have it.
+    /// A line may disappear from the editor if it is kept in the versions that match `selector`.
     fn forget_lines_in_versions(&mut self, selector: &str) {
         let discarded = self.browser.evaluate(&format!("learner.versions('{selector}').join()"));
         let discarded = discarded.as_str().unwrap();

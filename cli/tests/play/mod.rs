@@ -102,7 +102,7 @@ fn hash_of(command: &str) -> String {
 
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
-fn a_run_made_by_keys_is_the_same_run_in_a_terminal() {
+fn a_run_controlled_by_keyboard_is_reproduced_in_a_terminal() {
     make_a_run_by_keys(&PlayServer::start());
     make_a_run_by_keys(&PlayServer::native());
 }
@@ -176,7 +176,7 @@ fn a_lookup_continues_without_a_stopped_node() {
     assert_eq!(hash_of(&command), hash, "{command}");
 }
 
-/// Measures some steps until the page shows them, in milliseconds, sorted.
+/// Measures how long the page takes to show each of several steps. Returns the sorted times in milliseconds.
 fn times(browser: &mut Browser, key: &str) -> Vec<f64> {
     let script = format!(
         "(async () => {{
@@ -209,8 +209,8 @@ const OPEN_SCENARIO: &str = "(async (scenario) => {
     window.stepped = { player, steps: 0, last: -1 };
 })";
 
-/// Steps through that scenario event by event, and returns the number of steps once it has ended. A call makes only
-/// some steps, so that the browser responds soon however long the run is.
+/// Steps through the open scenario event by event, and returns the number of steps once it has ended. Each call takes
+/// only a few steps, so that the browser responds quickly however long the run is.
 const STEP_FURTHER: &str = "(async () => {
     const { player } = stepped;
     while (player.step !== stepped.last) {

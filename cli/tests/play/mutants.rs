@@ -64,7 +64,7 @@ fn a_run_can_be_watched_further_after_its_check_has_failed_an_assertion() {
 /// The cluster of this run stops itself while it is watched.
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
-fn a_failed_assertion_is_a_broken_guarantee_with_its_text() {
+fn a_failed_assertion_is_shown_with_its_message_as_a_broken_guarantee() {
     for server in [PlayServer::start(), PlayServer::native()] {
         let mut browser = Browser::start();
         browser.resize(1280, 900);

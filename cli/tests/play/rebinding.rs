@@ -1,4 +1,5 @@
-//! DNS rebinding in real browsers: a page's own host name leads to a node, and the page imitates another program.
+//! DNS rebinding in real browsers: a page's own host name resolves to a node, and the page poses as a non-browser
+//! client.
 //!
 //! ```text
 //!   browser ── evil.example.org ──▶ site ──┬─ /        the page
@@ -58,7 +59,7 @@ fn no_page_in_chromium_passes_for_a_program() {
     require_program("chromium");
     let folder = Folder::new("chromium");
     let mut chromium = command("chromium");
-    // The debugging port keeps a browser without a window open.
+    // The debugging port keeps a headless browser running.
     chromium.args(["--headless", "--no-sandbox", "--no-proxy-server", "--remote-debugging-port=0"]);
     chromium.arg(format!("--host-resolver-rules=MAP {HOST} 127.0.0.1, MAP * ~NOTFOUND"));
     chromium.arg(format!("--user-data-dir={}", folder.join("profile").display()));

@@ -37,7 +37,7 @@ impl Served {
         Self { nodes: labs.iter().enumerate().map(start).collect(), first_port, folder }
     }
 
-    /// Opens the page of a node, and waits until that reaches all others.
+    /// Opens a node's page, and waits until that node reaches all other nodes.
     fn open(&self, node: u16) -> Browser {
         let mut browser = Browser::start();
         browser.resize(1280, 720);
@@ -63,7 +63,7 @@ fn join_and_freeze(port: u16) -> TcpStream {
     stream.write_all(upgrade.as_bytes()).unwrap();
     BufReader::new(&stream).read_line(&mut String::new()).unwrap();
     let join = br#"{"type": "join", "user": "Bob", "after": 0}"#;
-    // The head of a text frame whose mask is zero.
+    // The header of a text frame with an all-zero mask.
     stream.write_all(&[0x81, 0x80 | join.len() as u8, 0, 0, 0, 0]).unwrap();
     stream.write_all(join).unwrap();
     stream

@@ -22,7 +22,7 @@ use super::{
 const STEPS: &str = "session_steps.txt";
 const FIGURE_READER: &str = "learn_reader.js";
 const PAGE_READER: &str = "session_steps.js";
-/// What a browser leaves of a screen with 1366 by 768 pixels.
+/// The viewport of a browser on a screen of 1366 by 768 pixels.
 const WIDTH: u32 = 1366;
 const HEIGHT: u32 = 680;
 
@@ -100,7 +100,7 @@ impl Learner {
             ("tab", name) => self.switch_to(name),
             ("download", name) => wait_until(step, || self.downloads.join(name).exists()),
             ("picture", name) => {
-                // The reader of the figures hides the book, to save the time of painting it.
+                // The script that reads the figures hides the book to save painting time.
                 self.browser.evaluate("document.body.style.opacity = ''");
                 let languages =
                     format!("{}-{}", self.language.tag(), self.code_language.extension());
@@ -133,7 +133,7 @@ impl Learner {
         }
     }
 
-    /// A name that is new stands for the tab that a page has just opened.
+    /// An unknown name refers to the tab that a page has just opened.
     fn switch_to(&mut self, name: &str) {
         if let Some(tab) = self.tabs.get(name) {
             self.browser.switch_to(tab);
@@ -206,7 +206,7 @@ fn follow(number: usize) {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Skips to the session's demo, and plays it with the solution in TypeScript. `edits` put that into the editor.
+/// Skips to the session's demo, and plays it with the TypeScript solution. `edits` put the solution into the editor.
 fn play_demo_in_typescript(number: usize, edits: &[&str]) {
     let session = format!("{number:02}");
     let title = format!("{session} demo");

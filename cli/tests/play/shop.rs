@@ -81,7 +81,7 @@ fn a_customer_finds_an_order_again_whose_response_was_lost() {
     browser.wait_for("document.querySelector('[data-next=lose-answer]').ariaPressed === 'true'");
     order(&mut browser, "Zoom");
     wait_for_text(&mut browser, "#message", "The bank has not responded yet");
-    // The page has forgotten everything, and the shop has not.
+    // The reloaded page has lost its state, but the shop still stores the order.
     shop.open(&mut browser);
     log_in(&mut browser, "ann");
     wait_for_text(&mut browser, "#orders", "being paid");
@@ -99,7 +99,7 @@ fn a_customer_finds_an_order_again_whose_response_was_lost() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn messages_are_visible_and_disappear_with_their_reason() {
+fn messages_are_visible_and_disappear_when_their_cause_is_gone() {
     let mut shop = Shop::start("raft");
     let mut browser = Browser::start();
     shop.open(&mut browser);
@@ -112,7 +112,7 @@ fn messages_are_visible_and_disappear_with_their_reason() {
     wait_for_text(&mut browser, "#message", "The price must be a number, like 120 or 120.50.");
     submit(&mut browser, "login", &[("name", "root"), ("password", "secret")]);
     wait_for_text(&mut browser, "#message", "The name root is reserved for the shopkeeper.");
-    // A photo of 5000 pixels, which has more than a mebibyte.
+    // A 5000-pixel photo that is larger than a mebibyte.
     let photo = "(async () => {
         const canvas = Object.assign(document.createElement('canvas'), { width: 5000, height: 3000 });
         const pixels = new ImageData(5000, 3000);

@@ -1,4 +1,4 @@
-//! Access control against attempts to get around it, and together with other failures.
+//! Access control under attempts to bypass it, and in combination with other failures.
 
 use std::{
     fs,
@@ -127,7 +127,7 @@ fn each_user_has_their_own_sessions() {
             .clone()
     };
     assert_eq!(value(), "root's");
-    // A repeat takes effect once, however the user logs in and at whatever node.
+    // A retried request takes effect once, regardless of the login method and the node.
     let again = put(port + 1, &bearer(port, "ann", PASSWORD), "ann's");
     assert_eq!(again.header("x-revision"), ann.header("x-revision"));
     assert_eq!(value(), "root's");
@@ -277,12 +277,13 @@ fn many_wrong_passwords_do_not_block_other_logins() {
         let response = request(port, &auth_header(user, password), "GET", "/kv/ann", "");
         assert_eq!((response.status, response.code()), (404, "not_found"), "{}", response.text);
     }
-    // Two passwords are checked at a time. In the order of arrival, none of the others would be left.
+    // Two passwords are checked at a time. If they were checked in order of arrival, no wrong password would still be
+    // waiting.
     assert!(waiting() > 2, "the logins have waited for the wrong passwords");
 }
 
-/// Logs in with wrong passwords as a user who has a password, one who does not exist, and one without a password. They
-/// take turns. Returns the shortest time of each with its response.
+/// Logs in with wrong passwords, alternating between a user with a password, a nonexistent user, and a user without a
+/// password. Returns each user's fastest time and the response.
 fn fail_logins(rounds: u32) -> [(Duration, String); 3] {
     let (_node, port) = start_node("kv", &[]);
     with_users(port);

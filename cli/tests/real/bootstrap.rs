@@ -31,7 +31,7 @@ fn wait_until_fenced(node: &Node) {
     assert!(node.lines().contains("serves no clients"));
 }
 
-/// The doctor's report, once it has this text.
+/// Waits until the doctor's report contains this text, and returns the report.
 fn doctor_reports(addresses: &str, text: &str) -> String {
     wait_for(text, || {
         Some(run(&["doctor", "--cluster", addresses]).stdout).filter(|output| output.contains(text))
@@ -95,7 +95,7 @@ fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
 }
 
 #[test]
-fn a_founder_that_nobody_reached_in_time_gives_way_to_two_earlier_members_but_not_to_one() {
+fn an_erased_founder_that_started_alone_is_fenced_by_two_earlier_members_but_not_by_one() {
     // The id of a single chat node's cluster is random.
     for system in ["queue", "chat", "dynamo"] {
         let mut cluster = grown_cluster(system, 3);
@@ -162,7 +162,7 @@ fn two_bootstraps_that_share_only_an_erased_node_do_not_mix() {
 }
 
 #[test]
-fn a_first_member_that_starts_late_stands_in_for_one_that_has_failed() {
+fn a_first_member_that_starts_late_makes_up_for_a_failed_member() {
     let mut cluster = cluster_without_node1();
     cluster.nodes[1].kill();
     start(&mut cluster, &[0]);
@@ -212,7 +212,7 @@ fn erased_nodes_that_wait_for_all_form_a_cluster_only_when_no_node_has_data() {
 }
 
 #[test]
-fn the_data_of_the_third_node_survives_an_empty_cluster_of_the_others() {
+fn the_third_nodes_data_survives_when_the_others_form_an_empty_cluster() {
     let mut cluster = Cluster::start("two-clusters", 3, &[]);
     let ports = cluster.client_ports();
     put_key(ports[2], "a", "old");

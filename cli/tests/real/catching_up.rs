@@ -8,7 +8,7 @@ use crate::real::cluster::{start_cluster, status};
 
 const WRITES: u64 = 100_000;
 
-/// The largest number of missing entries for a member that keeps up with its clients.
+/// The most entries that a member may lag behind and still count as caught up.
 const BEHIND_MAX: u64 = 2_000;
 
 fn applied(port: u16) -> Option<u64> {
@@ -30,7 +30,7 @@ fn soak_a_member_catches_up_on_100_000_writes_under_load() {
         assert_eq!(load.exit_status(), None, "the clients write");
         applied(leader)
     };
-    // A slow machine takes long for all writes, so the timeout is for each thousand.
+    // All writes together take a long time on a slow machine, so the timeout applies per thousand writes.
     let mut missed = before;
     while missed < before + WRITES {
         let goal = missed + 1000;

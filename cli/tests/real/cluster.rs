@@ -14,7 +14,7 @@ const CLIENT_TIMEOUT: &str = "--client-timeout-ms=3600000";
 const REQUEST_TIMEOUT: &str = "--request-timeout-ms=600000";
 const NO_ELECTIONS: [&str; 2] = ["--election-min-ms=600000", "--election-max-ms=600000"];
 
-/// The systems with a second protocol: its option, and its port relative to the HTTP port.
+/// The systems with a non-HTTP protocol, each with that protocol's option and its port relative to the HTTP port.
 const SECOND_PROTOCOLS: [(&str, &str, u16); 3] = [
     ("store", "--redis-address", 3378),
     ("chat", "--irc-address", 3666),
@@ -27,8 +27,8 @@ pub(crate) fn run(arguments: &[&str]) -> CommandResult {
     harness::run(archipel().args(arguments))
 }
 
-/// Runs a command that must succeed, and returns its output. It runs again only if it has no definite outcome because
-/// of an election or a timeout: the cluster was unavailable (exit code 3), or the outcome is unknown (4).
+/// Runs a command that must succeed, and returns its output. It is retried only if an election or a timeout left it
+/// without a definite outcome: the cluster was unavailable (exit code 3), or the outcome is unknown (4).
 #[track_caller]
 pub(crate) fn run_until_ok(arguments: &[&str]) -> String {
     wait_for(&format!("{arguments:?} succeeds"), || {
@@ -81,7 +81,7 @@ pub(crate) fn start_cluster(system: &str, options: &[&str]) -> (Cluster, u16) {
             harness::run(&mut transfer).status.success() && is_leading()
         });
         restart_with(&mut cluster.nodes[1..], &NO_ELECTIONS);
-        // They may have begun another election just before.
+        // The other nodes may have started another election just before their restart.
         wait_until("all nodes are ready", || !is_leading() || (port..port + 3).all(is_ready));
         is_leading()
     });

@@ -42,7 +42,8 @@ fn keys_are_written_read_listed_and_removed() {
     let bench = ["bench", "kv", "--clients", "1,4", "--operations", "put,mixed", "--seconds", "1"];
     let dir = cluster.folder.to_str().unwrap();
     let bench = [&bench[..], &["--json", "--keys", "5", "--dir", dir]].concat();
-    // On a busy machine a write may outlast the second, which leaves nothing to measure. But none may fail.
+    // On a busy machine, a single write may take longer than the one-second run, which leaves nothing to measure. But
+    // no write may fail.
     wait_until("the benchmark measures writes", || {
         let (code, report) = shell.run(&bench);
         let report: serde_json::Value = serde_json::from_str(&report).unwrap();
@@ -53,7 +54,7 @@ fn keys_are_written_read_listed_and_removed() {
 }
 
 #[test]
-fn a_cluster_that_is_not_there_is_exit_code_3() {
+fn an_unreachable_cluster_gives_exit_code_3() {
     let port = free_ports(1).to_string();
     let output = run(&["kv", "get", "a", "--cluster", &port, "--timeout", "1"]);
     let message = output.stderr;

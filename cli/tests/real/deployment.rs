@@ -58,7 +58,8 @@ impl Pods {
             .replace("/backups", self.folder.to_str().unwrap())
     }
 
-    /// The program with the environment of the pod `name`. It has the service link too, as in people's own manifests.
+    /// The command for the program, with the environment of the pod `name`. That includes the service link, as it would
+    /// with users' own manifests.
     fn command(&self, document: &str, name: &str) -> Command {
         let mut command = archipel();
         command.envs([SERVICE_LINK]);
@@ -80,7 +81,8 @@ impl Pods {
     pub(super) fn spawn(&self, set: &str, name: &str, port: u16) -> Process {
         let args = nested(set, "args:").into_iter();
         let args = args.map(|arg| self.localize(name, arg.trim().strip_prefix("- ").unwrap()));
-        // With `--port`, the node would not read ARCHIPEL_PORT. Its old name comes second.
+        // With `--port`, the node would not read ARCHIPEL_PORT. So the port is passed in the old variable, which has
+        // lower priority.
         Process::watch(self.command(set, name).args(args).env("PORT", port.to_string()))
     }
 
@@ -128,12 +130,12 @@ fn nodes_and_backups_run_with_the_arguments_and_the_environment_of_the_manifests
     let args = items(job.lines().find(|line| line.contains("args: [")).unwrap());
     let mut backup = pods.command(job, "backup");
     backup.args(args.map(|arg| pods.localize("backup", arg)));
-    // Kubernetes repeats a job that fails.
+    // Kubernetes retries a job that fails.
     wait_until("the job succeeds", || run(&mut backup).status.success());
 }
 
 #[test]
-fn nodes_without_a_leader_run_with_the_arguments_and_the_environment_of_their_manifest() {
+fn leaderless_nodes_run_with_the_arguments_and_the_environment_of_their_manifest() {
     start_manifest("kubernetes-dynamo.yaml", "dynamo");
 }
 
@@ -146,7 +148,7 @@ fn all_pods_turn_service_links_off() {
 }
 
 #[test]
-fn a_port_that_is_no_service_link_is_still_checked() {
+fn a_port_variable_that_is_not_a_service_link_is_still_validated() {
     let result = run(archipel().args(["node", "--print-config"]).env("ARCHIPEL_PORT", "30o0"));
     assert_eq!(result.code, Some(2), "{result:?}");
     let config = run(archipel().args(["node", "--print-config"]).envs([SERVICE_LINK])).success();
@@ -178,7 +180,7 @@ fn each_compose_file_builds_an_image_once_and_has_services_of_its_own() {
 }
 
 #[test]
-fn commands_that_read_the_folder_of_the_unit_have_the_permission() {
+fn documented_commands_that_read_the_systemd_units_folder_use_sudo() {
     for (name, page) in files("docs/deploy", "") {
         let commands = page.lines().flat_map(|line| line.split('`'));
         for command in commands.filter(|command| command.contains("--dir /var/lib/archipel")) {

@@ -133,7 +133,7 @@ fn a_picture_overwrites_only_a_picture() {
 
 #[test]
 fn no_packet_leaves_this_machine_unless_requested() {
-    // 0.0.0.0 is no loopback address, but a packet for it would arrive at this socket.
+    // 0.0.0.0 is not a loopback address, but a packet sent to it would arrive at this socket.
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let node = format!("0.0.0.0:{}", socket.local_addr().unwrap().port());
     let output = run(&["dht", "put", "hello", "--node", &node]);

@@ -92,7 +92,7 @@ fn the_lease_of_a_client_that_hangs_ends_while_it_waits_for_a_lock() {
 }
 
 #[test]
-fn a_call_that_is_repeated_at_another_node_survives_the_cancellation_of_the_first() {
+fn a_call_retried_at_another_node_survives_the_cancellation_of_the_first_call() {
     let (_cluster, port) = start_cluster("kv", &[]);
     for (path, lease) in [("/v3/lock/lock", 7), ("/v3/election/campaign", 8)] {
         let revoke = |lease: i64| post(port, "/v3/lease/revoke", &format!(r#"{{"ID":"{lease}"}}"#));

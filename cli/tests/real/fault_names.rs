@@ -12,9 +12,9 @@ use crate::real::lab::echo_program;
 #[derive(Clone, Copy, Debug)]
 enum Expected {
     Accepted,
-    /// It refuses the name, and suggests this one.
+    /// The command refuses the name, and suggests this name instead.
     Nearest(&'static str),
-    /// It accepts the name as an old one of `power-cut`, and says so.
+    /// The command accepts the name as the old name of `power-cut`, and says so.
     OldName,
 }
 
@@ -77,7 +77,7 @@ fn name_fault(folder: &Folder, place: Place, name: &str, target: &str) -> (bool,
             format!("fault {name} node{nodes} --dir cluster")
         }
         Place::ChaosFile => {
-            // The table [client] is read after `faults`, so the complaint about it shows that the name was accepted.
+            // The [client] table is read after `faults`, so an error about that table shows that the name was accepted.
             fs::write(folder.join("cluster.toml"), format!("faults = [{name:?}]\n")).unwrap();
             let stderr = run_in(folder, "chaos").stderr;
             return (stderr.contains("Add a table [client]"), stderr);

@@ -133,7 +133,7 @@ fn a_partition_cuts_the_links_between_its_sides_and_no_others() {
 }
 
 #[test]
-fn a_command_without_a_running_cluster_is_exit_code_3() {
+fn a_command_without_a_running_cluster_exits_with_code_3() {
     let folder = Folder::new("no-faults");
     let port = free_ports(3);
     assert_eq!(fault(&folder, &["list"]).0, Some(3));

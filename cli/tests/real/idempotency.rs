@@ -4,8 +4,8 @@ use harness::http::{Response, send};
 
 use crate::real::cluster::start_node;
 
-/// A system, and pairs of requests: the method, path and body of one that is executed and repeated, and of a different
-/// one with the same key.
+/// A system, and pairs of requests (method, path and body). The first request is executed and retried; the second is a
+/// different request with the same idempotency key.
 type Case = (&'static str, &'static [[(&'static str, &'static str, &'static str); 2]]);
 
 const CASES: [Case; 4] = [
@@ -75,7 +75,7 @@ fn a_reused_idempotency_key_is_refused_by_every_system() {
 }
 
 #[test]
-fn a_repeat_may_wait_for_more_disks_than_the_first_attempt() {
+fn a_retry_may_wait_for_more_disks_than_the_first_attempt() {
     let (_node, port) = start_node("store", &[]);
     let key = "x-client-id: a\r\nx-serial: 1\r\n";
     assert_eq!(send(port, "PUT", "/key/a?ack=leader", key, "1").status, 202);
@@ -84,7 +84,7 @@ fn a_repeat_may_wait_for_more_disks_than_the_first_attempt() {
 }
 
 #[test]
-fn a_write_whose_key_is_ignored_gets_a_warning() {
+fn a_write_whose_idempotency_key_is_ignored_gets_a_warning() {
     let key = "x-client-id: a\r\nx-serial: 1\r\n";
     let is_warned = |response: &Response| {
         response

@@ -8,7 +8,7 @@ use super::{
 };
 
 #[test]
-fn the_echo_and_the_history_of_a_private_message_spell_its_recipient_as_that_user_does() {
+fn echo_and_history_of_a_private_message_use_the_recipients_own_spelling_of_their_name() {
     let (_node, port) = start_node("chat", &[]);
     let _bo = IrcClient::connect_as(port, "BoB", "");
     let mut ada = IrcClient::connect_as(port, "Ada", "");

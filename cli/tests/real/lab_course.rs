@@ -5,7 +5,7 @@ use std::{env, fs, time::Duration};
 use harness::{CommandResult, Folder, Process, archipel, foreign, run, run_within};
 use serde_json::{Value, json};
 
-/// Ends a whole check that hangs.
+/// The timeout for a whole check, in case it hangs.
 pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A learner with a folder and a progress of their own.
@@ -43,7 +43,7 @@ impl Learner {
 }
 
 #[test]
-fn a_seed_tells_one_story_and_the_printed_command_repeats_the_shrunk_run() {
+fn a_seed_always_gives_the_same_story_and_the_printed_command_reproduces_the_shrunk_run() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
     let failed = learner.run("pay-once", "lab check --seed 1");
@@ -53,7 +53,7 @@ fn a_seed_tells_one_story_and_the_printed_command_repeats_the_shrunk_run() {
     let watch = lines.find_map(|line| line.strip_prefix("Watch the run:     archipel ")).unwrap();
     let repeat = watch.strip_suffix(" --play").unwrap();
 
-    // The program now notes its starts. A failed run happens twice, to see whether it repeats.
+    // The program now records each start. A failed run is executed twice, to see whether it is reproducible.
     let main = learner.0.join("pay-once/main.py");
     let starts = learner.0.join("starts");
     let note = format!("open({}, 'a').write('.')\nnode.run()", json!(starts));
@@ -84,7 +84,7 @@ node.run()
     let result: Value =
         serde_json::from_str(&learner.run("echo", "lab check --json").success()).unwrap();
     assert_eq!(result["linesNeverRun"], json!([6]));
-    // A part of a check is not meant to run everything.
+    // A partial check is not expected to run every line.
     assert!(!learner.run("echo", "lab check --seed 1").success().contains("never ran"));
 }
 

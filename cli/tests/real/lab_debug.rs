@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::lab_slips::{LabFolder, nodes, pythons};
 
-/// Charges every copy of a payment, and draws a random number at each.
+/// Charges every duplicate of a payment, and draws a random number each time.
 const CHARGES_TWICE: [&str; 2] = [
     "    if payment not in answers:\n",
     "    import random, time\n    node.log('drawn', random.random(), time.time(), list({'a', 'b', 'c', 'd'}))\n    \
@@ -52,7 +52,7 @@ fn pdb_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_crash_is_examined_where_it_has_left_the_own_code() {
+fn a_crash_is_debugged_in_the_last_frame_of_the_learners_own_code() {
     for python in pythons() {
         let folder = LabFolder::new("pay-once", &python);
         folder.change("answers[payment]})", "{answers[payment]}})");
@@ -82,7 +82,7 @@ fn in_a_random_run_the_node_that_breaks_an_invariant_is_replayed() {
 }
 
 #[test]
-fn the_configuration_for_an_editor_replays_and_replaces_no_other() {
+fn the_editor_configuration_runs_the_replay_and_does_not_overwrite_an_existing_one() {
     let python = pythons().remove(0);
     let folder = LabFolder::new("pay-once", &python);
     run(&mut folder.archipel("lab debug --again")).expect(2, "no recording yet");

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::lab_course::{CHECK_TIMEOUT, Learner};
 
-/// Solves `pay-once` in goroutines that sleep. What it logs depends on all that must repeat with a seed.
+/// Solves `pay-once` in goroutines that sleep. Its log depends on everything that a seed must make deterministic.
 const CONCURRENT: &str = r#"package main
 
 import ("math/rand"; "sync"; "time")
@@ -92,7 +92,7 @@ fn a_compiler_error_and_a_panic_show_the_learners_line() {
 
 #[test]
 #[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
-fn goroutines_that_sleep_repeat_with_their_seed() {
+fn sleeping_goroutines_are_deterministic_for_a_seed() {
     let learner = Learner::new();
     write(&learner, "mine.go", CONCURRENT);
     expect(&learner, ".", "lab check --lab pay-once mine.go", 0, &["You have solved", "`wg.Add`"]);
@@ -154,7 +154,7 @@ fn a_data_race_fails_the_check_and_shows_both_lines() {
 }
 
 #[test]
-fn hints_have_the_names_of_go() {
+fn hints_use_the_go_names() {
     let library = CodeLanguage::Go.companions()[0].1;
     for lab in labs::labs() {
         let rules = [
@@ -272,7 +272,8 @@ fn a_project_fails_for_a_canceled_timer_a_data_race_and_a_forgotten_unlock() {
     };
     check("", "", 0, &[]);
     check("!timer.isCanceled.Load()", "true", 1, &["cancelled"]);
-    // Input and output order goroutines for the detector, so this race has none between its accesses.
+    // The race detector treats I/O as synchronization between goroutines, so there is no I/O between the racing
+    // accesses.
     let run = "func (n *Node) Run() {";
     let race = "count := 0\ngo func() { count = 1 }()\ntime.Sleep(time.Second)\nprintln(count)";
     let accesses =
@@ -309,7 +310,7 @@ fn run_without_tools(learner: &Learner, folder: &str, line: &str) -> harness::Co
 }
 
 #[test]
-fn a_damaged_cache_of_go_is_no_verdict() {
+fn a_damaged_go_cache_gives_no_verdict() {
     let learner = Learner::new();
     run_without_tools(&learner, ".", "lab new echo --go").success();
     let error = "./node.go:4:2: could not import fmt (open /a/go-build/1f/1f-d: no such file)";

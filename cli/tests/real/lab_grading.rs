@@ -105,7 +105,7 @@ fn thirty_submissions_in_mixed_shapes_are_graded() {
 }
 
 #[test]
-fn a_failure_under_secret_seeds_is_repeated_by_its_command() {
+fn a_failure_under_secret_seeds_is_reproduced_by_its_command() {
     let teacher = Teacher::new();
     // This lab has only random runs, so the starter cannot fail in a written scene.
     fs::create_dir(teacher.0.join("runs-only")).unwrap();
@@ -151,7 +151,7 @@ fn assert_has(text: &Value, part: &str) {
 }
 
 #[test]
-fn a_score_counts_what_the_starter_fails_also_after_a_crash() {
+fn a_score_counts_the_scenes_that_the_starter_fails_including_those_after_a_crash() {
     let teacher = Teacher::new();
     teacher.run("lab new pay-once --python --dir class/idle").success();
     let starter = teacher.read("class/idle/main.py");

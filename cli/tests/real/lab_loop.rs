@@ -1,5 +1,5 @@
-//! A learner's way from one lab to the next: the list, the hints for a rule, the trace, carrying a program over, and
-//! the keys of `--watch`.
+//! A learner's workflow from one lab to the next: the list, the hints for a rule, the trace, carrying a program over,
+//! and the keys of `--watch`.
 
 use std::fs;
 
@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use super::lab_course::Learner;
 
-/// Runs a command in a terminal. Each argument before `--` is a text to wait for, or with `>` what to type once the
-/// program reads keys. Prints the output, the exit code, and whether the terminal is as before.
+/// Runs a command in a terminal. Each argument before `--` is text to wait for or, if it starts with `>`, keys to type
+/// once the program reads keys. Prints the output, the exit code, and whether the terminal's mode was restored.
 const IN_TERMINAL: &str = r#"
 import os, pty, sys, termios, time
 end = sys.argv.index("--")

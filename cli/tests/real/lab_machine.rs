@@ -1,4 +1,4 @@
-//! The limits, the variables and the failures of a machine never become a verdict on a program.
+//! A machine's limits, environment variables and failures never turn into a verdict on a program.
 
 use std::{env, fs, process::Command};
 
@@ -63,7 +63,7 @@ fn a_node_that_is_killed_or_finds_the_disk_full_gets_no_verdict_and_no_score() {
 }
 
 #[test]
-fn an_interpreter_that_does_not_start_is_named_and_is_not_called_old() {
+fn an_interpreter_that_does_not_start_is_named_and_not_reported_as_too_old() {
     let machine = Machine::new("python");
     for line in [CHECK, TEST] {
         let result = machine.run("export PYTHONHOME=$PWD/ours", line);
@@ -83,7 +83,7 @@ fn python_is_found_behind_a_wrapper_that_drops_the_special_characters_of_batch_f
 }
 
 #[test]
-fn the_variables_of_python_change_nothing() {
+fn python_environment_variables_have_no_effect() {
     let machine = Machine::new("python");
     let line = format!("{CHECK} --verbose");
     let setup = "export PYTHONSAFEPATH=1 PYTHONINSPECT=1 PYTHONVERBOSE=2 PYTHONIOENCODING=utf-16 PYTHON_GIL=0 \
@@ -93,7 +93,7 @@ fn the_variables_of_python_change_nothing() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn the_variables_of_node_change_nothing() {
+fn node_environment_variables_have_no_effect() {
     let machine = Machine::new("typescript");
     let line = format!("{CHECK} --verbose");
     let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());

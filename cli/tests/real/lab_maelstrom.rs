@@ -1,4 +1,4 @@
-//! `archipel lab` as people use it who come from Maelstrom and Gossip Glomers.
+//! `archipel lab` as used by people who come from Maelstrom and Gossip Glomers.
 
 use std::{
     env, fs,
@@ -75,7 +75,7 @@ fn options_are_accepted_in_all_forms_that_maelstrom_accepts() {
 }
 
 #[test]
-fn a_wrapper_script_needs_no_first_line_and_the_notice_leads_to_virtual_time() {
+fn a_wrapper_script_needs_no_shebang_and_the_notice_explains_how_to_get_virtual_time() {
     let folder = Folder::new("lab-wrapper");
     let wrapper = folder.join("run");
     fs::write(
@@ -232,7 +232,7 @@ fn a_program_in_go_runs_in_virtual_time_as_webassembly() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only course` runs it"]
-fn a_file_that_is_no_program_for_wasi_is_refused_with_the_reason() {
+fn a_file_that_is_not_a_wasi_program_is_refused_with_the_reason() {
     let folder = Folder::new("lab-wasi");
     let module = folder.join("node.wasm");
     let with_import = b"\0asm\x01\0\0\0\x01\x04\x01\x60\0\0\x02\x0a\x01\x04gojs\x01f\0\0";

@@ -45,7 +45,7 @@ fn with_queue() -> Learner {
 }
 
 #[test]
-fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
+fn a_command_that_does_not_apply_to_a_project_says_what_to_do_instead() {
     let learner = with_queue();
     for (line, advice) in [
         ("debug", "archipel learn queue-labs/queue-server"),
@@ -75,7 +75,7 @@ fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
 }
 
 #[test]
-fn the_page_is_true_for_another_language() {
+fn the_projects_page_is_accurate_for_another_programming_language() {
     let learner = Learner::new();
     for name in projects::projects().iter().map(|project| &project.name) {
         for language in ["en", "fr"] {
@@ -100,7 +100,7 @@ fn the_page_is_true_for_another_language() {
 
 #[test]
 #[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
-fn a_stage_that_used_to_pass_is_named_and_help_stays_with_the_current_one() {
+fn a_stage_that_used_to_pass_is_named_and_help_stays_with_the_current_stage() {
     let learner = with_queue();
     let lab = |line: &str, code, texts: &[&str]| {
         expect(&learner, "queue-server", &format!("lab {line}"), code, texts)
@@ -244,7 +244,7 @@ fn a_class_gets_points_for_stages_from_a_folder_and_from_an_archive() {
 
 #[test]
 #[ignore = "needs Node and `ws`: `cargo xtask ci --only projects` runs it"]
-fn a_missing_package_is_explained_and_a_grader_lends_its_own() {
+fn a_missing_package_is_explained_and_grading_uses_the_graders_packages() {
     let learner = Learner::new();
     learner.run(".", "lab solution chat-server --typescript --write ada").success();
     expect(&learner, "ada", "lab check", 1, &["FAILED", "`npm install ws`"]);
@@ -278,7 +278,7 @@ fn a_shop_pays_at_a_classmates_bank_and_is_not_blamed_for_it() {
 
 #[test]
 #[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
-fn of_two_programs_that_only_fail_together_the_faulty_one_is_named() {
+fn when_two_programs_fail_only_together_the_faulty_program_is_named() {
     let learner = Learner::new();
     for folder in ["ada", "ben"] {
         learner.run(".", &format!("lab solution pet-shop --python --write {folder}")).success();

@@ -24,7 +24,7 @@ fn raft(folder: &Folder, old: &str, new: &str) -> String {
 }
 
 #[test]
-fn a_failed_scene_has_a_story_and_a_command_that_repeats_it() {
+fn a_failed_scene_gets_a_story_and_a_command_that_reproduces_it() {
     let folder = Folder::new("scenes");
     let early = r#"node.log("\x1b[2J"); node.send(candidate, "#;
     let file = raft(&folder, "self.send_after_flush(candidate, ", early);

@@ -71,7 +71,7 @@ fn three_nodes_of_raft_survive_the_loss_of_one_and_keep_their_data_when_all_are_
 }
 
 #[test]
-fn the_program_ends_with_the_server_however_that_ends() {
+fn the_program_ends_with_the_server_no_matter_how_the_server_ends() {
     for is_killed in [false, true] {
         let ((mut server, _folder), port) = serve_probe(&[]);
         let program = post(port, "/echo", "").body["pid"].as_u64().unwrap().try_into().unwrap();

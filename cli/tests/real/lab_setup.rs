@@ -15,7 +15,8 @@ fn doctor(programs: &Path, options: &[&str]) -> CommandResult {
     run(doctor.arg(program()).args(["lab", "doctor"]).args(options).env("LC_ALL", "C.UTF-8"))
 }
 
-/// Creates a script. Another process writes it, because a file cannot run while a fork of this one has it open.
+/// Creates a script. A separate process writes it, because a file cannot be executed while a fork of the test process
+/// has it open.
 pub(super) fn write_script(path: &Path, text: &str) {
     let mut shell = command("sh");
     shell.args(["-c", "printf '#!/bin/sh\\n%s\\n' \"$2\" > \"$1\" && chmod +x \"$1\"", "sh"]);
@@ -23,7 +24,7 @@ pub(super) fn write_script(path: &Path, text: &str) {
 }
 
 #[test]
-fn the_doctor_names_what_is_missing_and_fails_only_without_any_language() {
+fn the_doctor_names_what_is_missing_and_fails_only_if_no_language_is_installed() {
     let folder = Folder::new("lab-doctor");
     let nothing = doctor(&folder, &[]);
     assert_eq!(nothing.code, Some(1), "{nothing:?}");
@@ -39,7 +40,7 @@ fn the_doctor_names_what_is_missing_and_fails_only_without_any_language() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "other systems have Docker Desktop")]
-fn the_doctor_tells_a_stopped_engine_from_a_forbidden_one() {
+fn the_doctor_distinguishes_a_stopped_docker_engine_from_denied_access() {
     let folder = Folder::new("lab-doctor");
     for (error, advice) in [("Cannot connect", "systemctl"), ("permission denied", "usermod")] {
         let docker =

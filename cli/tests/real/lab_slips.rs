@@ -1,8 +1,8 @@
-//! Sixty ordinary slips of a learner, and what the program says to each.
+//! Sixty common mistakes ("slips") of a learner, and the message that each one gets.
 //!
-//! `slips/python.toml` and `slips/typescript.toml` list them. The output of each is the file with its number in
-//! `slips/golden/python/` or `slips/golden/typescript/`, and must be enough to tell what to change.
-//! `UPDATE_GOLDENFILES=1` writes these files again.
+//! `slips/python.toml` and `slips/typescript.toml` list the slips. The expected output of each is in the file with its
+//! number in `slips/golden/python/` or `slips/golden/typescript/`, and must be enough to tell what to change.
+//! `UPDATE_GOLDENFILES=1` regenerates these files.
 //!
 //! | field | meaning |
 //! |---|---|
@@ -24,7 +24,7 @@ const SLIPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real/slips");
 /// Runs a program whose standard input is a terminal, in which the user presses Ctrl-D.
 const IN_TERMINAL: &str = "import os, subprocess, sys; keys, tty = os.openpty(); os.write(keys, b'\\x04'); \
                            sys.exit(subprocess.call(sys.argv[1:], stdin=tty))";
-/// Answers like Node 20, which the machine need not have.
+/// A script that imitates Node 20, which need not be installed.
 const OLD_NODE: &str = "#!/bin/sh\n[ \"$1\" = --version ] && echo v20.11.1 \
                         || printf '20.11.1\\n%s\\nready\\n' \"$0\"\n";
 
@@ -170,8 +170,8 @@ fn output_of(slip: &toml::Value, interpreter: &Path) -> String {
     }
 }
 
-/// The paragraphs of an output, without what differs between the versions of an interpreter: the wording of an error,
-/// and whether the line of a decorator is its own or that of its function.
+/// The paragraphs of an output, without what differs between interpreter versions: the wording of an error, and whether
+/// a decorator is reported on its own line or on its function's line.
 fn without_wording(output: &str) -> Vec<&str> {
     let is_error =
         |text: &str| text.starts_with("  ") && text.split(':').next().unwrap().contains("Error");
@@ -256,7 +256,7 @@ fn a_crash_and_a_warning_are_explained_in_french() {
 }
 
 #[test]
-fn a_message_that_a_program_prints_beside_the_library_is_still_sent() {
+fn a_message_that_a_program_prints_without_using_the_library_is_still_sent() {
     let folder = LabFolder::new("pay-once", &pythons()[0]);
     folder.change("node = Node()\n", "import json\nnode = Node()\n");
     let by_hand = "print(json.dumps({'src': node.id, 'dest': message['src'], 'body': {'type': 'pay_ok', \

@@ -67,7 +67,7 @@ fn exports_of_two_platforms_give_one_weighted_row_for_each_student_and_partner()
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only course` runs it"]
-fn interrupted_grading_keeps_its_seeds_and_repeats_only_changed_submissions() {
+fn interrupted_grading_keeps_its_seeds_and_rechecks_only_changed_submissions() {
     let teacher = Teacher::new();
     let [echo, pay_once] = solutions(&teacher);
     let trace = teacher.0.join("ann-has-run");

@@ -1,4 +1,4 @@
-//! Two owners of one nickname do not read each other's private messages.
+//! Successive owners of a nickname cannot read each other's private messages.
 
 use harness::wait_until;
 use serde_json::json;

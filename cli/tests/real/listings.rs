@@ -175,7 +175,7 @@ fn an_empty_prefix_deletes_all_pairs() {
 }
 
 #[test]
-fn a_request_to_a_replay_says_what_it_asks() {
+fn a_replay_request_without_a_valid_ask_field_is_refused() {
     let (_node, port) = start_node("kv", &[]);
     for body in ["", "{}", r#"{"ask":1}"#] {
         assert_eq!(post(port, "/cluster/replay/run/x", body).status, 400, "{body}");

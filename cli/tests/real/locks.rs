@@ -59,7 +59,7 @@ fn a_lock_is_held_until_its_command_has_ended() {
 fn kill_lock_holder() -> Duration {
     let (node, port) = start_node("kv", &[]);
     let file = node.folder.join("processes");
-    // The last process is an orphan, except on macOS, where the holder misses one that loses its parent so soon.
+    // The last process is an orphan, except on macOS, where the lock holder misses a process that is orphaned so soon.
     let parent = if cfg!(target_os = "linux") { "exit" } else { "wait" };
     let command = format!(
         "trap '' TERM HUP; echo $$ >> {0}; sleep 300 & echo $! >> {0}; (sleep 300 & echo $! >> {0}; {parent}); wait",

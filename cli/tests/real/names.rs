@@ -26,7 +26,7 @@ fn the_help_lists_old_names_only_on_request() {
 
 #[test]
 fn every_command_accepts_the_name_of_a_system_or_says_what_to_use() {
-    // What a command says if it does not have the system. All other combinations must succeed.
+    // What a command prints if it does not support the system. All other combinations must succeed.
     const ADVICE: [(&str, &str); 6] = [
         ("openapi dht", "`archipel dht`"),
         ("bench queue --help", "`archipel bench kv`"),
@@ -56,7 +56,7 @@ fn every_command_accepts_the_name_of_a_system_or_says_what_to_use() {
         }
     }
     assert!(run(&["up", "--system", "dht", "--help"]).stdout.contains(" dht up [OPTIONS]"));
-    // The value is checked before the help is printed, so the cases above can fail.
+    // The value is validated before the help is printed, so the `--help` cases above really test the name.
     assert_eq!(run(&["up", "--system", "chess", "--help"]).code, Some(2));
 }
 
@@ -90,7 +90,7 @@ fn a_name_with_a_trailing_space_is_refused_with_its_line() {
 }
 
 #[test]
-fn a_compressed_backup_is_called_so() {
+fn a_compressed_backup_is_refused_with_the_tool_that_unpacks_it() {
     let folder = Folder::new("compressed");
     let file = folder.join("monday.backup");
     let tar = [&[b'a'; 257][..], b"ustar"].concat();

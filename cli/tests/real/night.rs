@@ -1,4 +1,4 @@
-//! What operators meet when something is wrong: nodes that hang, replaced disks, removed nodes, closed terminals.
+//! What operators run into when something is wrong: hung nodes, replaced disks, removed nodes, closed terminals.
 
 use std::{
     fs,
@@ -215,7 +215,7 @@ fn every_command_can_be_stopped_in_a_container() {
         container.wait_for_line("The cluster is at");
         let id = container.id();
         let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-        // A thread of its own installs the handlers, possibly after that line.
+        // A separate thread installs the signal handlers, possibly after that line was printed.
         let status = wait_for("the command ends", || {
             signal(children.trim().parse().unwrap(), number);
             container.exit_status()
@@ -381,7 +381,7 @@ fn the_probes_in_kubernetes_work_with_certificates() {
         let mut command = archipel();
         command.args(args).env("ARCHIPEL_CACERT", file("ca.crt"));
         command.env("ARCHIPEL_CERT", file("nodes.crt"));
-        // Like the kubelet, this repeats a probe that times out.
+        // Like the kubelet, this retries a probe that times out.
         wait_until(probe, || harness::run(&mut command).status.success());
     }
 }

@@ -25,7 +25,7 @@ fn the_printed_configuration_loads_back() {
 }
 
 #[test]
-fn the_command_line_wins_over_the_environment_and_that_over_the_file() {
+fn the_command_line_overrides_the_environment_which_overrides_the_file() {
     let folder = Folder::new("precedence");
     let file = folder.join("node.toml");
     fs::write(&file, "name = \"file\"\nport = 1001\nsegment-mib = 9\n").unwrap();

@@ -1,4 +1,4 @@
-//! The pages of commands survive more idle connections than their process may open files.
+//! The pages that commands serve survive more idle connections than the open-file limit allows.
 
 use std::{io::Write, net::TcpStream};
 
@@ -7,7 +7,7 @@ use harness::{
     wait_until,
 };
 
-/// A limit of open files. A process can raise a soft one.
+/// An open-file limit. A process can raise a soft limit.
 #[derive(Clone, Copy, Debug)]
 enum Limit {
     Soft(usize),
@@ -22,8 +22,8 @@ fn next_status(port: u16) -> u16 {
     wait_for("the server responds", || http::raw(port, request(port).as_bytes())).status
 }
 
-/// Runs archipel with the arguments in `line` until it prints `ready`. Then opens 44 connections more to `port` than
-/// the limit allows. `usual` is the status of `GET /` there.
+/// Runs archipel with the arguments in `line` until it prints `ready`. Then opens 44 more connections to `port` than
+/// the limit allows. `usual` is the normal status of `GET /` on that port.
 fn overload(limit: Limit, line: &str, ready: &str, port: u16, usual: u16) {
     require_open_files(2000);
     let (flag, open_files, overloaded) = match limit {
@@ -39,7 +39,7 @@ fn overload(limit: Limit, line: &str, ready: &str, port: u16, usual: u16) {
 
     let mut idle = Vec::new();
     for number in 0..open_files + 44 {
-        // A response shows that the earlier connections have left the system's queue, which has room for 128.
+        // A response shows that the earlier connections have left the listen backlog, which holds 128.
         if number % 100 == 0 {
             next_status(port);
         }

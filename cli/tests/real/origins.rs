@@ -1,5 +1,5 @@
-//! Protection from web pages: a page cannot use a node on behalf of its visitor, unless it is the node's own or is
-//! allowed.
+//! Protection from web pages: a page cannot use a node on behalf of its visitor, unless the node itself served the page
+//! or its origin is allowed.
 
 use std::{
     io::{Read, Write},

@@ -1,4 +1,4 @@
-//! The lab that the README shows is real: its program gets the story that is printed below it.
+//! The lab in the README is real: checking its program produces the story that is printed below it.
 
 use std::fs;
 
@@ -18,7 +18,7 @@ fn on_one_line(text: &str) -> String {
 }
 
 #[test]
-fn the_ten_lines_of_a_lab_fail_with_the_story_below_them() {
+fn the_readmes_ten_line_program_fails_with_the_story_shown_below_it() {
     let (program, after_program) = split_at_block(README, "python");
     let (story, _) = split_at_block(after_program, "text");
     assert_eq!(program.lines().filter(|line| !line.is_empty()).count(), 10);

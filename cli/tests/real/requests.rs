@@ -83,7 +83,7 @@ fn a_conditional_write_happens_only_if_its_condition_holds() {
 }
 
 #[test]
-fn a_repeat_with_the_same_serial_takes_effect_once() {
+fn a_retry_with_the_same_serial_takes_effect_once() {
     let (_cluster, port) = start_cluster("kv", &[]);
     let session = "x-client-id: test\r\nx-serial: 1\r\n";
     let body = r#"{"key":"a","value":"1"}"#;
@@ -94,7 +94,7 @@ fn a_repeat_with_the_same_serial_takes_effect_once() {
         assert_eq!(again.header("x-revision"), first.header("x-revision"));
     }
     assert_eq!(get(port, "/kv/a").body["value"], "2");
-    // The same holds for the etcd API over HTTP. `a` is `YQ==`.
+    // A retry also takes effect once with the etcd API over HTTP. `a` is `YQ==`.
     let session = "x-client-id: test\r\nx-serial: 2\r\n";
     let put = r#"{"success":[{"requestPut":{"key":"YQ==","value":"Mw=="}}]}"#;
     let revision = |port: u16| {
@@ -133,8 +133,8 @@ fn keys_may_be_any_text_and_are_listed_in_order() {
     assert_eq!(delete(port, "/kv/a%20b").body["deleted"], true);
 }
 
-/// Connects to a node with a client timeout of 400 ms, and sends these bytes. The node closes a connection without a
-/// response if its first byte is late, so a connection on which that may have happened is replaced.
+/// Connects to a node that has a client timeout of 400 ms, and sends these bytes. The node closes a connection without
+/// responding if the first byte is late, so this reconnects whenever that may have happened.
 fn send_in_time(port: u16, bytes: &[u8]) -> TcpStream {
     wait_for("the bytes are sent in time", || {
         let start = Instant::now();
@@ -165,7 +165,7 @@ fn unread_responses_do_not_stay_in_memory() {
     put_key(port, "a", &value);
     let mut deaf = send_in_time(port, &b"GET /kv/a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3));
     deaf.read_exact(&mut [0]).expect("a response begins");
-    // The one that is left asks for the metrics.
+    // The one remaining connection is the request for the metrics.
     wait_until("the connection is given up", || {
         metric(port, "archipel_http_connections") == Some(1.0)
     });
@@ -213,7 +213,7 @@ fn a_thousand_idle_connections_do_not_disturb_other_clients() {
     put();
     let each = memory_kib(port).saturating_sub(before) / 800;
     assert!(each < 5, "a silent connection takes {each} KiB");
-    // A few more than fit, because the slots of closed connections are freed a moment later.
+    // Opens a few more connections than fit, because the slots of closed connections are freed with a short delay.
     let more: Vec<TcpStream> =
         (0..105).map(|_| TcpStream::connect(("127.0.0.1", port)).unwrap()).collect();
     let turned_away = get(port, "/health");

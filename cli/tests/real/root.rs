@@ -105,7 +105,7 @@ fn a_root_password_that_cannot_take_effect_is_refused() {
 }
 
 #[test]
-fn nobody_but_a_required_root_administers_a_chat_or_a_shop() {
+fn only_root_administers_a_chat_or_a_shop_that_requires_root() {
     for system in ["chat", "shop"] {
         let (mut cluster, port) = start_node(system, &["--require-root"]);
         let remove = |header: &str| request(port, header, "DELETE", "/members/n3", "").status;

@@ -47,7 +47,7 @@ impl Secure {
     }
 }
 
-/// Runs a command that must fail for this reason. It runs again only if its time ran out before it saw a response.
+/// Runs a command that must fail for this reason. It is retried only if it timed out before it saw a response.
 #[track_caller]
 fn run_refused(args: &[&str], code: i32, text: &str) {
     let (found, message) = wait_for("the node responds in time", || {
@@ -71,7 +71,7 @@ fn certs(folder: &Path, args: &[&str]) {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn every_command_works_inside_tls() {
+fn every_command_works_over_tls() {
     let secure = Secure::start("tls-commands", 3, &[]);
     secure.run_ok(&["kv", "put", "greeting", "hello"]);
     assert_eq!(secure.run_ok(&["kv", "get", "greeting"]), "hello\n");
@@ -85,7 +85,7 @@ fn every_command_works_inside_tls() {
 }
 
 #[test]
-fn any_node_reports_the_whole_cluster_inside_tls() {
+fn any_node_reports_the_whole_cluster_over_tls() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     // The nodes ask each other with their own certificates.
     for system in ["kv", "dynamo"] {
@@ -105,7 +105,7 @@ fn any_node_reports_the_whole_cluster_inside_tls() {
 }
 
 #[tokio::test]
-async fn the_chat_speaks_json_and_irc_inside_tls() {
+async fn the_chat_speaks_json_and_irc_over_tls() {
     let secure = Secure::of("chat", "tls-chat", 1, &[]);
     let irc = format!("127.0.0.1:{}", secure.up.port + 3666);
     let entry = Entry::default().inside_tls(Path::new(&secure.cacert), None).unwrap();

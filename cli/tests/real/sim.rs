@@ -17,7 +17,7 @@ fn sim(args: &[&str]) -> (i32, String) {
 const STUCK: &[&str] = &["--recovery-timeout", "1ms"];
 
 #[test]
-fn seeds_that_find_nothing_are_exit_code_0_and_a_table() {
+fn a_search_that_finds_nothing_prints_a_table_and_exits_with_code_0() {
     let (code, text) = sim(&["--seeds", "4", "--time-limit", "1s", "--jobs", "2", "--stats"]);
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("faults injected") && text.contains("4 seeds, 0 to 3,"), "{text}");
@@ -119,7 +119,7 @@ fn queue_failures_are_also_shrunk_written_and_saved() {
 }
 
 #[test]
-fn the_time_limit_has_all_forms_of_the_lab() {
+fn the_time_limit_accepts_the_same_forms_as_in_the_lab() {
     let hashes = |limit| sim(&["--seeds", "1", "--hashes", "--time-limit", limit]);
     let (code, expected) = hashes("1000ms");
     assert_eq!(code, 0, "{expected}");
@@ -133,7 +133,7 @@ fn invalid_arguments_are_exit_code_2() {
     for args in [
         ["--system", "dns"],
         ["--mutant", "q00"],
-        // It is a bug of the queue.
+        // This mutant belongs to the queue.
         ["--mutant", "q01"],
         ["--without", "earthquakes"],
         ["--nodes", "0"],

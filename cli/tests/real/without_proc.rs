@@ -9,7 +9,7 @@ use harness::{
 
 use crate::real::{cluster::start_node, faults::isolate_leader};
 
-/// A command for the program that finds `/proc` empty. Each of the programs before it replaces itself by the next.
+/// A command that runs the program with an empty `/proc`. Each wrapper program execs the next.
 fn archipel_without_proc() -> Command {
     require_program("unshare");
     let mut command = harness::command("unshare");

@@ -1,4 +1,4 @@
-//! Whatever a command writes into a file reads back the same, or the command refuses it.
+//! Every value that a command writes to a file survives a round trip, or else the command refuses it.
 
 use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt as _, path::Path};
 
@@ -10,7 +10,7 @@ use kernel::Rng;
 
 use crate::real::cluster::run;
 
-/// Texts that mean something in one of the formats.
+/// Strings that have a special meaning in one of the file formats.
 const SPECIAL: [&str; 20] = [
     "#", " ", "\t", "\n", "\r", "\r\n", "\u{a0}", "\u{2028}", "\u{feff}", "\u{1b}", "*", ":", "=",
     ",", ".", "\"", "'", "\\", "é", " write:*",

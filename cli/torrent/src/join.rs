@@ -1,4 +1,4 @@
-//! Starts a node of the hash table, and sets with whom it may communicate.
+//! Starts a DHT node, and sets which addresses it may communicate with.
 
 use std::{net::SocketAddrV4, time::Duration};
 

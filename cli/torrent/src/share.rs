@@ -29,7 +29,7 @@ use crate::{
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10 * 60);
 /// How often to check for new nodes that need the announcement earlier.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// The most peers at the same time. Others are disconnected and try again.
+/// The maximum number of concurrent peers. Further peers are disconnected, and try again.
 const PEERS_MAX: usize = 64;
 
 /// The state that the threads of all peers share.
@@ -187,7 +187,7 @@ impl RateLimit {
 #[derive(Clone, Copy, Debug)]
 struct LastAnnouncement {
     at: Instant,
-    /// How many nodes this one knew.
+    /// How many other nodes were known at the time.
     nodes: usize,
     /// How many nodes stored the announcement, including this one; for several files, the smallest number.
     copies: u32,

@@ -10,7 +10,7 @@ use tokio::{
 
 use crate::{Reply, encode_into, take_reply};
 
-/// How many bytes are read at least, if there are so many.
+/// The minimum size of a read, provided that enough bytes are available.
 const READ_BYTES: usize = 256 << 10;
 
 /// A connection to a server. Its methods fail if the stream fails or ends, or if the server is silent for too long.
@@ -67,7 +67,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Reads a line without its end. Skips the empty ones that keep the connection open while a snapshot is prepared.
+    /// Reads a line without its line ending. Skips the empty keep-alive lines that a server sends while it prepares a
+    /// snapshot.
     pub async fn line(&mut self) -> io::Result<String> {
         loop {
             if let Some(end) = self.received.iter().position(|byte| *byte == b'\n') {
@@ -82,7 +83,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Receives more bytes, of which this many are missing. Cancel safe.
+    /// Receives more bytes; `missing` is how many are still needed. Cancel safe.
     pub async fn receive(&mut self, missing: usize) -> io::Result<()> {
         self.received.reserve(missing.clamp(READ_BYTES, 64 << 20));
         let reading = self.stream.read_buf(&mut self.received);

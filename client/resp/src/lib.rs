@@ -30,7 +30,7 @@ pub enum Reply {
     List(Vec<Self>),
     /// A floating-point number, as it was written.
     Float(String),
-    /// A map, in its order.
+    /// A map, with its pairs in the order received.
     Pairs(Vec<(Self, Self)>),
     /// A message without a request, such as an invalidation: its kind, then its content.
     Push(Vec<Self>),
@@ -110,7 +110,7 @@ pub fn parse_number(text: &[u8]) -> io::Result<i64> {
     number.ok_or_else(protocol_error)
 }
 
-/// Takes a string whose length was read, and the line end behind it.
+/// Takes a string whose length has already been read, and the line ending after it.
 pub fn take_string<'b>(rest: &mut &'b [u8], length: usize) -> Result<&'b [u8], usize> {
     if rest.len() < length + 2 {
         return Err(length + 2 - rest.len());
@@ -132,7 +132,7 @@ pub enum Token<'b> {
     Null,
     /// A string or a number.
     Scalar(u8, &'b [u8]),
-    /// So many values follow; two for each pair of a map.
+    /// The header of an aggregate, with the number of values that follow; a map counts two per pair.
     Aggregate(u8, u64),
 }
 
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_map_is_incomplete_while_one_of_its_names_is() {
+    fn a_map_is_incomplete_until_its_keys_have_fully_arrived() {
         let text = b"%1\r\n$4\r\na\r\nb\r\n:1\r\n";
         for end in 0..text.len() {
             assert!(take_reply(&mut &text[..end]).unwrap().is_err(), "{end}");

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use super::reply::StoreReply;
 
-/// The most values in the cache. If there are more, all are dropped.
+/// The maximum number of cached values. If it is exceeded, the whole cache is cleared.
 const VALUES_MAX: usize = 100_000;
 
 /// Counters of the client-side cache.
@@ -28,7 +28,7 @@ pub struct CacheCounts {
 pub(super) struct Cache {
     values: HashMap<Vec<u8>, Option<Vec<u8>>>,
     pub(super) counts: CacheCounts,
-    /// One of this many hits is compared with the cluster's value; 0 for none.
+    /// One in this many hits is compared with the cluster's value; 0 disables the comparison.
     pub(super) compare_interval: u64,
 }
 

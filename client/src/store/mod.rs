@@ -24,15 +24,14 @@ use reply::{convert, convert_all};
 /// Redis' port.
 const PORT: u16 = 6379;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The longest time that a node may take to reply to the first commands of a connection, which need no other node. One
-/// that hangs accepts connections, but does not reply.
+/// The timeout for the setup commands of a connection, which involve no other node. A hung node accepts connections,
+/// but does not reply.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest time that a node may take to reply to `get`, before the next one is tried.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
-/// The longest time that a node may take to reply to other commands, which cannot be repeated. It is longer than a
-/// node's own timeout.
+/// The timeout for other commands, which cannot be retried. It is longer than a node's own timeout.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long other nodes are tried after a failure. It is longer than an election takes.
+/// How long a command is retried on other nodes after a failure. This is longer than an election takes.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -75,8 +74,8 @@ enum RequestFailure {
 }
 
 impl Store {
-    /// A client for the nodes in a text, separated by commas: `host:port` of Redis' protocol, a host without a port or
-    /// a port without a host.
+    /// A client for a comma-separated list of nodes. Each is the `host:port` of a node's Redis protocol, a host without
+    /// a port, or a port without a host.
     ///
     /// # Errors
     /// [`Error::Invalid`] if one of them is not an address.
@@ -104,7 +103,7 @@ impl Store {
         Self { is_caching: true, state: Arc::default(), ..self }
     }
 
-    /// Compares one of `count` cache hits with the cluster's value, to count how many are stale.
+    /// Compares one in `count` cache hits with the cluster's value, to count how many are stale.
     pub async fn verify_one_in(&self, count: u64) {
         self.state.lock().await.cache.compare_interval = count;
     }
@@ -162,7 +161,7 @@ impl Store {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         loop {
             let failure = match self.try_once(state, args).await {
-                // The node is loading its data or has no majority, which may pass soon.
+                // The node is loading its data or has no majority. Both may be temporary.
                 Ok(Err(text)) if text.starts_with("LOADING") => RequestFailure::NotExecuted(text),
                 Ok(reply) => return reply.map_err(to_error),
                 Err(failure) => failure,
@@ -277,7 +276,7 @@ impl State {
     }
 }
 
-/// True for a command that can be repeated.
+/// True for a command that is safe to retry.
 fn is_read(args: &[&[u8]]) -> bool {
     args[0].eq_ignore_ascii_case(b"get")
 }

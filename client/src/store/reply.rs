@@ -20,7 +20,7 @@ pub enum StoreReply {
     Bytes(Vec<u8>),
     /// An array or a set.
     List(Vec<Self>),
-    /// A map, in its order.
+    /// A map, with its pairs in the order received.
     Pairs(Vec<(Self, Self)>),
 }
 

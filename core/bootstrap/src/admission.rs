@@ -5,11 +5,12 @@
 //!                                    │ an earlier member                          │ more earlier members
 //!                                    └──────────────▶ fenced ◀────────────────────┘ than members of its own
 //! ```
-//! An *earlier member* is a node that has stored another disk for this founder. The founder stays fenced, also after a
-//! restart, unless all those nodes have lost their disks too.
+//! An *earlier member* is a node that has recorded a different disk id for this founder. The founder stays fenced, even
+//! after a restart, unless all earlier members have lost their disks too.
 //!
-//! A founder with a folder from before format 17 passes on no disks of its peers. It only refuses a peer whose disk has
-//! changed, and may be unable to reach that peer. So new disks join each other only if it has accepted all or none.
+//! A founder whose folder predates format 17 does not pass on its peers' disk ids. It only refuses a peer whose disk
+//! has changed, and may be unable to reach that peer. So founders with new disks admit each other only if the old
+//! founder has accepted all of them or none.
 //!
 //! # Example
 //!
@@ -25,7 +26,8 @@
 //!    that n1 has disk a. So n2 is an earlier member. One earlier member is enough to fence an empty node: n1 does not
 //!    serve, and cannot vote a second time in a term. n2 and n3 continue without it.
 //!
-//! These are the other nodes in the sets of n1 after each step. `voters` and `founders` always contain all three.
+//! The table shows which other nodes are in n1's sets after each step. `voters` and `founders` always contain all three
+//! nodes.
 //!
 //! ```text
 //!   step   confirmed   vouched_for   admitted   fenced_by
@@ -47,13 +49,13 @@ use crate::{Conflict, Disks, FounderDisk, Hello, KnownDisks, founder_id};
 /// The time between two calls of [`Admission::tick`]. Waits are counted in ticks, so a pause does not shorten them.
 pub const TICK: Duration = Duration::from_millis(100);
 
-/// How long a founder listens: twice the longest time between two attempts of a member to connect.
+/// How long a founder listens: twice the longest interval between a member's connection attempts.
 const LISTEN_TICKS: u32 = 10;
 
-/// A conflict is forgotten unless it occurs again within so many ticks.
+/// A conflict is forgotten unless it recurs within this many ticks.
 const CONFLICT_TICKS: u32 = 20;
 
-/// The number of nodes that are stored. Unknown nodes must not be able to fill memory and disk.
+/// The maximum number of nodes that are recorded, so that unknown nodes cannot fill memory and disk.
 pub const PEERS_MAX: usize = 1024;
 
 /// The node to which an [`Admission`] belongs.
@@ -94,15 +96,16 @@ pub struct Admission {
     /// The members that are founders.
     founders: BTreeSet<NodeId>,
     listened_ticks: u32,
-    /// The founders that have responded since the start, or that are known to a node that has.
+    /// The founders that have responded since this node started, or that are known to a node that has responded.
     confirmed: BTreeSet<NodeId>,
     /// The founders that are known to a node that was admitted since the start.
     vouched_for: BTreeSet<NodeId>,
-    /// The founders without a hello that have accepted this node while it listens. They are admitted when it starts.
+    /// The founders that send no hello and have accepted this node while it was listening. They are admitted when this
+    /// node begins to serve.
     waiting_founders: Disks,
-    /// The nodes that were admitted since the start, and this one.
+    /// This node, and the nodes that it has admitted since it started.
     admitted: BTreeSet<NodeId>,
-    /// True once those have included a node of every majority.
+    /// True once `admitted` has overlapped every majority of the voters.
     has_caught_up: bool,
     conflicts: BTreeMap<NodeId, RecentConflict>,
 }
@@ -135,7 +138,7 @@ impl Admission {
         admission
     }
 
-    /// Takes over a new membership.
+    /// Adopts a new membership.
     pub fn set_members(&mut self, membership: &Membership) {
         self.voters.clone_from(&membership.voters);
         self.founders.clear();
@@ -149,7 +152,7 @@ impl Admission {
         }
     }
 
-    /// The disks to store.
+    /// The known disk ids, which must be persisted.
     #[must_use]
     pub const fn known(&self) -> &KnownDisks {
         &self.known
@@ -179,7 +182,7 @@ impl Admission {
         self.fenced_by.is_empty() && !self.has_new_disk()
     }
 
-    /// What to tell other nodes.
+    /// The hello to send to other nodes.
     #[must_use]
     pub fn hello(&self) -> Hello {
         let knows_majority = self.is_majority(|node| self.known.contains(node));
@@ -244,8 +247,8 @@ impl Admission {
         self.check(&self.implied_hello(node, disk))
     }
 
-    /// Handles an earlier member that was recognized by its handshake, and returns the conflict with it. Only its
-    /// `hello` can show that it has reached half of its voters.
+    /// Handles an earlier member that was recognized by its handshake, and returns the conflict with it. Only the
+    /// member's `hello` can show that it has been in contact with half of its voters.
     pub fn meet_earlier_member(
         &mut self,
         node: NodeId,
@@ -257,7 +260,8 @@ impl Admission {
             true => Conflict::AnotherDisk(me),
             false => Conflict::TwoClusters { founder: me, earlier: node, later: me },
         };
-        // This node's own voters can outnumber its cluster only while that has no majority.
+        // Earlier members among this node's own voters can outnumber its cluster only while the cluster has no
+        // majority.
         let counts = self.is_empty()
             || self.voters.contains(&node)
             || hello.is_some_and(|hello| !hello.may_be_outdated);
@@ -293,7 +297,7 @@ impl Admission {
         }
     }
 
-    /// Records the conflict with the sender of a hello, or that there is none.
+    /// Records the conflict with the sender of a hello, or clears the record if there is no conflict.
     fn check(&mut self, hello: &Hello) -> Result<(), Conflict> {
         self.fenced_by.retain(|node, disk| *node != hello.node || *disk == hello.disk);
         let own = self.hello();
@@ -312,14 +316,15 @@ impl Admission {
         Ok(())
     }
 
-    /// The conflict between two founders with new disks, if only `member` has met a founder from before format 17.
-    /// That one may have data from an earlier disk of `newcomer`, and `member` would connect the two histories.
+    /// The conflict between two founders with new disks, if only `member` has met a founder from before format 17. That
+    /// old founder may hold data from an earlier disk of `newcomer`, and `member` would connect the two histories.
     fn unmet_old_founder(&self, member: &Hello, newcomer: &Hello) -> Option<Conflict> {
         let known = &member.known;
         let other = &newcomer.known;
         let are_new = known.is_new_founder(member.node) && other.is_new_founder(newcomer.node);
         let adds_founders = other.founders.keys().any(|node| !known.founders.contains_key(node));
-        // An earlier history needed one of these voters, which would have stored its disks.
+        // If these voters are a majority, any earlier history would have involved one of them, which would have
+        // recorded that history's disk ids.
         let new_voters = self.voters.iter().filter(|node| known.is_new_founder(**node)).count();
         if !are_new || !adds_founders || new_voters > self.voters.len() / 2 {
             return None;
@@ -331,7 +336,7 @@ impl Admission {
         Some(Conflict::UnmetOldFounder { founder: newcomer.node, old })
     }
 
-    /// What can be assumed of a node that sends no hello.
+    /// The hello that is assumed for a node that sends none.
     fn implied_hello(&self, node: NodeId, disk: DiskId) -> Hello {
         let is_founder = self.founders.contains(&node);
         Hello { node, disk, is_founder, is_serving: true, is_empty: true, ..Hello::default() }
@@ -367,7 +372,7 @@ impl Admission {
         self.me.is_founder && !self.known.founders.contains_key(&self.me.node)
     }
 
-    /// True if the node has not started yet, or needs other nodes and has never met one.
+    /// True if the node has never begun to serve, or needs other nodes and has never met one.
     fn is_empty(&self) -> bool {
         let is_alone = self.known.peers.is_empty() && self.known.founders.len() <= 1;
         let is_only_founder = self.me.is_founder && self.founders.len() <= 1;

@@ -15,27 +15,28 @@ pub const TWO_CLUSTERS: &str = "began as a new, empty cluster";
 /// Why two nodes must not exchange messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Conflict {
-    /// One of them has lost its disk.
+    /// One of the two nodes has lost its disk.
     AnotherDisk(NodeId),
     /// They belong to different bootstraps.
     TwoClusters {
         /// The founder about whose disk they disagree.
         founder: NodeId,
-        /// The node that has stored the older of its disks.
+        /// The node that has recorded the older of the founder's two disks.
         earlier: NodeId,
         /// The other node.
         later: NodeId,
     },
     /// It is unknown whether a founder starts for the first time, or has lost its disk.
     Unconfirmed {
-        /// That founder.
+        /// The founder in question.
         founder: NodeId,
         /// The node that was down, and so may have missed an earlier start of the founder.
         member: NodeId,
     },
     /// A founder has missed the bootstrap, and is too old to send a [`Hello`].
     NoHello(NodeId),
-    /// Only a founder from before format 17 can tell whether another one has lost its disk, and they have not met.
+    /// Only a founder from before format 17 can tell whether a certain founder has lost its disk, and the two have not
+    /// met.
     UnmetOldFounder {
         /// The founder with a new disk.
         founder: NodeId,
@@ -79,8 +80,8 @@ impl Conflict {
     }
 }
 
-/// A founder for which the two nodes have stored different disks. The entries of earlier versions count only between
-/// nodes that have never met, so that an upgrade cannot split a cluster.
+/// A founder for which the two nodes have recorded different disk ids. Entries written by earlier versions count only
+/// between nodes that have never met, so that an upgrade cannot split a cluster.
 fn disputed_founder(one: &Hello, other: &Hello, have_met: bool) -> Option<NodeId> {
     let one = &one.known;
     let other = &other.known;

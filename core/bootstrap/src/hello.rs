@@ -10,7 +10,7 @@ use alloc::collections::BTreeMap;
 
 use kernel::{DecodeError, DiskId, NodeId, Reader, Wire, Writer};
 
-/// The disk of each of some nodes.
+/// Disk ids by node id.
 pub type Disks = BTreeMap<NodeId, DiskId>;
 
 /// The disk with which a founder takes part in a bootstrap.
@@ -22,7 +22,7 @@ pub struct FounderDisk {
     pub created_ms: u64,
 }
 
-/// The disks that a node has stored. An entry never changes.
+/// The disk ids that a node has recorded. An entry never changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KnownDisks {
     /// The identity of the bootstrap. Nodes adopt each other's entries.
@@ -39,7 +39,7 @@ impl KnownDisks {
         self.founders.get(&node).map(|disk| disk.id).or_else(|| self.peers.get(&node).copied())
     }
 
-    /// True if `node` is known with another disk.
+    /// True if a different disk id is recorded for `node`.
     #[must_use]
     pub fn contradicts(&self, node: NodeId, disk: DiskId) -> bool {
         self.founders.get(&node).is_some_and(|known| known.id != disk)
@@ -69,10 +69,10 @@ pub struct Hello {
     pub is_serving: bool,
     /// True if it cannot have acknowledged a write yet.
     pub is_empty: bool,
-    /// True if it belongs to a cluster, but has not reached half of the voters since its start. Founders may have met
-    /// the other members while it was down.
+    /// True if the sender belongs to a cluster, but has not been in contact with half of the voters since it started.
+    /// Founders may have met the other members while it was down.
     pub may_be_outdated: bool,
-    /// The disks that it has stored.
+    /// The disk ids that the sender has recorded.
     pub known: KnownDisks,
 }
 

@@ -1,15 +1,16 @@
 //! The identity of a bootstrap, which keeps apart clusters that were created with the same configuration (B61).
 //!
-//! The ids of a cluster and of its *founders*, the first members, follow from their options. So founders that have lost
-//! their disks return with the same ids. But each disk has a random id, and **a bootstrap is identified by the disks of
-//! its founders**:
+//! The ids of a cluster and of its *founders*, the first members, are derived from their options. So founders that have
+//! lost their disks come back with the same ids. But each disk has a random id, and **a bootstrap is identified by the
+//! disks of its founders**:
 //!
 //! ```text
 //!   n3  {n2: disk a, n3: disk c}      n2 and n3 have created a cluster
 //!   n1  {n1: disk d, n2: disk b}      n1 and an erased n2 have created another one
 //! ```
-//! A node sends these disks in a [`Hello`], before its messages and whenever they change. The receiver's [`Admission`]
-//! refuses the sender if they disagree about a founder. Otherwise it adds the sender's disks to its own.
+//! A node sends these disk ids in a [`Hello`], before its first message and whenever they change. The receiver's
+//! [`Admission`] refuses the sender if the two disagree about a founder's disk. Otherwise it adds the sender's disk ids
+//! to its own.
 //!
 //! What must never happen:
 //!

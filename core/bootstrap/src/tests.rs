@@ -1,4 +1,4 @@
-//! Cases that the simulator does not reach: earlier versions, limits and bytes.
+//! Cases that the simulator does not cover: earlier versions, limits and the encoding.
 
 use alloc::{format, vec::Vec};
 
@@ -38,14 +38,15 @@ fn founder(number: u8, disk: u128, known: KnownDisks) -> Admission {
     serving(listening(number, 3, disk, known))
 }
 
-/// One of `count` founders with a new disk, which the last one has accepted meanwhile. That one sends no hello.
+/// One of `count` founders, with a new disk that the last founder has already accepted. The last founder runs an old
+/// version and sends no hello.
 fn beside_old_founder(number: u8, count: u8, disk: u128) -> Admission {
     let mut admission = listening(number, count, disk, KnownDisks::default());
     assert_eq!(admission.admit_without_hello(id(count), DiskId(30)), Ok(false));
     serving(admission)
 }
 
-/// A founder whose folder is of a version before format 17, in which it has met `peers`.
+/// A founder whose folder was written before format 17, and records that it has met `peers`.
 fn upgraded(number: u8, disk: u128, peers: &[(u8, u128)]) -> Admission {
     let founders = [(id(number), FounderDisk { id: DiskId(disk), created_ms: 0 })].into();
     let peers = peers.iter().map(|(number, disk)| (id(*number), DiskId(*disk))).collect();
@@ -58,7 +59,7 @@ fn connect(one: &mut Admission, other: &mut Admission) -> Result<bool, Conflict>
     result
 }
 
-/// n1 of a cluster that it has created with n2.
+/// n1, after it has created a cluster with n2.
 fn new_cluster() -> Admission {
     let mut one = founder(1, 10, KnownDisks::default());
     assert_eq!(connect(&mut one, &mut founder(2, 21, KnownDisks::default())), Ok(true));
@@ -82,7 +83,7 @@ fn an_upgraded_node_stays_apart_from_a_later_bootstrap() {
 }
 
 #[test]
-fn an_unknown_founder_without_a_hello_may_be_of_another_bootstrap() {
+fn an_unknown_founder_without_a_hello_may_belong_to_another_bootstrap() {
     assert_eq!(new_cluster().admit_without_hello(id(3), DiskId(30)), Err(Conflict::NoHello(id(3))));
     let conflict = Conflict::Unconfirmed { founder: id(1), member: id(3) };
     assert_eq!(upgraded(3, 30, &[(2, 20)]).admit_without_hello(id(1), DiskId(10)), Err(conflict));
@@ -97,9 +98,9 @@ fn a_founder_that_starts_during_an_upgrade_admits_both_versions() {
     assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Ok(true));
 }
 
-/// n3 has data from a cluster with n2, which has lost its disk since, and which n3 cannot reach.
+/// n3 holds data from a cluster with n2. Since then n2 has lost its disk, and n3 cannot reach it.
 #[test]
-fn a_new_founder_does_not_connect_an_old_one_with_an_erased_one() {
+fn a_new_founder_does_not_connect_an_old_founder_with_an_erased_founder() {
     let mut after_start = founder(1, 10, KnownDisks::default());
     assert_eq!(after_start.admit_without_hello(id(3), DiskId(30)), Ok(true));
     let mut three = upgraded(3, 30, &[(2, 20)]);
@@ -134,7 +135,7 @@ fn a_node_that_was_never_admitted_does_not_vouch_for_an_old_founder() {
 }
 
 #[test]
-fn founders_of_both_versions_create_a_cluster_once_all_have_met_the_old_one() {
+fn founders_of_both_versions_create_a_cluster_once_all_have_met_the_old_founder() {
     let mut late = founder(2, 20, KnownDisks::default());
     assert!(connect(&mut beside_old_founder(1, 3, 10), &mut late).is_err());
     assert_eq!(late.admit_without_hello(id(3), DiskId(30)), Ok(true));
@@ -148,7 +149,7 @@ fn founders_of_both_versions_create_a_cluster_once_all_have_met_the_old_one() {
 }
 
 #[test]
-fn a_majority_of_new_founders_admits_a_late_one_without_the_old_one() {
+fn a_majority_of_new_founders_admits_a_late_founder_without_the_old_founder() {
     let mut one = beside_old_founder(1, 5, 10);
     let mut others = [2, 3].map(|number| beside_old_founder(number, 5, number.into()));
     for other in &mut others {
@@ -162,7 +163,7 @@ fn a_majority_of_new_founders_admits_a_late_one_without_the_old_one() {
 }
 
 #[test]
-fn strays_fence_a_single_node_that_serves_only_if_they_have_half_of_their_voters() {
+fn strays_fence_a_serving_single_node_only_if_they_have_reached_half_of_their_voters() {
     let current = Hello::default();
     let outdated = Hello { may_be_outdated: true, ..Hello::default() };
     for (hello, serves) in [(None, true), (Some(&outdated), true), (Some(&current), false)] {
@@ -207,7 +208,7 @@ fn the_number_of_stored_nodes_is_bounded() {
 
 /// Lines may be added here, but never changed.
 #[test]
-fn a_hello_keeps_its_bytes() {
+fn the_encoding_of_a_hello_is_stable() {
     let founders = [(NodeId(3), FounderDisk { id: DiskId(4), created_ms: 5 })].into();
     let known = KnownDisks { founders, peers: [(NodeId(6), DiskId(7))].into() };
     let node = NodeId(1);

@@ -5,18 +5,21 @@
 
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 
-/// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial, and so is its 64th power, which has a word
-/// for each bit. So the remainder stays the same if a word is cleared and added to those so far after it.
+/// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial, and so is its 64th power, in which each bit
+/// position becomes a word position. So the remainder stays the same if a word is cleared and XORed into the words at
+/// these distances after it.
 const DISTANCES: [usize; 5] = [65, 155, 170, 195, DEGREE];
 const DEGREE: usize = 209;
 
-/// The words that are reduced at a time. No distance is shorter, so they do not depend on each other.
+/// The number of words reduced at a time. No distance is shorter than this, so the words of a block do not depend on
+/// each other.
 const BLOCK_WORDS: usize = 64;
 
 /// The reduced words that are kept on the stack, besides the last [`DEGREE`] ones.
 const WINDOW_WORDS: usize = 16 * BLOCK_WORDS;
 
-/// For shorter data, the words that remain take most of the time.
+/// The minimum length for the reduction. For shorter data, the words that are left after it would take most of the
+/// time.
 const LONG_BYTES: usize = 8192;
 
 static TABLES: [[u32; 256]; 8] = tables();
@@ -86,7 +89,7 @@ pub fn crc32c_of(pieces: &[&[u8]]) -> u32 {
     sum.end()
 }
 
-/// The remainder of four bytes that are followed by so many zeros.
+/// The remainder of four bytes followed by `zeros` zero bytes.
 #[inline]
 fn look_up(bytes: [u8; 4], zeros: usize) -> u32 {
     let of = |position: usize| TABLES[zeros + 3 - position][usize::from(bytes[position])];
@@ -96,7 +99,7 @@ fn look_up(bytes: [u8; 4], zeros: usize) -> u32 {
 fn extend(mut remainder: u32, data: &[u8]) -> u32 {
     let (chunks, rest) = data.as_chunks::<8>();
     for chunk in chunks {
-        // Only four of the bytes wait for the previous remainder.
+        // Only four of the bytes depend on the previous remainder.
         let [first, second, third, fourth, later @ ..] = *chunk;
         let mixed = (u32::from_le_bytes([first, second, third, fourth]) ^ remainder).to_le_bytes();
         remainder = look_up(later, 0) ^ look_up(mixed, 4);
@@ -152,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn long_data_has_the_remainder_that_the_tables_give() {
+    fn the_fast_path_for_long_data_matches_the_lookup_tables() {
         let rng = &mut Rng::new(5);
         let data: Vec<u8> = (0..6000).flat_map(|_| rng.next().to_le_bytes()).collect();
         for length in (LONG_BYTES..LONG_BYTES + 600).chain((LONG_BYTES..data.len()).step_by(251)) {
@@ -163,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_have_the_checksum_of_the_whole() {
+    fn a_checksum_computed_in_pieces_equals_that_of_the_whole() {
         assert_eq!(crc32c_of(&[b"1234", b"", b"56789"]), crc32c(b"123456789"));
     }
 }

@@ -1,4 +1,4 @@
-//! Encoding of values: little-endian numbers of fixed width, and bytes after their length.
+//! The encoding of values: fixed-width little-endian numbers, and length-prefixed bytes.
 //!
 //! Everything that is stored or sent is encoded by hand with these functions, so that its layout is visible in the
 //! source and changes only on purpose.
@@ -16,7 +16,7 @@ pub trait Wire: Sized {
     /// Decodes a value from the front of the reader.
     ///
     /// # Errors
-    /// [`DecodeError`] if the bytes are no such value. The reader cannot be used afterwards.
+    /// [`DecodeError`] if the bytes do not encode such a value. The reader cannot be used afterwards.
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError>;
 
     /// The encoded value.
@@ -30,7 +30,7 @@ pub trait Wire: Sized {
     /// Decodes a value that takes all of `bytes`.
     ///
     /// # Errors
-    /// [`DecodeError`] if the bytes are no such value, or some are left over.
+    /// [`DecodeError`] if the bytes do not encode such a value, or some are left over.
     fn from_bytes(bytes: Bytes) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let value = Self::decode(&mut reader)?;
@@ -214,7 +214,7 @@ impl Reader {
     /// Takes a string that [`Writer::put_bytes`] has written.
     ///
     /// # Errors
-    /// [`DecodeError`] if it is no UTF-8.
+    /// [`DecodeError`] if the string is not valid UTF-8.
     pub fn take_string(&mut self) -> Result<String, DecodeError> {
         String::from_utf8(self.take_bytes()?.to_vec()).map_err(|_| DecodeError("UTF-8 text"))
     }

@@ -43,7 +43,7 @@ pub enum EntryKind {
     Command,
     /// A [`Membership`](crate::Membership), which is in force as soon as the entry is in the log.
     Configuration,
-    /// Advances cluster time, so that the state machine can expire what is due. It may have the leader's
+    /// Advances cluster time, so that the state machine can expire what is due. It may carry the leader's
     /// [`DiskLimits`](crate::DiskLimits).
     Tick,
     /// The latest [`FormatVersion`] that the node which requested the entry can read.
@@ -59,17 +59,17 @@ pub struct Origin {
     pub ticket: Ticket,
 }
 
-/// A client and its own number for the request. The state machine executes a repeated command only once. The IETF draft
-/// on the Idempotency-Key header calls the pair an idempotency key.
+/// A client id and the client's own number for the request. The state machine executes a retried command only once. The
+/// IETF draft on the Idempotency-Key header calls this pair an idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Session {
     /// The client.
     pub client: ClientId,
     /// The client's number for this request. A retry has the same number.
     pub serial: u64,
-    /// A hash of the request as the client sent it: the key's idempotency fingerprint. It tells a retry from another
-    /// request with the same key. Without a fingerprint, every request with the key counts as a retry. It may be
-    /// written only once the group writes the format [`FINGERPRINT_FORMAT`].
+    /// A hash of the request as the client sent it: the key's idempotency fingerprint. It distinguishes a retry from a
+    /// different request with the same key. Without a fingerprint, every request with the key counts as a retry. It may
+    /// be written only once the group writes the format [`FINGERPRINT_FORMAT`].
     pub fingerprint: Option<u64>,
 }
 
@@ -90,8 +90,8 @@ pub struct EntryHead {
     pub kind: EntryKind,
     /// The cluster time at which the leader made it.
     pub cluster_time: ClusterTime,
-    /// The time of day in milliseconds since 1970. A command has that of the node that received it, for display. Any
-    /// other entry has [the leader's](crate::wall_clock::of_leader), or 0.
+    /// Wall-clock time in milliseconds since 1970. A command carries the time of the node that received it, for
+    /// display. Any other entry carries [the leader's time](crate::wall_clock::of_leader), or 0.
     pub wall_ms: u64,
     /// The request that gets the response.
     pub origin: Option<Origin>,
@@ -309,7 +309,8 @@ fn decode_head(reader: &mut Reader) -> Result<EntryHead, DecodeError> {
     Ok(EntryHead { id: EntryId { term, index }, kind, cluster_time, wall_ms, origin, session })
 }
 
-/// The fingerprint is not part of these bytes, which are older. Whatever contains a session stores it separately.
+/// This encoding predates fingerprints and does not include one. Any structure that contains a session stores the
+/// fingerprint separately.
 impl Wire for Session {
     fn encode(&self, writer: &mut Writer) {
         self.client.encode(writer);
@@ -347,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fingerprint_takes_eight_bytes_and_only_where_there_is_one() {
+    fn a_fingerprint_takes_eight_bytes_and_no_space_if_absent() {
         let plain = full();
         let session = plain.session().map(|session| Session { fingerprint: Some(11), ..session });
         let entry = Entry::new(EntryHead { session, ..*plain.head() }, plain.data());

@@ -23,7 +23,8 @@ use crate::{
     tables::{ReadTables, TableId},
 };
 
-/// The latest format that each node can read, by node id, and under the empty key the one that the group writes.
+/// The table of the latest format that each node can read, by node id. The empty key holds the format that the group
+/// writes.
 pub const FORMATS: TableId = TableId(4);
 
 /// The version of all encodings on disks and between nodes. A build that can read a format can read all earlier ones.

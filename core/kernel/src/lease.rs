@@ -8,14 +8,14 @@ use core::time::Duration;
 
 use crate::{format::FormatVersion, time::ClusterTime};
 
-/// Since this format leases keep their remaining time when a term begins.
+/// From this format on, leases keep their remaining time when a new term begins.
 pub const CARRIED_OVER_SINCE: FormatVersion = FormatVersion(15);
 
-/// The grace period. A shorter lease gets its own length instead.
+/// The grace period. For a shorter lease, it is the lease's own length.
 pub const GRACE: Duration = Duration::from_secs(3);
 
-/// When a lease of this `length` ends. It lasts for the grace period after the start of the current term, but all
-/// terms together extend it by at most one such period.
+/// When a lease of this `length` ends. It lasts until at least one grace period after the start of the current term,
+/// except that all terms together extend it by at most one grace period.
 #[must_use]
 pub fn end(deadline: ClusterTime, length: Duration, term_start: ClusterTime) -> ClusterTime {
     deadline.max(term_start.min(deadline).after(length.min(GRACE)))

@@ -72,7 +72,8 @@ impl Membership {
     /// Asserts the invariants of a configuration.
     ///
     /// # Panics
-    /// If a member neither votes nor learns, if a voter or learner is no member, or if a learner votes.
+    /// If a member is neither a voter nor a learner, if a voter or learner is not a member, or if a learner is also a
+    /// voter.
     pub fn check(&self) {
         for node in self.members.keys() {
             assert!(

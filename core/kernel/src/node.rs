@@ -50,13 +50,14 @@ pub trait Node {
     /// Asserts all invariants that the node can check by itself.
     fn check(&self);
 
-    /// About how many bytes a request has. A host passes large ones to the node a few at a time.
+    /// The approximate size of a request, in bytes. A host passes large requests to the node only a few at a time.
     fn request_bytes(_request: &Self::Request) -> u64 {
         0
     }
 
-    /// While disk space is short: its level, and the command in a request. Unless the level admits the command's
-    /// [`growth`](crate::StateMachine::growth), the runtime refuses the request instead of passing it to the node.
+    /// While disk space is low, returns the space level and the request's command. Unless that level admits the
+    /// command's [`growth`](crate::StateMachine::growth), the runtime refuses the request instead of passing it to the
+    /// node.
     fn limited_command<'a>(&self, request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)>;
 }
 
@@ -70,7 +71,7 @@ pub trait Image: Sized {
     /// Restores a node. It reacts to the same inputs with the same effects.
     ///
     /// # Errors
-    /// [`DecodeError`] if the bytes are no image, or one of a build whose node has other fields.
+    /// [`DecodeError`] if the bytes are not an image, or come from a build whose node has different fields.
     fn from_image(image: Bytes) -> Result<Self, DecodeError>;
 }
 
@@ -92,7 +93,7 @@ pub enum FetchOutcome {
     Entries(Vec<Entry>),
     /// The entries are no longer in the log.
     Compacted,
-    /// The read failed, but can be repeated.
+    /// The read failed, but can be retried.
     Failed,
 }
 
@@ -182,7 +183,7 @@ pub enum Input<Message, Request> {
 /// An action that the node requests from the host.
 #[derive(Clone, Debug)]
 pub enum Effect<Message> {
-    /// Write these records to the log. Writes are ordered by their numbers, and several may be joined.
+    /// Write these records to the log. Writes are ordered by their numbers, and several may be batched.
     Persist {
         /// The number that [`Input::Durable`] will report.
         number: PersistNumber,
@@ -242,7 +243,7 @@ pub enum Effect<Message> {
         first: Index,
         /// The last entry.
         last: Index,
-        /// The most bytes of entries to read. A single larger entry is read alone.
+        /// The maximum total size of the entries to read, in bytes. A single larger entry is read on its own.
         bytes_max: u64,
     },
     /// Answer a query from the tables once they contain all entries of earlier effects, and none of later ones. This

@@ -10,7 +10,7 @@ use crate::{
     space::{DiskLimits, DiskSpace},
 };
 
-/// Why a request was not executed. Except those of [`Refusal::is_final`], the same request may succeed later.
+/// Why a request was not executed. Unless [`Refusal::is_final`] is true, the same request may succeed later.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
     /// No leader was known until the request's timeout.
@@ -32,7 +32,7 @@ pub enum Refusal {
     ChangeInProgress,
     /// The membership change is invalid, with the reason.
     InvalidChange(String),
-    /// The learner lacks too many entries to become a voter.
+    /// The learner is too far behind to become a voter.
     NotCaughtUp {
         /// The number of missing entries.
         behind: u64,
@@ -43,7 +43,7 @@ pub enum Refusal {
     TooFewVoters,
     /// The command exceeds the work limit of an entry. All replicas have rolled it back.
     TooMuchWork,
-    /// The command has an idempotency key, and the stored ones have reached their limit.
+    /// The command has an idempotency key, and the limit on stored keys has been reached.
     TooManySessions,
 }
 
@@ -96,15 +96,15 @@ impl fmt::Display for Refusal {
 /// The state of the disk that contains the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogDiskStatus {
-    /// A write or a flush has failed. It is never repeated, and nothing more becomes durable (O10).
+    /// A write or a flush has failed. It is never retried, and nothing more becomes durable (O10).
     Failed,
     /// There is no room for another segment. Acknowledged data is safe, but no new entries are accepted.
     Full,
     /// There is room again.
     Available,
-    /// The level of space has changed. It is ample at a start, and independent of `Full` and `Available`.
+    /// The free space level has changed. It starts out as ample, and is independent of `Full` and `Available`.
     Space(DiskSpace),
-    /// The limits have changed. There are none at a start.
+    /// The disk limits have changed. A node starts without limits.
     Limits(DiskLimits),
 }
 

@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_hit_at_both_ends() {
+    fn both_ends_of_a_range_can_be_drawn() {
         let mut rng = Rng::new(7);
         let drawn: [u64; 200] = core::array::from_fn(|_| rng.between(3, 5));
         assert!(drawn.contains(&3) && drawn.contains(&5));

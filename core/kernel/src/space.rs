@@ -6,15 +6,16 @@
 //!            │        refuses Growth::Unbounded
 //!            keeps a short log
 //! ```
-//! These refusals come before the log, so replicas need not agree on them. How much a short command writes is only
-//! known once it is applied. So the leader also puts its [`DiskLimits`] into the log, where all replicas find them.
+//! These refusals happen before a command reaches the log, so replicas need not agree on them. But how much a short
+//! command writes is only known once it is applied. So the leader also puts its [`DiskLimits`] into the log, where all
+//! replicas see them.
 
 use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
     format::FormatVersion,
 };
 
-/// Since this format replicas enforce the [`DiskLimits`] in the log. Earlier versions ignore the data of a tick.
+/// From this format on, replicas enforce the [`DiskLimits`] in the log. Earlier versions ignore a tick's data.
 pub const DISK_LIMITS_SINCE: FormatVersion = FormatVersion(16);
 
 /// How much space is left on a node's disk, compared with the reserve that it needs to delete data.
@@ -34,28 +35,29 @@ pub enum DiskSpace {
 /// How much a command can add to the tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Growth {
-    /// Nothing that lasts: it deletes data, or keeps the system running.
+    /// No lasting growth: the command deletes data or keeps the system running.
     None,
-    /// A little for data that exists, on the way to its deletion: a lease, a time to live.
+    /// A small addition to existing data that leads towards its deletion, such as a lease or a time to live.
     Small,
-    /// As `Small`, or tombstones that a compaction removes. No limit applies to them: deleting has to be possible.
+    /// Like `Small`, or tombstones that a compaction removes. No limit applies to tombstones, because deleting must
+    /// remain possible.
     Tombstones,
     /// New data.
     Unbounded,
 }
 
-/// What fits on a node's disk. Those of the leader are the data of a tick.
+/// Limits on what fits on a node's disk. A tick carries the leader's limits as its data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskLimits {
-    /// The most bytes that commands with large results may have added since the start of the log. A limit for that sum
-    /// stays right however many commands are in flight while the disk is measured.
+    /// The maximum total bytes that commands with large results may have added since the start of the log. A cumulative
+    /// limit stays correct no matter how many commands are in flight while the disk is measured.
     pub large_growth_bytes_max: u64,
-    /// The most bytes of all sessions.
+    /// The maximum total size of all sessions, in bytes.
     pub session_bytes_max: u64,
 }
 
 impl DiskLimits {
-    /// The limits of a group whose log has none.
+    /// The limits of a group whose log sets no limits.
     pub const NONE: Self = Self { large_growth_bytes_max: u64::MAX, session_bytes_max: u64::MAX };
 }
 

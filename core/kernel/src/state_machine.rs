@@ -26,9 +26,9 @@ pub trait StateMachine: Send + 'static {
     /// runs, which makes flushes faster and short scans slower.
     const HASHED: Option<TableId> = None;
 
-    /// Applies a committed entry: a command, a no-op at the start of a term, or a tick. A command that is refused gets
-    /// a normal response. The entry with which the group reaches [`IN_LOG_SINCE`](crate::wall_clock::IN_LOG_SINCE) is
-    /// also passed, for its time.
+    /// Applies a committed entry: a command, a no-op at the start of a term, or a tick. A refused command gets a normal
+    /// response. The entry with which the group reaches [`IN_LOG_SINCE`](crate::wall_clock::IN_LOG_SINCE) is also
+    /// passed in, because it carries the wall-clock time.
     ///
     /// # Errors
     /// A [`FatalError`] stops the replica. The writes of this entry are dropped.
@@ -39,8 +39,8 @@ pub trait StateMachine: Send + 'static {
         outcome: &mut AppliedResponses,
     ) -> Result<(), FatalError>;
 
-    /// The entry that was last applied can no longer be rolled back. Only now may the machine pass its results to
-    /// anything outside of itself, which [`rebuild`](StateMachine::rebuild) would not undo.
+    /// Called once the last applied entry can no longer be rolled back. Only now may the machine publish the entry's
+    /// results externally, because [`rebuild`](StateMachine::rebuild) would not undo that.
     fn confirm_entry(&mut self) {}
 
     /// Answers a read-only query from a view of the tables, on any thread.
@@ -55,13 +55,14 @@ pub trait StateMachine: Send + 'static {
     }
 
     /// How much a command can add to the tables. This decides whether the [`DiskLimits`](crate::DiskLimits) apply. All
-    /// replicas must agree on that, so a change needs a format.
+    /// replicas must agree on it, so changing it requires a new format version.
     fn growth(_command: &Bytes) -> Growth {
         Growth::Unbounded
     }
 
-    /// The growth that decides whether a nearly full disk accepts a command. It may be lower for one that finishes
-    /// work in progress. One node decides this before the log, so a change needs no format.
+    /// The growth that decides whether a nearly full disk accepts a command. It may be lower for a command that
+    /// finishes work in progress. A single node decides this before the command reaches the log, so changing it
+    /// requires no new format version.
     fn admission_growth(command: &Bytes) -> Growth {
         Self::growth(command)
     }
@@ -106,7 +107,8 @@ pub fn apply_with_limit<S: StateMachine>(
     apply_if(machine, entry, work_max, tables, outcome, |_| true)
 }
 
-/// As [`apply_with_limit`], but also rolls a complete entry back unless `accepts` returns true for the tables after it.
+/// Like [`apply_with_limit`], but also rolls back a fully applied entry unless `accepts` returns true for the resulting
+/// tables.
 ///
 /// # Errors
 /// As [`StateMachine::apply`].
@@ -120,7 +122,7 @@ pub fn apply_if<S: StateMachine>(
 ) -> Result<bool, FatalError> {
     let savepoint = tables.begin_entry(work_max);
     let applied = machine.apply(entry, tables, outcome);
-    // The work itself decides, because the machine may have ignored the error.
+    // The counted work decides, not the result, because the machine may have ignored the error.
     if !tables.remove_work_limit() {
         applied?;
         if accepts(tables) {

@@ -10,7 +10,7 @@ use crate::{
     tables::Tables,
 };
 
-/// The start of 2020. A request has this time if the clock of its node is not plausible.
+/// The start of 2020. A request gets this time if its node's clock is implausible.
 pub const UNKNOWN_MS: u64 = 1_577_836_800_000;
 
 /// The start of 2100.
@@ -19,14 +19,15 @@ const END_MS: u64 = 4_102_444_800_000;
 /// Clocks that are only badly adjusted, or set to another time zone, differ by less than a day.
 const SKEW_MAX_MS: u64 = 86_400_000;
 
-/// Since this format state machines do not rely on stored times that came from a wrong clock.
+/// From this format on, state machines do not rely on stored times that came from a wrong clock.
 pub const DISTRUSTED_SINCE: FormatVersion = FormatVersion(14);
 
-/// Since this format state machines take the time of day from the leader's own entries. Before, a command sets it.
+/// From this format on, state machines take the wall-clock time from the leader's own entries. In earlier formats,
+/// commands set it.
 pub const IN_LOG_SINCE: FormatVersion = FormatVersion(15);
 
-/// The leader's time of day, if `entry` sets the wall clock of the state machine. The first entry of a term does, so no
-/// request is decided with the time of an earlier leader.
+/// The leader's wall-clock time, if `entry` sets the state machine's wall clock. The first entry of a term does, so no
+/// request is decided with an earlier leader's time.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -90,7 +90,7 @@ impl TablesTest {
             .collect()
     }
 
-    /// A key that can be hot, and its bytes. Those of different tables share a bucket.
+    /// A key that can be hot, and its bytes. Keys of different tables share a bucket.
     fn hot_key(&mut self) -> (HotKey, Vec<u8>) {
         let key = HotKey { table: self.table(), object: 7, number: self.rng.ratio(1, 2).into() };
         (key, [&key.object.to_be_bytes()[..], &key.number.to_be_bytes()].concat())
@@ -403,7 +403,7 @@ fn scans_that_skip_deleted_rows_miss_no_other_row() {
 }
 
 #[test]
-fn deleted_rows_are_passed_once_in_whichever_layers_they_are() {
+fn deleted_rows_are_visited_only_once_whichever_layers_they_are_in() {
     const TABLE: TableId = TableId(16);
     const KEPT: u32 = 12_345;
     let keys = || (0..20_000_u32).map(|number| number * 7919 % 20_000);

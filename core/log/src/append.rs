@@ -132,8 +132,8 @@ impl Log {
         self.needed_from = self.oldest_needed();
     }
 
-    /// The operation that creates the next segment in advance, unless it exists. It can fail if the disk is full, and
-    /// may be repeated.
+    /// The operation that creates the next segment in advance, unless that segment exists. It can fail if the disk is
+    /// full, and may be retried.
     #[must_use]
     pub fn segment_to_create(&self) -> Option<DiskOperation> {
         self.prepared_segment.is_none().then(|| create(self.tail.segment.next(), &self.limits))
@@ -209,7 +209,7 @@ impl Log {
         self.batch_index.last().expect("the last entry of an open log is known")
     }
 
-    /// The last entry before the log.
+    /// The entry just before the first entry of the log.
     #[must_use]
     pub const fn base(&self) -> EntryId {
         self.batch_index.state().base
@@ -258,7 +258,7 @@ impl Log {
         self.write(body, &[])
     }
 
-    /// The body of that batch.
+    /// The body of a start batch.
     pub(crate) fn start_body(&self) -> batch::Body {
         batch::encode_body(Some(&self.start_record()), &[])
     }

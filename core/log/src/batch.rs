@@ -48,7 +48,7 @@ pub(crate) struct LogState {
     pub(crate) membership: Membership,
     pub(crate) generation: Generation,
     pub(crate) last: EntryId,
-    /// Set if the replica may lack entries that it has acknowledged: the last of them.
+    /// The last entry that the replica may have acknowledged, if it may lack acknowledged entries.
     pub(crate) uncertain_until: Option<EntryId>,
 }
 

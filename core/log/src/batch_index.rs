@@ -92,8 +92,8 @@ impl BatchIndex {
         &self.batches
     }
 
-    /// Applies a start record, which contains the state of the log before it. It must match what was read. If the last
-    /// batch before it was deleted, it may know a newer hard state and an uncertain end.
+    /// Applies a start record, which contains the state of the log before it and must match what was read. If the batch
+    /// before it was deleted, the record may contain a newer hard state and an uncertain end.
     pub(crate) fn apply_start(&mut self, state: &LogState) -> Result<(), RecordConflict> {
         let expected = LogState {
             hard_state: state.hard_state,
@@ -114,8 +114,8 @@ impl BatchIndex {
         Ok(())
     }
 
-    /// Records that a batch was lost whose head is intact: the replica may have acknowledged entries up to `last`. The
-    /// commit index of the head is ignored, because the lost batch may have replaced the entries that the log has now.
+    /// Records the loss of a batch whose head is intact: the replica may have acknowledged entries up to `last`. The
+    /// head's commit index is ignored, because the lost batch may have replaced the entries that the log contains now.
     pub(crate) fn mark_uncertain(&mut self, hard_state: HardState, last: EntryId) {
         assert!(hard_state.term >= self.state.hard_state.term, "the term does not decrease");
         self.state.hard_state = HardState { commit: self.state.hard_state.commit, ..hard_state };
@@ -251,7 +251,7 @@ impl BatchIndex {
         Ok(())
     }
 
-    /// Ends the uncertainty once a leader has brought the log as far as it may ever have been.
+    /// Ends the uncertainty once a leader has brought the log at least as far as it can ever have been before the loss.
     fn clear_ended_uncertainty(&mut self) {
         if self.state.uncertain_until.is_some() && self.last() >= self.state.uncertain_until {
             self.state.uncertain_until = None;

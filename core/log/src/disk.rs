@@ -25,7 +25,7 @@ impl fmt::Display for SegmentNumber {
     }
 }
 
-/// A disk operation. Operations are executed in order, until one fails. A failed operation is never repeated, except
+/// A disk operation. Operations are executed in order until one fails. A failed operation is never retried, except
 /// `Create`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskOperation {

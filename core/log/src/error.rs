@@ -69,11 +69,11 @@ pub enum RecoveryError {
         /// The identity in the file.
         found: Identity,
     },
-    /// A file has the name of another one.
+    /// A segment file has the name of a different segment.
     Misplaced {
-        /// The segment of its name.
+        /// The segment number in the file's name.
         segment: SegmentNumber,
-        /// The segment in its header.
+        /// The segment number in the file's header.
         found: SegmentNumber,
     },
     /// A needed file is missing.

@@ -9,7 +9,7 @@ use crate::batch::LogState;
 pub struct InitialState {
     /// Term and vote.
     pub hard_state: HardState,
-    /// The last entry before the log.
+    /// The entry just before the first entry of the log.
     pub base: EntryId,
     /// The cluster time of that entry.
     pub base_cluster_time: ClusterTime,

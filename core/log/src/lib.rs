@@ -59,12 +59,13 @@
 //! was lost. The replica may then vote again.
 //!
 //! The uncertainty is part of the state at the start of each incarnation, so that a second restart does not forget it.
-//! The lost batch may be the one that started the latest incarnation. The next start therefore skips a number, so that
-//! the responses to one incarnation are never taken for those to another. It is written to a new segment, and the
-//! damaged batch stays until that is durable, so that a crash in between finds it again. The first batch of a segment
-//! cannot be kept that way, and it may be the only record of an earlier uncertainty. If it is garbled, it is treated as
-//! if its head were lost. Without a head, the uncertainty has no bounds. The replica must then return like after the
-//! loss of a disk: with a new disk id, as a learner that catches up and is promoted.
+//! The lost batch may be the one that started the latest incarnation. The next start therefore skips an incarnation
+//! number, so that responses to one incarnation are never mistaken for responses to another. The new start batch is
+//! written to a new segment, and the damaged batch stays until the new batch is durable, so that recovery finds the
+//! damage again after a crash in between. The first batch of a segment cannot be kept that way, and it may be the only
+//! record of an earlier uncertainty. If it is garbled, it is treated as if its head were lost. Without a head, the
+//! uncertainty is unbounded. The replica must then rejoin as if it had lost its disk: with a new disk id, as a learner
+//! that catches up and is promoted.
 //!
 //! **Limits of the rule.** If a disk reports a flush as done and then loses the last batch to zeros, that looks like a
 //! torn batch. No log can detect that without other replicas. A *failed* flush is another case: the system may then

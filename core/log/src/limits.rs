@@ -5,7 +5,8 @@
 pub struct Limits {
     /// The size of a new segment, in bytes: a multiple of 4096.
     pub segment_bytes: u64,
-    /// The most bytes of records in a batch: at most a quarter of a segment, so that little room is wasted at its end.
+    /// The maximum size of a batch's records, in bytes. It is at most a quarter of a segment, so that little space is
+    /// wasted at a segment's end.
     pub batch_bytes_max: u64,
 }
 

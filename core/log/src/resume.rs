@@ -63,16 +63,16 @@ pub(crate) fn resume(recovery: Recovery, scan_result: &ScanResult) -> Recovered 
     }
 }
 
-/// Writes the last batch again and flushes it, because it may have been read from a cache only. Either the process died
-/// before the flush, or the flush failed. In the second case the system takes the pages for written, so that another
-/// flush alone would do nothing (B37).
+/// Writes the last batch again and flushes it, because it may exist only in the page cache: either the process died
+/// before the flush, or the flush failed. In the second case the kernel has marked the pages as clean, so another flush
+/// alone would do nothing (B37).
 fn rewrite_last_batch(log: &Log, offset: u64, bytes: kernel::Bytes) -> Vec<DiskOperation> {
     let segment = log.tail.segment;
     vec![DiskOperation::Write { segment, offset, bytes }, DiskOperation::Flush { segment }]
 }
 
-/// Starts the new incarnation with a durable batch: after the last one if only zeros follow, or else in a new segment,
-/// so that nothing is overwritten.
+/// Starts the new incarnation with a durable batch. The batch goes after the last batch if only zeros follow, and
+/// otherwise into a new segment, so that nothing is overwritten.
 fn start_incarnation(
     log: &mut Log,
     continues_segment: bool,

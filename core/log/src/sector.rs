@@ -43,7 +43,7 @@ impl SectorPosition {
         sector_id[..8].copy_from_slice(&self.salt.to_le_bytes());
         sector_id[8..16].copy_from_slice(&self.batch.to_le_bytes());
         sector_id[16..].copy_from_slice(&self.position.to_le_bytes());
-        // Never zero, so that a sector of zeros is not taken for a new one.
+        // The checksum is never zero, so that an all-zero sector is not mistaken for a written sector.
         xxh3_64_with_seed(payload, xxh3_64(&sector_id)).max(1)
     }
 }

@@ -99,7 +99,7 @@ pub(crate) enum HeaderRead<T> {
     Value(T),
     Zero,
     Garbage,
-    /// An intact one of a version that this build does not know.
+    /// An intact header or seal of a version that this build does not know.
     Newer(u16),
 }
 

@@ -100,7 +100,7 @@ fn benchmark_a_copy_of_a_replica_with_a_full_cache_takes_less_than_a_millisecond
     let config = Config::default();
     let entries = config.cache_bytes / (COMMAND_BYTES as u64 + 60);
     for _ in 0..entries {
-        // A busy leader's rate: it keeps the tickets of the last three seconds.
+        // A busy leader's request rate. It matters because the leader keeps the tickets of the last three seconds.
         leader.now = leader.now.after(Duration::from_micros(50));
         let input = leader.write();
         leader.handle(input);

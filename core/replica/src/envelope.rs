@@ -1,4 +1,4 @@
-//! The messages on a connection between two replicas: those of their nodes, and those of snapshots.
+//! The messages on a connection between two replicas: node messages and snapshot messages.
 //!
 //! ```text
 //! kind u8 | body
@@ -51,7 +51,7 @@ mod tests {
 
     /// Lines may be added here, but never changed.
     #[test]
-    fn envelopes_keep_their_bytes() {
+    fn the_encoding_of_envelopes_is_stable() {
         let node = Envelope::Node(Term(3));
         let snapshot = Envelope::Snapshot(SnapshotMessage::Refused { stream: 2 });
         for (envelope, golden) in

@@ -8,7 +8,7 @@
 //! batch_done() ─▶ n              Input::Durable { through: n }
 //! next_background_operation() ─▶ operation      create or remove a segment, then background_done or background_failed
 //! ```
-//! A failed write or flush of a batch is never repeated: the node stops (O10).
+//! A failed write or flush of a batch is never retried: the node stops (O10).
 
 use alloc::{collections::VecDeque, vec::Vec};
 use core::mem;
@@ -19,7 +19,7 @@ use log::{DiskOperation, Limits, Located, Log, record_bytes};
 /// A record that waits for the next batch. It fits into one batch.
 #[derive(Clone, Debug)]
 struct QueuedRecord {
-    /// The write that is complete with this record.
+    /// The number of the write that this record completes.
     completed_number: Option<PersistNumber>,
     group: GroupId,
     record: Option<Record>,
@@ -177,7 +177,7 @@ impl LogWriter {
         }
     }
 
-    /// Records that a background operation has failed for lack of room. It will be repeated.
+    /// Records that a background operation has failed for lack of space. It will be retried.
     ///
     /// # Panics
     /// If it is not the current one.
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn work_beyond_a_batch_is_durable_only_with_its_last_part() {
+    fn a_write_split_across_batches_is_durable_only_with_its_last_part() {
         let mut log_writer = log_writer();
         log_writer.persist(PersistNumber(1), GROUP, vec![hard(1)]);
         log_writer.persist(PersistNumber(2), GROUP, vec![entries(1..=20, 1000)]);

@@ -12,7 +12,7 @@ pub enum RequestError {
     Refused(Refusal),
     /// The outcome is unknown: the request may have been executed, or may still be.
     Unknown,
-    /// The request repeats an earlier one of its session whose response is no longer stored. It was not executed again.
+    /// The request is a retry whose original response is no longer stored in its session. It was not executed again.
     Forgotten,
     /// Another request had the same idempotency key, and only its response is stored. This one was not executed.
     KeyReused,

@@ -9,19 +9,21 @@
 
 use kernel::{DiskLimits, DiskSpace};
 
-/// A log needs the segment that it writes, the next one, and the last one until the tables contain its entries.
+/// A log needs three segments: the current one, the next one, and the previous one until the tables contain its
+/// entries.
 const SEGMENTS_MIN: u64 = 3;
 
-/// The reserve grows by one in so many bytes of the tables, because the files of two members differ by about as much.
+/// The reserve grows by the size of the tables divided by this number, because two members' files differ by about that
+/// much.
 const TABLES_PER_RESERVE: u64 = 32;
 
-/// That part is at most so many times the fixed part.
+/// The scaled part of the reserve is at most this many times the fixed part.
 const SCALED_RESERVES_MAX: u64 = 16;
 
-/// With less room than so many times the fixed reserve, space is tight.
+/// Space is tight if the remaining room is less than this many times the fixed reserve.
 const TIGHT_RESERVES: u64 = 4;
 
-/// Sessions may take one in so many bytes of the disk, and at most so many bytes.
+/// Sessions may use the disk's size divided by this number, up to `SESSION_BYTES_MAX`.
 const DISK_PER_SESSIONS: u64 = 8;
 pub(crate) const SESSION_BYTES_MAX: u64 = 1 << 30;
 
@@ -34,7 +36,7 @@ pub struct AppliedSizes {
     pub unflushed_bytes: u64,
     /// The size of all sessions.
     pub session_bytes: u64,
-    /// Their limit. Until the log has one, it is that of the largest disks.
+    /// The size limit for all sessions. Until the log sets a limit, the limit for the largest disks applies.
     pub session_bytes_max: u64,
 }
 
@@ -60,7 +62,7 @@ pub struct SpaceGauge {
     room_bytes: u64,
     /// The size of the segments that the log needs and does not have now.
     missing_log_bytes: u64,
-    /// The most data since growth is refused; 0 while it is not.
+    /// The peak size of the data since growth began to be refused; 0 while growth is accepted.
     data_bytes_max: u64,
     /// The last limits that were returned.
     limits: Option<DiskLimits>,
@@ -114,8 +116,8 @@ impl SpaceGauge {
         (core::mem::replace(&mut self.level, level) != level).then_some(level)
     }
 
-    /// Computes the limits after [`SpaceGauge::update`], for a disk with a size of `disk_bytes`. Returns them if they
-    /// have changed by so much that this is worth an entry of the log.
+    /// Computes the limits after [`SpaceGauge::update`], for a disk of `disk_bytes` bytes. Returns them only if they
+    /// have changed enough to be worth a log entry.
     pub fn update_limits(
         &mut self,
         available_bytes: u64,
@@ -124,12 +126,13 @@ impl SpaceGauge {
     ) -> Option<DiskLimits> {
         let spare =
             available_bytes.saturating_sub(self.kept_for_deletions() + self.reserve_bytes / 16);
-        // A flush needs up to twice the size of its rows. The rest is for the changes that are not reported.
+        // A flush needs up to twice the size of its rows. The rest is a margin for changes that are too small to be
+        // reported.
         let result_bytes = (spare / 5 * 2).saturating_sub(applied.unflushed_bytes);
         let session_bytes = (disk_bytes / DISK_PER_SESSIONS).max(self.reserve_bytes / 4);
         let limits = DiskLimits {
             large_growth_bytes_max: applied.large_growth_bytes.saturating_add(result_bytes),
-            // Some file systems report another size each time.
+            // Rounded to a power of two, because some file systems report a different size each time.
             session_bytes_max: 1 << session_bytes.clamp(1, SESSION_BYTES_MAX).ilog2(),
         };
         let is_similar = self.limits.is_some_and(|last| {
@@ -146,7 +149,7 @@ impl SpaceGauge {
         self.level
     }
 
-    /// By how many bytes the files may grow before growth is refused; 0 while it is.
+    /// How many bytes the files may grow before growth is refused; 0 while growth is being refused.
     #[must_use]
     pub const fn room_bytes(&self) -> u64 {
         self.room_bytes
@@ -161,7 +164,7 @@ impl SpaceGauge {
     /// The bytes that a new segment must leave available. Without a flush, the log could never be compacted.
     #[must_use]
     pub const fn kept_for_tables(&self) -> u64 {
-        // A quota can end the space without any warning, while flushes are still large.
+        // A quota can exhaust the space without warning, while flushes are still large.
         if matches!(self.level, DiskSpace::Ample) {
             self.reserve_bytes
         } else {

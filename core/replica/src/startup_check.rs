@@ -12,7 +12,7 @@ pub enum TablesLogMismatch {
     TablesBehind {
         /// The last entry that the tables contain.
         applied: Index,
-        /// The last entry before the log.
+        /// The entry just before the first entry of the log.
         base: Index,
     },
     /// The tables contain entries that the log has lost, although they were acknowledged (B40).
@@ -32,7 +32,7 @@ pub enum TablesLogMismatch {
 /// Checks that tables with the metadata `meta` match the log.
 ///
 /// # Errors
-/// The reason why they do not.
+/// The reason why the tables and the log do not match.
 pub fn check_tables_match_log(
     recovered: &Recovered,
     meta: &TablesMeta,
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn tables_that_are_ahead_of_the_log_or_apart_from_it_do_not_fit() {
+    fn tables_that_are_ahead_of_the_log_or_diverge_from_it_do_not_match() {
         let recovered = recovered();
         assert_eq!(check_tables_match_log(&recovered, &meta(0, 0)), Ok(()));
         let ahead = check_tables_match_log(&recovered, &meta(3, 1));

@@ -1,5 +1,5 @@
-//! Sends 100 messages over a link that loses one in five in each direction, with three guarantees.
-//! Repeats make every message arrive; ids make sure that each one takes effect only once.
+//! Sends 100 messages over a link that loses one in five in each direction, with three guarantees. Retries make every
+//! message arrive; ids make sure that each one takes effect only once.
 
 use std::collections::HashSet;
 
@@ -30,7 +30,7 @@ fn deliver(guarantee: &str, repeats: bool, checks_ids: bool) {
                     effects += 1;
                 }
             }
-            // The acknowledgement can be lost too. The sender cannot tell which of the two it was.
+            // The acknowledgement can be lost too. The sender cannot tell which of the two was lost.
             let is_acknowledged = has_arrived && !link.loses_message();
             if is_acknowledged || !repeats {
                 break;

@@ -1,5 +1,5 @@
-//! Five requests on one connection, whose responses come in another order, because some take longer.
-//! Matched by order, they show customers the balances of others; matched by id, their own.
+//! Five requests on one connection, whose responses arrive out of order because some take longer. Matched by order,
+//! customers see other people's balances; matched by id, they see their own.
 
 use std::{
     collections::HashMap,

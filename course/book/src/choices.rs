@@ -1,4 +1,5 @@
-//! Puts text that depends on the programming language into a page once for each. `page/code.js` shows the reader's.
+//! Renders text that depends on the programming language once per language. `page/code.js` shows the version for the
+//! reader's language.
 
 use labs::{
     CodeLanguage,
@@ -8,7 +9,7 @@ use labs::{
 /// Repeats each paragraph, table, list or block of code that has the marks of [`labs::choice`].
 ///
 /// # Errors
-/// A mark without its end, which would hide the rest of the page.
+/// If a mark is not closed, which would hide the rest of the page.
 pub(crate) fn for_all_readers(page: &str) -> Result<String, String> {
     let mut result = String::new();
     let mut block = String::new();
@@ -35,7 +36,8 @@ fn repeated(block: &str) -> String {
     if python == typescript {
         return python;
     }
-    // A drawing finds its arrowheads by their ids, and those of a hidden drawing are not drawn.
+    // An SVG refers to its arrowheads by id, and arrowheads inside a hidden SVG are not drawn, so each copy needs its
+    // own ids.
     let typescript = if block.starts_with("<svg") {
         typescript.replace(" id=\"", " id=\"ts-").replace("url(#", "url(#ts-")
     } else {

@@ -1,4 +1,5 @@
-//! The inserts that show code. `page/code.js` turns the languages into tabs, and opens that of the reader.
+//! The inserts that show code. `page/code.js` turns the languages into tabs, and opens the tab of the reader's
+//! language.
 
 use node_tester::translate;
 

@@ -18,7 +18,7 @@ pub struct Part {
     pub chapters: Vec<Chapter>,
 }
 
-/// A page with its title. The page of a chapter has the others below it.
+/// A page with its title. A chapter's own page is the parent of the chapter's other pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chapter {
     /// The number, such as `3` or `3.2`, which is also that of mdBook; empty before the first part.

@@ -16,7 +16,7 @@ struct Diagram {
     /// `sequence` or `boxes`.
     kind: String,
     caption: Translated,
-    /// What is there from the beginning.
+    /// The elements that are drawn before the first step.
     parts: String,
     /// The sentence of each step, and what it draws.
     steps: Vec<(Translated, String)>,
@@ -46,7 +46,7 @@ pub(crate) fn lines(table: &toml::Table, name: &str) -> Result<String, TomlError
     lines.map(str::to_owned).ok_or_else(|| format!("`{name}` is missing"))
 }
 
-/// Lines such as `shop -> bank: request | requête` in one language, for an attribute.
+/// Selects one language in lines such as `shop -> bank: request | requête`, and escapes them for an HTML attribute.
 pub(crate) fn in_language(lines: &str, language: Language) -> String {
     let choose = |line: &str| match line.split_once(": ") {
         Some((command, label)) => {
@@ -60,7 +60,7 @@ pub(crate) fn in_language(lines: &str, language: Language) -> String {
     lines.map(choose).collect::<Vec<_>>().join("&#10;")
 }
 
-/// The insert `{{#diagram …}}`. Without the script, it is the list of its steps.
+/// Renders the insert `{{#diagram …}}`. Without the script, the diagram appears as a list of its steps.
 pub(crate) fn render(id: &str, language: Language) -> Result<String, String> {
     let diagram = DIAGRAMS.iter().find(|diagram| diagram.id == id);
     let diagram = diagram.ok_or("there is no such diagram")?;

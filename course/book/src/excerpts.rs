@@ -18,7 +18,7 @@ use crate::{
 /// The name of the text between the title of a page and its first heading.
 const OPENING: &str = "opening";
 
-/// Begins what a session offers only for reference.
+/// Opens the folded section that a session includes only for reference.
 pub(crate) const FOLDED_RULES: &str = "<details class=\"optional rules\">";
 
 /// Replaces these lines in `text`. `pages` has all pages by their names, such as `en/queue/accepted.md`.
@@ -72,7 +72,7 @@ fn rules(names: &str, language: Language, pages: &BTreeMap<String, String>) -> O
         return Some(all);
     }
     let others = shown.iter().fold(all, |text, rule| text.replacen(*rule, "", 1));
-    // If all rules are shown, their heading has nothing below it.
+    // If all rules are shown, their heading is left with nothing below it, and is dropped.
     let bare = others.trim_end().rsplit_once('\n').filter(|(_, last)| last.starts_with("#### "));
     let others = bare.map_or(others.as_str(), |(rest, _)| rest);
     let [heading, summary] = [
@@ -95,7 +95,7 @@ fn list_items(text: &str) -> Vec<String> {
     text.split("\n- ").skip(1).map(item).collect()
 }
 
-/// The item at this position, from 1, or the one that has this name before its colon.
+/// Finds a rule by its 1-based position, or by the name before its colon.
 fn find_rule<'a>(items: &'a [String], name: &str) -> Option<&'a str> {
     let is_named = |item: &&String| {
         item.split_once(':').is_some_and(|(names, _)| names.contains(&format!("`{name}`")))

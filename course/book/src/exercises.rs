@@ -50,11 +50,11 @@ pub enum Task {
 /// The result of an attempt to break a mutant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grade {
-    /// The broken guarantee; nothing if the mutant has kept them all. It does not count without a difference, since
-    /// then only the simulator's own requests after the run have exposed the bug.
+    /// The broken guarantee; `None` if the mutant kept all guarantees. It counts only if `difference` is set, because
+    /// otherwise only the simulator's own requests after the run exposed the bug.
     pub broken: Option<String>,
-    /// The first event at which the mutant does something else than the correct code, if there is one: what was
-    /// expected, and on the next line what happened instead.
+    /// The first event at which the mutant deviates from the correct code, if any: what was expected and, on the next
+    /// line, what happened instead.
     pub difference: Option<String>,
 }
 
@@ -75,7 +75,8 @@ impl Task {
     }
 }
 
-/// Adds actions to a scenario that may have some. In the address of the page, these come first, and are not repeated.
+/// Adds actions to a scenario that may already have some. Actions taken from the page's URL start with the scenario's
+/// own actions, which are not duplicated.
 fn with_actions(scenario: &str, actions: &str) -> String {
     const OPTION: &str = " --actions ";
     let (settings, given) = scenario.split_once(OPTION).unwrap_or((scenario, ""));

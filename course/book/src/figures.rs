@@ -77,7 +77,7 @@ fn find(kind: &str, id: &str) -> Result<&'static Figure, String> {
     figure.ok_or_else(|| format!("no file in figures/ has a table `[[{kind}]]` with the id {id}"))
 }
 
-/// A text for a page, with the spaces of its language.
+/// A text for a page, with the punctuation spacing of its language.
 pub(crate) fn typeset(text: &Translated, language: Language) -> String {
     match language {
         Language::English => escape(&text.english),
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_cannot_end_its_parameter() {
+    fn a_name_is_escaped_so_that_it_cannot_end_its_url_parameter() {
         assert_eq!(encode_list("1:R&D = \"é\""), "1:R%26D%20%3D%20%22%C3%A9%22");
     }
 }

@@ -18,7 +18,7 @@ const ALL_CONTROLS: &str = "play,step,time,faults,break";
 /// Replaces the inserts of a page. `up` leads from the page to the folder that contains `play/`.
 ///
 /// # Errors
-/// The first insert that does not exist, or command that readers on Windows could not type.
+/// Names the first insert that does not exist, or the first command that readers on Windows could not type.
 pub fn expand(page: &str, language: Language, up: &str) -> Result<String, String> {
     let mut expanded = String::with_capacity(page.len());
     let mut is_code = false;

@@ -113,8 +113,8 @@ pub(crate) fn solution(lab: &Lab, starter: Version, language: Language) -> Strin
     format!("<details class=\"solution\"><summary>{title}</summary>{}</details>", tabs(panels))
 }
 
-/// The lines that the starter lacks, with those that open and close the blocks around them. A comment stands for what
-/// is left out between them.
+/// The lines that the starter lacks, plus the lines that open and close the blocks around them. A comment replaces the
+/// omitted lines in between.
 fn filled_gaps(lines: &[SolutionLine], comment: &str) -> String {
     let mut is_shown: Vec<bool> = lines.iter().map(|line| line.fills_gap).collect();
     let mut blocks: Vec<usize> = Vec::new();

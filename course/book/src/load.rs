@@ -1,4 +1,4 @@
-//! The load of a session: how long a beginner needs for what each part asks them to read, watch and write.
+//! The workload of a session: how long a beginner needs to read, watch and write what each part asks for.
 //!
 //! The rates are assumptions, not measurements. `{{#loads}}` prints them beside the result.
 
@@ -23,11 +23,11 @@ const FIGURE_S: usize = 120;
 const WIDGET_S: usize = 180;
 /// Finding the faults that expose a bug.
 const BREAK_S: usize = 300;
-/// Thinking about a question, beside reading it.
+/// Thinking about a question, in addition to reading it.
 const QUESTION_S: usize = 30;
 /// Understanding a line of an example or of a walkthrough.
 const LINE_READ_S: usize = 10;
-/// Running an example and changing it, beside reading it.
+/// Running an example and changing it, in addition to reading it.
 const PROGRAM_S: usize = 120;
 /// Finding one's way in a starter, for each of its lines.
 const LINE_SKIMMED_S: usize = 2;
@@ -36,7 +36,7 @@ const LINE_WRITTEN_S: usize = 75;
 const LINE_CORRECTED_S: usize = 40;
 /// Entering a command and looking at its output.
 const COMMAND_S: usize = 30;
-/// Waiting for Docker to build an image whose base it has.
+/// Waiting for Docker to build an image whose base image is already downloaded.
 const IMAGE_BUILD_S: usize = 60;
 
 /// What a part of a session asks for.
@@ -46,7 +46,7 @@ struct Load {
     words: usize,
     /// The lines of code to write.
     lines_written: usize,
-    /// The time for all but the words.
+    /// The time for everything other than reading the words.
     other_s: usize,
 }
 
@@ -131,7 +131,7 @@ impl Load {
                     );
                 }
             }
-            // Folded solutions and the links for going further.
+            // Folded solutions and links to further reading take no time.
             _ => {}
         }
     }
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_the_starter_has_elsewhere_is_still_to_be_written() {
+    fn a_line_counts_as_new_even_if_the_starter_has_the_same_text_elsewhere() {
         assert_eq!(
             count_new_lines("a()\nreturn\n", "a()\n# Why.\nif b {\n  return\n}\nreturn\n"),
             2

@@ -22,7 +22,7 @@ pub(crate) fn render(markdown: &str) -> String {
     page
 }
 
-/// Renders a text of one paragraph, without the paragraph.
+/// Renders a single paragraph without the enclosing `<p>` element.
 pub(crate) fn render_inline(markdown: &str) -> String {
     let events = Parser::new_ext(markdown, options()).filter(|event| {
         !matches!(event, Event::Start(Tag::Paragraph) | Event::End(TagEnd::Paragraph))

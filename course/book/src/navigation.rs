@@ -1,4 +1,4 @@
-//! The ways through the site: the contents, folded by session, and the links between the parts of a session.
+//! Site navigation: the table of contents, folded by session, and the links between the parts of a session.
 //!
 //! A link has `data-tasks`: the names that `page/book.js` must have stored before the link gets its tick. The
 //! names in `data-former-tasks` earn the tick too.
@@ -20,7 +20,7 @@ use crate::{
 pub(crate) struct Navigation<'a> {
     pub(crate) contents: &'a Contents,
     pub(crate) current: &'a Chapter,
-    /// The way from that page to the folder of its language.
+    /// The relative path from the page to the folder of its language.
     pub(crate) home: &'a str,
     pub(crate) language: Language,
 }
@@ -42,10 +42,10 @@ fn labs_in(text: &str) -> Vec<&str> {
     names.filter(|name| !name.contains(' ')).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// What earns a tick, by the path of a page, or by `PATH#PART` for a part of a session. That name itself stands for
+/// The tasks that earn a tick for a page's path, or for `PATH#PART` in a session. A task with that same name means
 /// reading to the end, which is not enough for a lab.
 fn tasks(name: &str) -> &'static str {
-    // Every page lists all others, so the book is read only once.
+    // Every page lists all other pages, so the tasks are computed once and cached.
     static TASKS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
         let of_page = |(name, text): (&String, &String)| {
             let path = name.strip_prefix("en/")?;
@@ -83,8 +83,8 @@ impl Navigation<'_> {
         escape(&format!("{}{}", self.home, page.html_path()))
     }
 
-    /// The table of contents. It has each page once: below its session, or else in its chapter.
-    /// A project ends its part.
+    /// The table of contents. It lists each page once: below its session, or else in its chapter. A project comes last
+    /// in its part.
     pub(crate) fn contents(&self) -> String {
         self.contents.parts.iter().map(|part| self.part_of_book(part)).collect()
     }
@@ -178,7 +178,7 @@ impl Navigation<'_> {
         )
     }
 
-    /// Adds to the rendered page what places it among the sessions.
+    /// Adds the navigation that relates the rendered page to the sessions.
     pub(crate) fn frame(&self, html: &str) -> String {
         match CourseSession::at(&self.current.path) {
             Some(session) => self.cut_into_parts(session, html),

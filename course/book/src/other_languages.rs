@@ -9,10 +9,11 @@ use crate::{
     project_inserts::{STAGE_HEADINGS, page_source, render_markdown},
 };
 
-/// How the pages start a server in Python. None is the end of a later one.
+/// The commands with which the pages start a Python server. No command is a suffix of a later command.
 const PYTHON_COMMANDS: [&str; 4] =
     [".venv/bin/python main.py", ".venv\\Scripts\\python main.py", "python3 main.py", "py main.py"];
-/// How the pages ask to copy an example, and what they ask of a learner with another language.
+/// Pairs of instructions: how a page asks to copy an example, and the replacement for a learner who uses another
+/// language.
 const INSTRUCTIONS: [(&str, &str); 4] = [
     ("Add this server ", "Translate this server from Python, and add it "),
     ("Add it to `main.py`", "Translate it from Python, and add it to `main.py`"),
@@ -64,7 +65,7 @@ pub fn project_for_command(
     render_markdown(project, &page, CodeLanguage::Python, language)
 }
 
-/// Chooses the text for Python, and replaces what its image contains and what starts its server.
+/// Selects the Python version of the page, and replaces the image's tools and the command that starts the server.
 pub(crate) fn replace_python(page: &str, tools: &str, command: &str) -> String {
     let page = page.replace("{{Python|Node.js}}", tools).replace("{{Python|Node}}", tools);
     let page = PYTHON_COMMANDS

@@ -1,4 +1,4 @@
-//! The Markdown of every page, by its address. It completes the sources with what follows from the labs' folders.
+//! The Markdown of every page, by address. It completes the sources with content derived from the labs' folders.
 //!
 //! | source | page |
 //! |---|---|
@@ -24,7 +24,7 @@ pub(crate) static PAGES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     WITH_SLIDES.iter().map(|(name, text)| (name.clone(), slides::without(text))).collect()
 });
 
-/// The same texts, in which the sessions still have their slides.
+/// The pages' texts before the slides are removed from the sessions.
 pub(crate) static WITH_SLIDES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let page = |(name, text): &(&str, &str)| {
         let source = Source::of(name)?;
@@ -113,7 +113,8 @@ impl<'a> Source<'a> {
         })
     }
 
-    /// A link in a source leads to another source, so that it also works in the repository.
+    /// Rewrites links to page addresses. In a source file, links point to other source files, so that they also work in
+    /// the repository.
     fn with_addresses(&self, line: &str) -> String {
         let mut parts = line.split("](");
         let mut changed = parts.next().unwrap_or_default().to_owned();

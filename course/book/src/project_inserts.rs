@@ -1,4 +1,4 @@
-//! The page of a project: its address, and the inserts that begin it, show its files and fold our solution.
+//! The page of a project: its address, and the inserts for getting started, for its files and for our folded solution.
 
 use labs::{CodeLanguage, Page, choice::choose};
 use node_tester::translate;
@@ -143,7 +143,8 @@ pub(crate) fn expand(kind: &str, arguments: &str, language: Language) -> Result<
     }
 }
 
-/// A file as a block of code. `starter`, `Dockerfile` and a name without its ending mean that of the language.
+/// A file as a code block. `starter`, `Dockerfile` and a name without an extension refer to the file for the chosen
+/// programming language.
 fn listing(
     project: &Project,
     name: &str,

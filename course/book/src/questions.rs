@@ -20,7 +20,7 @@ pub struct Question {
     pub why: Translated,
     /// How the reader answers.
     pub answers: Answers,
-    /// For a short answer: wrong ones that a sentence must not assert beside it.
+    /// For a short answer: wrong answers that the reader's sentence must not assert alongside the right answer.
     pub rivals: Vec<String>,
 }
 
@@ -38,7 +38,8 @@ pub enum Answers {
 /// A possible answer.
 #[derive(Clone, Debug)]
 pub struct Choice {
-    /// A part of what the run must give for this to be the right one; nothing if the first choice is right.
+    /// Text that the run's result must contain for this choice to be correct; `None` if the first choice is the correct
+    /// one.
     pub is: Option<String>,
     /// The answer.
     pub text: Translated,
@@ -101,7 +102,8 @@ pub fn questions() -> &'static [Question] {
     &QUESTIONS
 }
 
-/// Parses all tables of a name in the files of a folder. The texts are part of the program, and a test reads them all.
+/// Parses all TOML tables with a given name in a folder's files. The files are embedded in the executable, and a test
+/// parses them all.
 pub(crate) fn tables<T>(
     folder: &str,
     name: &str,

@@ -36,7 +36,7 @@ impl RunReading {
         Ok(Self { scenario, from_ms, at_ms, read, result: OnceLock::new() })
     }
 
-    /// What the run gives. The scenario runs only once.
+    /// The result of the run. The scenario runs only once.
     ///
     /// # Errors
     /// If the scenario is not valid, or `read` is unknown.

@@ -1,6 +1,6 @@
 //! Finds a function, class, method or constant in Python or TypeScript by its name, for the build script.
 
-/// What may stand before the name of an item.
+/// The keywords that may precede an item's name.
 const KEYWORDS: [&str; 8] =
     ["def", "class", "function", "function*", "const", "let", "type", "interface"];
 const MODIFIERS: [&str; 5] = ["export", "async", "static", "private", "get"];
@@ -44,7 +44,7 @@ fn declares(lines: &[&str], name: &str) -> bool {
     match rest.chars().next() {
         // A method of TypeScript has no keyword. Unlike a call, it ends with a brace.
         Some('(' | '<') => has_keyword || lines[..item_len(lines)].concat().ends_with('}'),
-        // Neither has a constant of Python.
+        // A Python constant has no keyword either.
         None | Some(':') => has_keyword || indentation(lines[0]) == 0,
         Some(_) => false,
     }
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_in_typescript_is_no_method() {
+    fn a_call_in_typescript_is_not_taken_for_a_method() {
         let source =
             "vote({\n});\nclass A {\n  /** Why. */\n  async vote(): void {\n    go();\n  }\n}\n";
         let expected = "/** Why. */\nasync vote(): void {\n  go();\n}";

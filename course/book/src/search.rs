@@ -14,7 +14,7 @@ pub(crate) fn index(language: Language) -> String {
     let contents = Contents::of(language);
     let pages = contents.pages().filter_map(|page| {
         let name = format!("{}/{}", language.tag(), page.path);
-        // What a session takes from a lesson is found in that lesson.
+        // Text that a session includes from a lesson is indexed under that lesson.
         let text = fill_numbers(
             CourseSession::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
         );
@@ -30,7 +30,7 @@ pub(crate) fn index(language: Language) -> String {
     format!("window.archipelSearch = {pages};\nwindow.archipelTerms = {terms};\n")
 }
 
-/// The id, the heading and the words of each section. The text below the title has neither of the first two.
+/// The id, the heading and the words of each section. The text directly below the title has no id and no heading.
 fn sections(page: &str, language: Language) -> Vec<[String; 3]> {
     let mut sections: Vec<[String; 3]> = Vec::new();
     for text in CodeLanguage::IN_BOOK.map(|code_language| choose(page, code_language)) {

@@ -37,7 +37,7 @@ pub struct SessionPart {
 }
 
 impl SessionPart {
-    /// All of them, in their usual order and with their usual minutes.
+    /// All parts, in their default order and with their default durations.
     pub const ALL: [Self; 7] = [
         Self { id: "review", minutes: 5, titles: ["Review", "Révision"] },
         Self { id: "concept", minutes: 20, titles: ["Concept", "Concept"] },
@@ -48,7 +48,8 @@ impl SessionPart {
         Self { id: "summary", minutes: 5, titles: ["Summary", "Bilan"] },
     ];
 
-    /// Reads the arguments of `{{#part exercise}}`, or of `{{#part exercise 35}}`, which has other minutes than usual.
+    /// Parses the arguments of `{{#part exercise}}`, or of `{{#part exercise 35}}`, which overrides the default
+    /// duration.
     pub(crate) fn named(arguments: &str) -> Option<Self> {
         let (id, minutes) = arguments.split_once(' ').unwrap_or((arguments, ""));
         let usual = Self::ALL.into_iter().find(|part| part.id == id)?;
@@ -70,9 +71,9 @@ pub struct CourseSession {
     pub number: usize,
     /// Its page.
     pub path: String,
-    /// The core: the lessons and labs from which it takes sections, unless an earlier session does.
+    /// The core pages: the lessons and labs from which this session is the first to take sections.
     pub core: Vec<String>,
-    /// The pages for going further.
+    /// The pages for further reading.
     pub further: Vec<String>,
 }
 
@@ -82,7 +83,7 @@ impl CourseSession {
         sessions().iter().find(|session| session.path == path)
     }
 
-    /// The sessions that belong to a part of the book, because it has their last lesson or lab.
+    /// The sessions that belong to a part of the book because their last lesson or lab is in that part.
     pub(crate) fn of(part: &Part) -> impl Iterator<Item = &'static Self> {
         let has_page = |path: &String| {
             part.chapters.iter().flat_map(|chapter| &chapter.pages).any(|page| page.path == *path)
@@ -90,7 +91,7 @@ impl CourseSession {
         sessions().iter().filter(move |session| session.core.last().is_some_and(has_page))
     }
 
-    /// The session that has this page in its core, or for going further.
+    /// The session that lists this page as a core page or as further reading.
     pub(crate) fn listing(path: &str) -> Option<&'static Self> {
         sessions()
             .iter()
@@ -120,7 +121,7 @@ impl CourseSession {
         Page::Book(self.path.trim_end_matches(".md").to_owned())
     }
 
-    /// What earned the tick of a part in an earlier release, if that differs. A learner keeps such a tick.
+    /// The tasks that earned a part's tick in an earlier release, if they differ. A learner keeps such a tick.
     pub(crate) fn former_tasks(&self, part: SessionPart) -> Option<String> {
         if part.id != "review" {
             return None;
@@ -129,7 +130,7 @@ impl CourseSession {
         Some(format!("{}#review review-{}", self.path, questions.join(" review-")))
     }
 
-    /// Its parts in their order, each with its Markdown. The lines before the first belong to it.
+    /// The session's parts in order, each with its Markdown. Lines before the first part are added to that part.
     #[must_use]
     pub fn parts(&self, language: Language) -> Vec<(SessionPart, String)> {
         let mut parts = Vec::new();
@@ -167,7 +168,7 @@ pub fn sessions() -> &'static [CourseSession] {
                 }
                 listed[first..].to_vec()
             };
-            // A page that is core in a later session is not for going further in an earlier one.
+            // A core page of a later session is not listed as further reading in an earlier session.
             let cores: Vec<_> = sources.iter().map(|(_, text, _)| list(core_of(text))).collect();
             let session = |((number, text, path), core): ((usize, &str, String), _)| {
                 CourseSession { number, path, core, further: list(further_of(text)) }

@@ -29,10 +29,10 @@ const HTML: &str = "text/html; charset=utf-8";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 const STYLE: &str = "text/css; charset=utf-8";
 
-/// A view of a session loads the files in this folder that begin with its name.
+/// A view of a session loads the files in this folder whose names start with the view's name.
 const TEACHING: &str = "page/teaching/";
 
-/// Leads to the language of the browser.
+/// The index page, which redirects to the browser's language.
 const INDEX: &str = "<!doctype html>\n<meta charset=\"utf-8\">\n<title>archipel</title>\n\
     <script>location.replace((navigator.language || \"en\").startsWith(\"fr\") ? \"fr/index.html\" : \
     \"en/index.html\");</script>\n<a href=\"en/index.html\">English</a> <a href=\"fr/index.html\">Français</a>\n";
@@ -167,12 +167,13 @@ fn page(links: &Navigation<'_>, view: Option<(&CourseSession, View)>, main: &str
     )
 }
 
-/// False for the last session, which the chapters follow only in `SUMMARY.md`.
+/// True if `page` should link on to `next`. False for the last session, which is followed by the chapters only in
+/// `SUMMARY.md`.
 fn leads_on(page: &Chapter, next: &Chapter) -> bool {
     CourseSession::at(&page.path).is_none() || CourseSession::at(&next.path).is_some()
 }
 
-/// The styles and scripts of a page. By their names, widgets come after `book.js`, in which they register.
+/// The styles and scripts of a page. Widgets sort by name after `book.js`, with which they register.
 fn assets(up: &str, view: Option<View>) -> String {
     let names = files::FILES.iter().map(|(name, _)| *name).filter(|name| name.starts_with("page/"));
     let is_needed = |name: &&str| {
@@ -180,7 +181,7 @@ fn assets(up: &str, view: Option<View>) -> String {
             .is_none_or(|name| view.is_some_and(|view| name.starts_with(view.name())))
     };
     let mut names: Vec<&str> = names.filter(is_needed).collect();
-    // The other styles override those of the frame, and those of a view override all.
+    // The site's base styles come first so that the others override them, and a view's styles come last.
     names.sort_by_key(|name| (*name != "page/site.css", name.starts_with(TEACHING)));
     let tags = names.into_iter().filter_map(|name| match name.rsplit('.').next()? {
         "css" => Some(format!("<link rel=\"stylesheet\" href=\"{up}{name}\">\n")),

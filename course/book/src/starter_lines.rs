@@ -11,7 +11,7 @@ use std::ops::Range;
 /// The indexes of the lines.
 ///
 /// # Errors
-/// A text that no line has, or a first text that several have.
+/// If no line contains one of the anchor's texts, or several lines contain its first text.
 pub(crate) fn find(lines: &[&str], anchor: &str) -> Result<Range<usize>, String> {
     let (first, last) = anchor.split_once(" ... ").unwrap_or((anchor, anchor));
     let has = |index: usize, text: &str| code_of(lines[index]).contains(text);
@@ -29,7 +29,7 @@ pub(crate) fn find(lines: &[&str], anchor: &str) -> Result<Range<usize>, String>
     Ok(start - above..end_of_statement(lines, end))
 }
 
-/// The lines without the indentation that all of them have.
+/// The lines without their common indentation.
 pub(crate) fn unindented(lines: &[&str]) -> String {
     let shared = lines.iter().filter(|line| !line.is_empty()).map(|line| indent(line)).min();
     let lines = lines.iter().map(|line| line.get(shared.unwrap_or(0)..).unwrap_or_default());

@@ -125,7 +125,7 @@ fn listing(
     ))
 }
 
-/// Applies the lines `name: value` of a step, and lists the whole state with its changes stressed.
+/// Applies a step's `name: value` lines, and lists the whole state with the changes highlighted.
 fn changed_state<'a>(
     state: &mut Vec<(&'a str, &'a str)>,
     lines: &'a str,

@@ -17,13 +17,13 @@ pub const NATIVE: [&str; 9] =
     ["learn", "lab", "class", "play", "sim", "exercise", "check", "chaos", "docs"];
 /// The commands that keep running, while the reader types in another terminal.
 const SERVERS: [&str; 3] = ["archipel up", "archipel shop", "archipel dht up"];
-/// A block without a kind has commands if it begins with one of these.
+/// A code block without a language tag contains commands if it begins with one of these.
 const PROGRAMS: [&str; 6] = ["archipel ", "curl ", "docker ", "node ", "python3 ", "cd "];
 
 /// Adds the notes to a page. `up` leads from the page to the top of the site.
 ///
 /// # Errors
-/// A command that needs the reader's Docker, and has no form in PowerShell.
+/// If a command needs the reader's Docker and has no PowerShell equivalent.
 pub(crate) fn with_notes(page: &str, language: Language, up: &str) -> Result<String, String> {
     let setup = format!("{up}{}/docker/setup.md#windows", language.tag());
     let mut result = String::with_capacity(page.len());
@@ -133,7 +133,7 @@ impl Note {
     }
 }
 
-/// Lets servers listen beyond the container's loopback, which a published port does not reach.
+/// Makes servers listen beyond the container's loopback interface, which a published port cannot reach.
 fn with_open_ports(command: &str) -> String {
     if command.starts_with("archipel up") {
         let (own, for_nodes) = command.split_once(" -- ").unwrap_or((command, ""));
@@ -187,7 +187,7 @@ fn in_powershell(command: &str) -> Option<String> {
     }
 }
 
-/// The words of a command with their quotes, unless it uses more of bash than quotes and `>`.
+/// Splits a command into words, keeping their quotes; `None` if it uses bash syntax other than quotes and `>`.
 fn words(command: &str) -> Option<Vec<&str>> {
     let mut words = Vec::new();
     let mut rest = command.trim();
@@ -221,7 +221,7 @@ mod tests {
     use super::{Language, in_powershell, with_notes};
 
     #[test]
-    fn simple_commands_have_a_form_in_powershell() {
+    fn simple_commands_have_a_powershell_equivalent() {
         for (bash, powershell) in [
             ("curl -X PUT a:1/b -d '\"c d\"'", "'\"c d\"' | curl.exe -X PUT a:1/b -d '@-'"),
             ("curl -H @seen 'a:1/b?c=d'", "curl.exe -H '@seen' 'a:1/b?c=d'"),
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn other_commands_have_none() {
+    fn complex_commands_have_no_powershell_equivalent() {
         for bash in [
             "kill -9 1",
             "archipel kv get a",

@@ -23,7 +23,7 @@ thread_local! {
 
 static PANIC_HOOK: Once = Once::new();
 
-/// Stores a panic as the response. It ends the module, and the page reads the response after that.
+/// Stores a panic's message as the response. The panic aborts the module, and the page reads the response afterwards.
 fn store_panic_message() {
     panic::set_hook(Box::new(|panic| {
         RESPONSE.with(|response| {

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 use crate::{Status, roster::Roster};
 
-/// Learners can send any text as a lab or a rule. One that is not in the course is projected only if so many agree.
+/// Learners can send any text as a lab or rule name. A name that is not in the course is shown on the board only if at
+/// least this many learners report it.
 const AGREEING_MIN: usize = 3;
 
 /// The failures that break no rule of a lab.
@@ -37,7 +38,8 @@ struct LabGroups<'a> {
     active: usize,
 }
 
-/// The board at this time. Without `has_names`, the response itself has none, so the page cannot show one.
+/// Renders the board at time `now_s`. Unless `has_names` is set, the response contains no names, so the page cannot
+/// reveal any.
 pub(crate) fn render(roster: &Roster, has_names: bool, language: Language, now_s: u64) -> Value {
     let mut labs: BTreeMap<&str, LabGroups<'_>> = BTreeMap::new();
     for learner in roster.present() {
@@ -132,7 +134,7 @@ fn explain(assignment: Assignment, rule: &str, language: Language) -> Option<Str
                 .map(|known| (known.name, known.text));
             match rules.chain(MISBEHAVIOURS).find(|(name, _)| *name == rule) {
                 Some((_, text)) => Some(language.choose(text).to_owned()),
-                // The rules of a workload have only hints, which would give the solution away.
+                // A workload's rules have no description, only hints, which would give the solution away.
                 None => (!lab.hints_about(rule).is_empty()).then(String::new),
             }
         }

@@ -12,7 +12,7 @@ pub enum ClassError {
     BadAddress,
     /// No class server has responded.
     Unreachable,
-    /// The join code is not that of this class.
+    /// The join code does not belong to this class.
     WrongCode,
     /// The name is empty, too long or not printable.
     BadName,

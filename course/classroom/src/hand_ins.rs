@@ -44,7 +44,8 @@ fn is_portable(name: &str) -> bool {
         })
 }
 
-/// A learner's folder in the download. It has the same words as the name, so no two learners share one.
+/// A learner's folder in the download. It consists of the same words as the learner's name, so no two learners share a
+/// folder.
 fn folder_name(name: &str) -> String {
     let is_separator = |character: char| {
         character.is_ascii() && !character.is_alphanumeric() && !"'-".contains(character)

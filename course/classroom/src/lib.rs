@@ -8,7 +8,7 @@
 //!   archipel lab ───────────┘    │                      └─▶ hand_ins   programs, as files
 //!                            membership
 //! ```
-//! The teacher's slides use a `link` too. `protocol` has the requests, and `error` the reasons to refuse one.
+//! The teacher's slides use a `link` too. `protocol` defines the requests, and `error` the reasons for refusing them.
 //!
 //! **Invariants:** a response is sent only after all that it confirms is on disk. The server runs no program. No
 //! response to a learner contains another learner's name or work.

@@ -40,7 +40,7 @@ pub struct ClassLink {
 }
 
 impl ClassLink {
-    /// The link that is stored below a user's folder for state.
+    /// The link that is stored in a user's state folder.
     #[must_use]
     pub fn below(folder: Option<PathBuf>) -> Self {
         Self { file: MembershipFile(folder.map(|folder| folder.join("archipel"))) }
@@ -102,7 +102,7 @@ impl ClassLink {
     /// Delivers the waiting reports, and returns the open question.
     ///
     /// # Errors
-    /// If the class does not confirm them. They then keep waiting.
+    /// If the class server does not confirm the reports. They then stay queued.
     pub async fn poll(&self) -> Result<Value, ClassError> {
         let reports = self.file.load().unsent;
         let last_serial = reports.last().map(|report| report.serial);
@@ -117,7 +117,7 @@ impl ClassLink {
     /// Sends a program, which replaces the learner's earlier one for this lab.
     ///
     /// # Errors
-    /// Unless the program is on the teacher's disk.
+    /// If the server does not confirm that the program is on the teacher's disk.
     pub async fn hand_in(&self, lab: String, files: ProgramFiles) -> Result<(), ClassError> {
         hand_ins::measure(&lab, &files)?;
         self.send(&LearnerRequest::HandIn { lab, files }).await.map(drop)

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ClassError, Status, files, protocol::Report};
 
 const FILE: &str = "class.json";
-/// The most reports that wait for an unreachable class. The oldest are dropped.
+/// The maximum number of reports queued for an unreachable class. The oldest are dropped.
 const UNSENT_MAX: usize = 50;
 
 /// A server, and the token for it.
@@ -21,7 +21,8 @@ pub(crate) struct Access {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Membership {
-    /// The learner's tokens are derived from it. It is kept after leaving, so that they can return under their name.
+    /// The secret from which the learner's tokens are derived. It is kept after the learner leaves, so that they can
+    /// return under the same name.
     pub(crate) secret: String,
     pub(crate) name: String,
     pub(crate) joined: Option<Access>,
@@ -32,7 +33,7 @@ pub(crate) struct Membership {
 
 impl Membership {
     pub(crate) fn queue(&mut self, lab: &str, status: Status) {
-        // A verdict replaces all that waits about its lab, but opening the editor must not replace a verdict.
+        // A verdict replaces all queued reports for its lab, but opening the editor must not replace a verdict.
         let is_verdict = status != Status::Working;
         self.unsent.retain(|old| old.lab != lab || (!is_verdict && old.status != Status::Working));
         self.last_serial += 1;
@@ -41,7 +42,7 @@ impl Membership {
     }
 }
 
-/// The folder with the file, if this user has one for state.
+/// The folder that contains the membership file; `None` if this user has no state folder.
 #[derive(Clone, Debug)]
 pub(crate) struct MembershipFile(pub(crate) Option<PathBuf>);
 

@@ -22,7 +22,7 @@ pub enum Status {
 /// All that is sent about a check.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct Report {
-    /// It grows with each report of a learner, so that a late or repeated one is ignored.
+    /// Increases with each of a learner's reports, so that a late or duplicate report is ignored.
     pub(crate) serial: u64,
     pub(crate) lab: String,
     pub(crate) status: Status,
@@ -39,7 +39,7 @@ pub(crate) struct Question {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum LearnerRequest {
-    /// The learner draws the token, so this can be repeated if its response is lost.
+    /// The learner generates the token, so this request can be retried if its response is lost.
     Join {
         code: String,
         name: String,
@@ -64,7 +64,7 @@ pub(crate) enum TeacherRequest {
         lang: String,
         has_names: bool,
     },
-    /// Returns the votes. An open question stays open only while this is repeated.
+    /// Returns the votes. A question stays open only as long as this request keeps being sent.
     Question {
         question: Question,
         is_open: bool,

@@ -19,7 +19,7 @@ impl<Client: Ord> Quota<Client> {
         Self { per_minute, started_s: 0, used: BTreeMap::new() }
     }
 
-    /// Fails if the client has nothing left.
+    /// Fails if the client's quota is used up.
     pub(crate) fn check(&mut self, client: &Client, now_s: u64) -> Result<(), ClassError> {
         if now_s.abs_diff(self.started_s) >= 60 {
             self.started_s = now_s;

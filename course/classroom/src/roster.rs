@@ -43,7 +43,7 @@ pub(crate) struct HandIn {
     pub(crate) bytes: usize,
 }
 
-/// A record of the log. Its names are stored, so they must not change.
+/// A record of the log. The names of its variants and fields are stored on disk, so they must not change.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) enum Event {
     Snapshot(Roster),

@@ -3,7 +3,8 @@
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
-/// It has no characters that look alike on a projector, and no vowels that could spell a word.
+/// The alphabet of join codes. It omits characters that look alike on a projector, and vowels, which could spell a
+/// word.
 const CODE_ALPHABET: &[u8] = b"34679CDFHJKMNPRTVWX";
 const CODE_LENGTH: usize = 6;
 

@@ -34,7 +34,7 @@ use crate::{
 };
 
 const CONNECTIONS_MAX: u32 = 4096;
-/// For each address. Each book asks once a second, and a whole class may be behind one router.
+/// The rate limit per address. Each learner's book polls once a second, and a whole class may be behind one router.
 const REQUESTS_PER_SECOND_MAX: u32 = 1000;
 /// The largest program, with room for JSON's escapes.
 const REQUEST_BYTES_MAX: usize = 1 << 20;

@@ -1,4 +1,4 @@
-//! Finds the learner's work when `archipel learn` was started in another folder than before.
+//! Finds the learner's work when `archipel learn` is started in a different folder than before.
 //!
 //! The candidates are the folders that the learner's progress lists. A request names only a lab, so a page cannot lead
 //! the server to any other folder.
@@ -13,12 +13,12 @@ use crate::folders::Workspace;
 #[derive(Debug)]
 pub(crate) struct EarlierWork {
     pub(crate) workspace: Workspace,
-    /// False if it contains only other labs than the requested one.
+    /// False if the workspace contains other labs, but not the requested lab.
     pub(crate) has_program: bool,
 }
 
-/// The most recent other workspace with the requested program. If there is none, a learner whose current workspace is
-/// empty is offered the one that was used last, because most labs continue an earlier one.
+/// The most recent other workspace that contains the requested program. If there is none and the current workspace is
+/// empty, the learner is offered the most recently used workspace, because most labs continue an earlier lab.
 pub(crate) fn find(
     current: &Workspace,
     progress: &CourseProgress,

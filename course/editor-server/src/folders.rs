@@ -35,7 +35,7 @@ pub(crate) struct Workspace {
 }
 
 impl Workspace {
-    /// The workspace in this folder, or around it if it is the folder of a lab.
+    /// The workspace at this folder, or at its parent if this is a lab's folder.
     pub(crate) fn at(folder: PathBuf) -> Self {
         match folder.parent() {
             Some(parent) if LearnerFolder::new(&folder).has_lab_file() => {
@@ -57,9 +57,9 @@ impl Workspace {
         paths.any(|path| LearnerFolder::new(path).lab_name().as_ref() == Some(&lab.name))
     }
 
-    /// The folder of a lab with its program, which may not exist yet. It is named like the lab. If that name is taken,
-    /// by the other language or by something else, the language is appended. If the learner has begun with the lab's
-    /// other starter before, this one is appended.
+    /// The folder with a lab's program, which may not exist yet. It is named after the lab. If that name is taken, by
+    /// the other language or by something else, the language is appended. If the learner has already begun with the
+    /// lab's other starter, the requested starter is appended.
     pub(crate) fn find(&self, request: &Value) -> Result<LearnerFolder, String> {
         let PageLab { lab, code_language, language } = PageLab::of(request)?;
         let main = format!("main.{}", code_language.extension());
@@ -120,7 +120,7 @@ impl Folders {
         )
     }
 
-    /// Writes the program and its modules, unless its file has another text than that of the request's version.
+    /// Writes the program and its modules, unless the file's text differs from the version that the request names.
     pub(crate) fn write(&self, request: &Value) -> Result<Value, String> {
         let named @ PageLab { lab, code_language, language } = PageLab::of(request)?;
         let folder = self.find(request)?;

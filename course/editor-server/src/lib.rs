@@ -15,8 +15,9 @@
 //! | `stop` | `id` | |
 //! | `up` | those of `read` | the `address` of the page of `archipel lab up`, or its `error` |
 //!
-//! Whoever can send these runs code with the user's rights. So each needs the secret of this start, in a header that no
-//! link or form can set. The server has checked `Host` and `Origin` before.
+//! Anybody who can send these requests can run code with the user's rights. So each request needs the secret that this
+//! server generated at startup, in a header that no link or form can set. The server has already checked `Host` and
+//! `Origin`.
 
 mod earlier_work;
 mod folders;
@@ -48,7 +49,7 @@ use self::{
     system::SystemProcess,
 };
 
-/// The most workers. Another one ends the oldest.
+/// The maximum number of workers. Starting another ends the oldest.
 const WORKERS_MAX: usize = 8;
 
 /// The folders and processes of one `archipel learn`.
@@ -57,7 +58,7 @@ pub struct Machine {
     secret: String,
     folders: Folders,
     progress: ProgressFile,
-    /// This program. It is looked up early, because an upgrade may replace its file.
+    /// The path of this executable. It is looked up early, because an upgrade may replace the file.
     program: OsString,
     workers: Mutex<Vec<Worker>>,
     system: tokio::sync::Mutex<SystemProcess>,
@@ -74,8 +75,8 @@ struct Worker {
 type Pipes = Arc<tokio::sync::Mutex<(ChildStdin, BufReader<ChildStdout>)>>;
 
 impl Machine {
-    /// The labs' folders are in `folder`, or beside it if it is one itself. `adapt` rewrites the commands in their
-    /// READMEs. Nobody must be able to guess the `secret`.
+    /// The labs' folders are in `folder`, or beside it if `folder` is itself a lab's folder. `adapt` rewrites the
+    /// commands in their READMEs. `secret` must be unguessable.
     #[must_use]
     pub fn new(
         folder: PathBuf,
@@ -136,14 +137,14 @@ impl Machine {
             "modules" => modules::read(&self.folders.find(fields)?, PageLab::of(fields)?)?,
             "write" => {
                 let stored = self.folders.write(fields)?;
-                // A request without a version creates the folder. Later ones come with every key.
+                // A request without a version creates the folder. Later requests arrive with every keystroke.
                 if fields["version"].is_null() {
                     self.note_folder(fields)?;
                 }
                 stored
             }
             "find-earlier" => {
-                // Earlier releases noted no folders, so a lab that is merely opened counts too.
+                // Earlier releases did not record folders, so a lab's folder is also recorded when it is merely opened.
                 self.note_folder(fields)?;
                 match self.find_earlier_work(fields) {
                     Some(EarlierWork { workspace, has_program }) => {
@@ -216,7 +217,8 @@ impl Machine {
         earlier_work::find(&self.folders.workspace(), &self.progress.load(), fields)
     }
 
-    /// True if the lab is solved, but in no folder that is here or has been noted. Earlier releases noted none.
+    /// True if the lab is solved, but its folder is neither in this workspace nor among the recorded folders. Earlier
+    /// releases did not record folders.
     fn is_solved_without_folder(&self, fields: &Value) -> Result<bool, String> {
         let lab = PageLab::of(fields)?.lab;
         let is_solved = self.progress.load().is_solved(&progress_key(lab));
@@ -243,7 +245,7 @@ impl Machine {
     }
 }
 
-/// True if an `Authorization` header has this token. The time does not depend on where they differ.
+/// True if an `Authorization` header contains this token. The comparison's duration does not reveal where they differ.
 #[must_use]
 pub fn is_bearer(authorization: &[u8], token: &str) -> bool {
     let expected = format!("Bearer {token}");

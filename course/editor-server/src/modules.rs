@@ -1,4 +1,4 @@
-//! The learner's other files, on their way to the page and back: a JSON object with a text for each path.
+//! Transfers the learner's other files to and from the page, as a JSON object that maps each path to its text.
 
 use std::{fs, path::Path};
 
@@ -8,7 +8,8 @@ use node_tester::{language::Language, translate};
 use process_runner::Toolchain;
 use serde_json::{Map, Value};
 
-/// The paths and texts of a program's modules together. `course/book/editor/folder.js` has the same limit.
+/// The maximum total size of the paths and texts of a program's modules. `course/book/editor/folder.js` uses the same
+/// limit.
 const BYTES_MAX: usize = 512 << 10;
 
 /// The modules and the JSON files in a folder. The library is among them only if it differs from ours.

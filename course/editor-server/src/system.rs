@@ -18,8 +18,9 @@ use tokio::{
 pub(crate) struct SystemProcess {
     /// The program whose system was started last.
     file: PathBuf,
-    /// The commands that were run for that program. One of them runs the system, and stops when its standard input
-    /// closes, which happens however this process ends. The others have found that system, and end by themselves.
+    /// The commands that were run for the program in `file`. One of them runs the system, and stops when its standard
+    /// input closes, which happens no matter how this process exits. The others found that system already running, and
+    /// exit by themselves.
     commands: Vec<Child>,
 }
 
@@ -34,7 +35,7 @@ impl SystemProcess {
     ) -> io::Result<String> {
         if self.file != file {
             for old in &mut self.commands {
-                // Waiting closes its input first.
+                // `wait` first closes the child's standard input.
                 old.wait().await?;
             }
             file.clone_into(&mut self.file);

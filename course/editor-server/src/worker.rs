@@ -26,7 +26,7 @@ const MEASURE_INTERVAL: Duration = Duration::from_millis(100);
 /// What a lesson's program may write to each stream.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 
-/// Responds until standard input ends, also in the middle of a check.
+/// Handles requests until standard input closes, which ends the process even in the middle of a check.
 pub fn run(progress: &ProgressFile) {
     let (requests, received) = mpsc::channel::<String>();
     thread::spawn(move || {
@@ -110,7 +110,7 @@ fn run_program(request: &Value) -> Result<Value, String> {
                 process.as_ref().and_then(|running| running.excess(&program.limits))
             {
                 end = json!({ "kind": "crash", "error": [format!("The program {excess}")] });
-                // Its streams end with it.
+                // Dropping the process kills it, which closes its streams.
                 process = None;
             }
             continue;

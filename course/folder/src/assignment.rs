@@ -23,7 +23,7 @@ impl Assignment {
         labs::labs().map(Self::Lab).chain(projects::projects().iter().map(Self::Project))
     }
 
-    /// The one that a command names.
+    /// Finds the lab or project that a command names.
     ///
     /// # Errors
     /// If there is none, or its definition is wrong.
@@ -43,7 +43,7 @@ impl Assignment {
         }
     }
 
-    /// What names it in a command.
+    /// The argument that names this lab or project in a command.
     #[must_use]
     pub fn argument(self) -> &'static str {
         match self {
@@ -52,7 +52,7 @@ impl Assignment {
         }
     }
 
-    /// True if the value in a `lab.toml` means it.
+    /// True if this name from a `lab.toml` refers to this lab or project.
     #[must_use]
     pub fn is_named_by(self, name: &str) -> bool {
         match self {
@@ -70,7 +70,8 @@ impl Assignment {
         }
     }
 
-    /// True if a `main` is this version of ours. That says nothing in a project whose learners write the library.
+    /// True if `program`, the text of a `main` file, is our code of this `version`. The result is meaningless for a
+    /// project in which learners write the library.
     #[must_use]
     pub fn has_code_of(self, program: &str, code_language: CodeLanguage, version: Version) -> bool {
         let project = match self {

@@ -1,4 +1,4 @@
-//! Begins a lab with the learner's own program of the lab before. That program's folder is only read.
+//! Starts a lab from the learner's own program for the previous lab. That program's folder is only read.
 
 use std::{
     fs,
@@ -11,7 +11,7 @@ use process_runner::go;
 
 use crate::{CourseError, CourseResult, LearnerFolder, Reader, Sources, text::decode};
 
-/// The learner's folders beside `target`, and the current folder if it is one.
+/// The learner's lab folders beside `target`, and the current folder if it is a lab folder.
 pub(crate) fn folders_near(target: &Path) -> impl Iterator<Item = LearnerFolder> {
     let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
     let entries = folder_listing::read_dir(parent.unwrap_or_else(|| Path::new(".")));
@@ -35,7 +35,8 @@ pub struct Earlier {
 }
 
 impl Earlier {
-    /// The program of a folder, if `lab` continues its lab. Without `lab.toml`, that is the one before.
+    /// The program in `folder`, if `lab` continues that folder's lab. A folder without `lab.toml` is assumed to hold
+    /// the previous lab.
     ///
     /// # Errors
     /// If there is no program, or `lab` cannot continue it.
@@ -66,8 +67,8 @@ impl Earlier {
         Ok(Self { main, code_language, lab: earlier, starter: folder.starter(earlier) })
     }
 
-    /// The learner's program for the latest lab that `lab` continues: in the current folder, or beside `target`. Of
-    /// several, it is the one that was saved last. Only those that have begun with this kind of starter count.
+    /// The learner's program for the latest lab that `lab` continues, in the current folder or beside `target`. If
+    /// there are several, the most recently saved wins. Only programs that began with this kind of starter count.
     #[must_use]
     pub fn near(
         target: &Path,

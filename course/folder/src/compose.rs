@@ -27,9 +27,9 @@ use serde_json::json;
 
 use crate::{CourseError, CourseResult, LearnerFolder, queue_clients, staging::Staging};
 
-/// The packages for macOS and Windows install the program for Linux under this name, beside their own.
+/// The macOS and Windows packages install the Linux executable under this name, beside the native executable.
 const LINUX_PROGRAM: &str = "archipel-linux";
-/// Where an image has the program that Go has compiled.
+/// The path of the compiled Go program inside an image.
 const COMPILED: &str = "/usr/local/bin/program";
 /// What does not belong into the image: history, secrets, and the disks of nodes that ran without containers.
 const IGNORED: &str = ".git\n.env\n.venv\n**/__pycache__\narchipel-lab\n";
@@ -79,7 +79,7 @@ impl LearnerFolder {
         write_new(self, files, program.transpose()?.as_deref(), language)
     }
 
-    /// The same for the course's container.
+    /// Writes the files for the course's container, and returns their paths.
     ///
     /// # Errors
     /// If there is no archipel for Linux, or one of the files exists or cannot be written.
@@ -91,7 +91,7 @@ impl LearnerFolder {
     }
 }
 
-/// Of the comments that begin with `en:` or `fr:`, keeps those in this language, without that mark.
+/// Filters the comments that begin with `en:` or `fr:`: keeps those in this language, and strips the prefix.
 pub(crate) fn choose_comments(text: &str, language: Language) -> String {
     let [own, other] = [language, language.other()].map(|language| format!("{}:", language.tag()));
     let choose = |line: &str| {
@@ -110,7 +110,8 @@ fn course_dockerfile() -> String {
     stages.join("\n\n").replace("--from=build /archipel", &format!("{OWN_FOLDER}/archipel")) + "\n"
 }
 
-/// The program for containers: the one that a package has installed beside this one, or on Linux this one.
+/// The archipel executable for containers: the Linux build that a package installed beside the running executable or,
+/// on Linux, the running executable itself.
 #[must_use]
 pub fn linux_program() -> Option<PathBuf> {
     let running = env::current_exe().ok()?;
@@ -134,7 +135,7 @@ fn require_linux_program(language: Language) -> CourseResult<PathBuf> {
     })
 }
 
-/// Writes the files that are missing, and a copy of the program. The debugger shares the folder of that copy.
+/// Writes the missing files, and a copy of the archipel executable. The debugger uses the same folder as that copy.
 fn write_new(
     folder: &LearnerFolder,
     mut files: Vec<(&str, String)>,
@@ -275,8 +276,8 @@ CMD {command}
     )
 }
 
-/// The name and the text of the program that a node runs in place of the learner's.
-/// An image of Go has only one program.
+/// The name and the text of the program that a node runs instead of the learner's program. A Go image contains only one
+/// program.
 fn supplied_file(
     node: &SystemNode,
     toolchain: &Toolchain,

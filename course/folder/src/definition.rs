@@ -1,5 +1,5 @@
-//! Finds the lab that a command names: one of the course by its name or number, or a teacher's by the path of its
-//! folder. `course/labs/README.md` describes such a folder.
+//! Finds the lab that a command names: a course lab by name or number, or a teacher's lab by the path of its folder.
+//! `course/labs/README.md` describes such a folder.
 
 use std::{
     fs, io,
@@ -42,7 +42,7 @@ pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'stat
     )))
 }
 
-/// The project with this name, unless the current folder has a teacher's lab that is called so.
+/// The project with this name, unless the current folder contains a teacher's lab of the same name.
 #[must_use]
 pub fn find_project(name: &str) -> Option<&'static Project> {
     let path = Path::new(name);
@@ -78,7 +78,7 @@ pub(crate) fn is_lab(path: &Path) -> bool {
     path.ends_with(MANIFEST) || path.join(MANIFEST).exists()
 }
 
-/// The lab that these files define. It is needed until the process ends, like those of the course.
+/// The lab that these files define. Like the course's labs, it lives until the process exits.
 ///
 /// # Errors
 /// If a file is wrong.
@@ -92,7 +92,7 @@ pub fn read(files: &LabFolder) -> CourseResult<&'static Lab> {
 /// If there is no such folder, or a file cannot be read.
 pub fn read_files(path: &Path, language: Language) -> CourseResult<LabFolder> {
     let path = if path.ends_with(MANIFEST) { path.parent().unwrap_or(path) } else { path };
-    // With a slash, a command does not take the path for the name of a lab.
+    // A slash keeps a command from mistaking the path for a lab's name.
     let is_bare = path.components().count() < 2 && !path.has_root() && !path.starts_with(".");
     let path = if is_bare && path != Path::new("..") { &Path::new(".").join(path) } else { path };
     let shown = path.display();
@@ -115,8 +115,8 @@ pub fn read_files(path: &Path, language: Language) -> CourseResult<LabFolder> {
     Ok(LabFolder { name, path: shown.to_string(), files })
 }
 
-/// What names a lab in the `lab.toml` of a learner's folder, which exists. A relative path stays relative, so that
-/// both folders can be moved together.
+/// The name for a lab in the `lab.toml` of the folder `learner`, which must exist. A relative path stays relative, so
+/// that both folders can be moved together.
 pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     if lab.listing.is_some() || Path::new(&lab.argument).is_absolute() {
         return Ok(lab.argument.clone());
@@ -135,8 +135,8 @@ pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     Ok(if parts.len() < 2 { format!("./{}", parts.concat()) } else { parts.join("/") })
 }
 
-/// What names a lab in a command that is run in any folder. On another machine, a learner's `lab.toml` stands in for
-/// a path that does not exist there.
+/// The name for a lab in a command that works from any folder. On another machine, where the path does not exist, the
+/// learner's `lab.toml` is used instead.
 #[must_use]
 pub fn name_from_anywhere(lab: &Lab) -> String {
     if lab.listing.is_none()

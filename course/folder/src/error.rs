@@ -35,7 +35,7 @@ impl CourseError {
         Self { cause: Cause::Io(error.kind()), message }
     }
 
-    /// The same with only the path before it.
+    /// An error of the operating system, prefixed with just the file's path.
     #[must_use]
     pub fn of_file(error: &io::Error, file: &Path) -> Self {
         Self::io(error, format!("{}: {error}.", file.display()))

@@ -47,7 +47,7 @@ pub fn has_command(bytes: &[u8]) -> bool {
     table(bytes).is_some_and(|table| table.contains_key("command"))
 }
 
-/// The words of that command. The error is a sentence about the file.
+/// The words of the command that starts the server. The error is a sentence about the file.
 pub(crate) fn parse_command(
     bytes: &[u8],
     language: Language,
@@ -84,7 +84,7 @@ pub(crate) fn parse_command(
         }
         Some(line) => line.as_str().and_then(chaos::split_words),
     };
-    // In double quotes, the backslash of `.\target` has become a tab.
+    // In double quotes, the `\t` in a path such as `.\target` has been parsed as a tab.
     let has_escape =
         table["command"].as_str().is_some_and(|line| line.trim().contains(char::is_control));
     words.filter(|words| !words.is_empty() && !has_escape).map(Some).ok_or_else(malformed)

@@ -31,13 +31,13 @@ pub struct LearnerFolder {
 /// A file with the time of its last change and its size.
 pub type Stamp = (PathBuf, Option<(SystemTime, u64)>);
 
-/// The name of a learner's folder, and the one that it gets if that is taken.
+/// The name of a learner's folder, and the fallback if that name is taken.
 #[must_use]
 pub fn folder_names(lab: &Lab, code_language: CodeLanguage) -> [String; 2] {
     [lab.name.clone(), format!("{}-{}", lab.name, code_language.tag())]
 }
 
-/// The same for a learner who also has a folder with the lab's other starter.
+/// Like `folder_names`, for a learner who also has a folder with the lab's other starter.
 #[must_use]
 pub fn second_folder_names(
     lab: &Lab,
@@ -64,7 +64,7 @@ impl LearnerFolder {
         Self { path: path.into(), named: None }
     }
 
-    /// What a user has named: a folder that exists, or a program in one.
+    /// The folder for a path that a user gave: either an existing folder, or a program inside one.
     #[must_use]
     pub fn at(given: &Path) -> Self {
         if given.is_dir() {
@@ -94,13 +94,13 @@ impl LearnerFolder {
         if self.path == Path::new(".") { name.as_ref().to_owned() } else { self.path.join(name) }
     }
 
-    /// True if it has a `lab.toml`, and so nothing but one lab.
+    /// True if the folder contains a `lab.toml`, and is therefore dedicated to one lab.
     #[must_use]
     pub fn has_lab_file(&self) -> bool {
         self.file(LAB_FILE).is_file()
     }
 
-    /// What its `lab.toml` calls the lab.
+    /// The lab's name according to the folder's `lab.toml`.
     #[must_use]
     pub fn lab_name(&self) -> Option<String> {
         lab_file::parse(&fs::read(self.file(LAB_FILE)).ok()?)
@@ -116,7 +116,7 @@ impl LearnerFolder {
         lab_file::parse_starter(&fs::read(self.file(LAB_FILE)).ok()?)
     }
 
-    /// True if the user has named a folder that defines a lab, or is meant to, or the manifest in one.
+    /// True if the user has named a folder that defines or is meant to define a lab, or the manifest in such a folder.
     #[must_use]
     pub fn defines_a_lab(&self) -> bool {
         let given = self.given();
@@ -240,8 +240,8 @@ impl LearnerFolder {
         crate::text::decode(&bytes.unwrap_or_default())
     }
 
-    /// The program, ready to run. If it needs the library and has none beside it, it runs as a copy with its modules
-    /// and ours.
+    /// The program, ready to run. If it needs the library and there is none beside it, a copy runs instead, together
+    /// with its modules and our library.
     ///
     /// # Errors
     /// If there is no program, or its interpreter is missing or too old.
@@ -266,7 +266,7 @@ impl LearnerFolder {
         require_interpreter(program, toolchain, language)
     }
 
-    /// The state of the files whose change calls for another check.
+    /// The modification times and sizes of the files whose changes trigger another check.
     #[must_use]
     pub fn stamps(&self) -> Vec<Stamp> {
         let command = self
@@ -296,8 +296,8 @@ impl LearnerFolder {
         found.is_dir() && folder_listing::read_dir(&self.path).is_ok_and(is_empty)
     }
 
-    /// Writes the sources and `lab.toml`, and those of the README and the editor's settings that are missing. A program
-    /// that exists is replaced only if its text is `replaceable`. Returns the path of the program.
+    /// Writes the sources and `lab.toml`, plus the README and the editor settings if they are missing. An existing
+    /// program is replaced only if its text is `replaceable`. Returns the path of the program.
     ///
     /// # Errors
     /// If another file is in the way, or one cannot be written. The folder is then unchanged.
@@ -404,7 +404,7 @@ impl LearnerFolder {
             for (name, content) in lab_file.iter().chain(&new.modules) {
                 staging.add(&self.file(name), &content[..], &self.file(name))?;
             }
-            // A running system takes a new modification time for a change of the program.
+            // A running system treats a new modification time as a change to the program.
             if new.program != old {
                 staging.add(&main, new.program.as_bytes(), &main)?;
             }
@@ -414,7 +414,8 @@ impl LearnerFolder {
     }
 }
 
-/// True if something has this path, other than an empty file. A full disk leaves those, and they hold no work.
+/// True if anything other than an empty file exists at this path. A full disk leaves empty files behind, and they hold
+/// no work.
 pub(crate) fn is_taken(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|found| !found.is_file() || found.len() > 0)
 }

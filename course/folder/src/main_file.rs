@@ -11,17 +11,17 @@ use process_runner::{Toolchain, go};
 
 use crate::{LearnerFolder, definition, text::decode};
 
-/// The ending of a module of WebAssembly, which a program in any language can be compiled to.
+/// The extension of a WebAssembly module, which a program in any language can be compiled to.
 pub(crate) const COMPILED: &str = "wasm";
 
-/// The endings that a file `main` may have.
+/// The extensions that a `main` file may have.
 pub fn main_extensions() -> impl Iterator<Item = &'static str> {
     Toolchain::all().flat_map(|toolchain| toolchain.main_extensions).copied().chain([COMPILED])
 }
 
 impl LearnerFolder {
-    /// Its files called `main`, or in a lab's own folder a module with any name. An unchanged starter counts only if
-    /// there is nothing else, and a module only if there is no source that this machine can run.
+    /// The folder's files called `main`, or, in a lab's own folder, a WebAssembly module with any name. An unchanged
+    /// starter counts only if there is nothing else, and a module only if there is no source that this machine can run.
     pub(crate) fn main_files(&self) -> Vec<PathBuf> {
         let paths = main_extensions().map(|extension| self.file(format!("main.{extension}")));
         let mut files: Vec<PathBuf> = paths.filter(|path| path.is_file()).collect();
@@ -48,7 +48,7 @@ impl LearnerFolder {
     }
 }
 
-/// Keeps the better ones of several files, if there are any.
+/// Keeps only the files for which `is_better` is true, if there are any.
 fn prefer(files: &mut Vec<PathBuf>, is_better: impl Fn(&Path) -> bool) {
     if files.len() > 1 && files.iter().any(|file| is_better(file)) {
         files.retain(|file| is_better(file));

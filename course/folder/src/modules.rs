@@ -13,12 +13,12 @@ use crate::{CourseError, CourseResult, LAB_FILE, LearnerFolder, sources::NamedFi
 
 /// How deep the learner's other files may lie in their folder.
 const DEPTH_MAX: usize = 3;
-/// The most files and folders that are looked at. A package may be a link to a folder above it.
+/// The maximum number of files and folders to examine. A package may be a symbolic link to one of its parent folders.
 const PATHS_MAX: usize = 500;
 
 impl LearnerFolder {
-    /// The files that go with the program: those that it imports, and in a lab's own folder all in its language. Any
-    /// other folder may be that of all downloads.
+    /// The files that belong to the program: the files that it imports and, in a lab's own folder, all files in its
+    /// language. Any other folder might be the user's downloads folder.
     ///
     /// # Errors
     /// If there is no program, or a file cannot be read.
@@ -43,7 +43,8 @@ impl LearnerFolder {
         names.into_iter().map(read).collect()
     }
 
-    /// The names of the modules and packages that the program imports, with slashes. In Go, those of its module.
+    /// The slash-separated names of the modules and packages that the program imports. For Go, the files of the
+    /// program's module.
     #[must_use]
     pub fn imported_files(&self) -> BTreeSet<String> {
         let Some(main) = self.main(Language::English).ok().filter(|file| go::is_source(file))
@@ -58,7 +59,7 @@ impl LearnerFolder {
         names
     }
 
-    /// The names of these files, with slashes. Only a lab's own folder is searched below its top.
+    /// The slash-separated names of the wanted files. Subfolders are searched only in a lab's own folder.
     pub fn file_names(&self, is_wanted: &dyn Fn(&Path) -> bool) -> BTreeSet<String> {
         names_below(self.path(), if self.has_lab_file() { DEPTH_MAX } else { 1 }, is_wanted)
     }
@@ -81,7 +82,7 @@ fn names_below(folder: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) -
     names
 }
 
-/// The modules and packages in a folder that the program or one of these imports.
+/// The modules and packages in a folder that the program imports, directly or transitively.
 fn imported(folder: &Path, program: &str) -> BTreeSet<String> {
     let mut beside = entries(folder);
     let mut names = BTreeSet::new();

@@ -1,4 +1,4 @@
-//! The folder of a project: how it begins, and how its server is started.
+//! The folder of a project: its initial files, and how its server is started.
 
 use std::{
     fs,
@@ -15,11 +15,11 @@ use crate::{
     sources::require_interpreter, staging::Staging, text::decode,
 };
 
-/// The endings of source files in the languages that need a `command`.
+/// The extensions of source files in the languages that need a `command`.
 const OTHER_SOURCES: &str = "c cc clj cpp cs dart erl ex exs fs h hpp hs java jl kt lua ml nim php pl rb rs scala \
                              sh swift zig";
 
-/// What the new folder of a project gets.
+/// The initial contents of a project's new folder.
 #[derive(Clone, Copy, Debug)]
 pub enum ProjectStart<'a> {
     /// The nearly empty program. If the project runs the program of a lab, that may come from a learner's folder.
@@ -44,7 +44,7 @@ impl LearnerFolder {
         name.map_or_else(|| Project::named(&self.lab_name()?), definition::find_project)
     }
 
-    /// Is called by the commands that only run nodes of labs.
+    /// Refuses a project's folder, for commands that only run the nodes of labs.
     ///
     /// # Errors
     /// What to do instead, if this is the folder of a project.
@@ -128,7 +128,8 @@ impl LearnerFolder {
             .any(|language| project.starter_files(code_language, language).contains(&own))
     }
 
-    /// True if its lab has all the code that the project runs. The last short starter of a series has that too.
+    /// True if this folder's lab contains all the code that the project runs. The last short starter of a series also
+    /// qualifies.
     fn has_lab_for(&self, project: &Project) -> bool {
         let needed = project.library_of.as_deref().and_then(Lab::named);
         let Some((needed, lab)) = needed.zip(self.lab(None, Language::English).ok()) else {
@@ -147,7 +148,7 @@ impl LearnerFolder {
     /// Makes sure that a project can begin with a copy of this program, in the language that the learner has chosen.
     ///
     /// # Errors
-    /// Why it cannot.
+    /// The reason why the project cannot begin with this program.
     pub fn check_as_start_of(
         &self,
         project: &Project,
@@ -183,8 +184,8 @@ impl LearnerFolder {
         Err(message.into())
     }
 
-    /// The learner's program that the project can run: beside this folder, or in the current one. Of several whose
-    /// lab `is_solved`, it is the one that was saved last.
+    /// The learner's program that the project can run, beside this folder or in the current folder. If there are
+    /// several whose lab `is_solved`, the most recently saved wins.
     pub fn lab_nearby_for(
         &self,
         project: &Project,

@@ -11,7 +11,7 @@ macro_rules! programs {
     };
 }
 
-/// The toolchain of the clients of a queue. One in Go gets those in Python.
+/// The toolchain for a queue's clients. A queue in Go gets the Python clients.
 const fn of_clients(queue: &Toolchain) -> &Toolchain {
     Toolchain::of(queue.language.in_book())
 }
@@ -46,7 +46,7 @@ WORKDIR /app
     programs.chain([("clients/Dockerfile", dockerfile)]).collect()
 }
 
-/// The block of the Compose file that their services share.
+/// The block of the Compose file that the producer's and the workers' services share.
 pub(crate) const SHARED_SETTINGS: &str = "\
 #en: The producer and the workers. They start when the queue is ready.
 #fr: Le producteur et les workers. Ils démarrent quand la file est prête.
@@ -57,7 +57,7 @@ x-client: &client
 
 ";
 
-/// Their services in the Compose file.
+/// The Compose services of the producer and the workers.
 pub(crate) fn services(queue: &Toolchain, system: &System) -> String {
     let toolchain = of_clients(queue);
     let command = toolchain.command;

@@ -50,7 +50,7 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
     ])
 }
 
-/// A page may assume code that an outline lacks, so the README has the starter that it describes.
+/// A page may assume code that a Go outline lacks, so the README includes the starter that the page describes.
 fn about_go(lab: &Lab, code_language: CodeLanguage, language: Language) -> String {
     let text = translate!(
         language,
@@ -97,7 +97,8 @@ pub(crate) fn of_project(
     with_commands_for_links(&page, book::project_page(project).location())
 }
 
-/// A page without its inserts, up to the end of the section in which the lab begins. Later ones discuss the solution.
+/// A page without its inserts, up to the end of the section in which the lab begins. Later sections discuss the
+/// solution.
 fn task_of(page: &str) -> String {
     let start = page.find("{{#lab ").unwrap_or(page.len());
     let ends = ["\n## ", "{{#solution "].into_iter().filter_map(|end| page[start..].find(end));

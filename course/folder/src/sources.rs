@@ -9,7 +9,7 @@ use crate::CourseResult;
 /// The name of a file in a folder, with slashes, and its content.
 pub type NamedFile = (String, Vec<u8>);
 
-/// What a learner's folder gets, or what runs without one.
+/// A program's source files, to be written to a learner's folder or run without a folder.
 #[derive(Clone, Debug)]
 pub struct Sources {
     /// The language of the program.
@@ -18,7 +18,7 @@ pub struct Sources {
     pub program: String,
     /// The learner's other files.
     pub modules: Vec<NamedFile>,
-    /// The starter with which the program has begun. Without it, the comment at its top decides.
+    /// The starter that the program began from. If `None`, the comment at the top of the program decides.
     pub starter: Option<Version>,
 }
 
@@ -55,7 +55,8 @@ impl Sources {
         Ok(Self { starter, ..Self::new(code_language, program) })
     }
 
-    /// What `lab.toml` must say about the starter, so that it is known whatever becomes of the comment at the top.
+    /// The starter to record in `lab.toml`, so that it stays known even if the comment at the top of the program
+    /// changes.
     pub(crate) fn starter_to_note(&self, lab: &Lab) -> Option<Version> {
         self.starter.filter(|starter| {
             *starter == Version::ShortStarter || *starter != lab.starter_of(&self.program)

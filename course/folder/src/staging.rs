@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-/// Files that are complete under a temporary name. Unless they are committed, they are removed when this is dropped,
+/// Files that have been fully written under temporary names. Unless they are committed, they are removed on drop,
 /// together with the folders that were created for them.
 #[derive(Debug, Default)]
 pub(crate) struct Staging {
@@ -36,7 +36,7 @@ impl Staging {
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         let temporary = path.with_file_name(format!(".{}-{number}.new", process::id()));
         self.add_folder(&path.with_file_name(""))?;
-        // In a container, a process that was killed while it saved has had the same id.
+        // In a container, an earlier process that was killed while saving may have had the same process id.
         let _ = fs::remove_file(&temporary);
         let mut file = File::create_new(&temporary)?;
         self.files.push((temporary, path.to_owned()));
@@ -47,7 +47,7 @@ impl Staging {
         file.sync_all()
     }
 
-    /// Gives the files their names, in the order in which they were added.
+    /// Renames the files to their final names, in the order in which they were added.
     pub(crate) fn commit(mut self) -> io::Result<()> {
         self.files.iter().try_for_each(|(temporary, path)| fs::rename(temporary, path))?;
         self.files.clear();
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_fails_leaves_no_file_and_no_folder_and_changes_none() {
+    fn a_failed_write_creates_and_changes_no_files_or_folders() {
         let folder = Folder::new("staging");
         let [old, new, last] = ["old", "a/b/new", "a/c/last"].map(|name| folder.join(name));
         fs::write(&old, "mine").unwrap();

@@ -1,5 +1,5 @@
-//! Finds the programs for the processes of a [`System`]. If the learner's folder has a worker, a bank or a store,
-//! that file runs. Otherwise ours does.
+//! Finds the programs for the processes of a [`System`]. If the learner's folder contains a worker, a bank or a store,
+//! that file runs. Otherwise our own version runs.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -56,7 +56,7 @@ impl LearnerFolder {
             .chain(in_go);
         let is_program = |file: &str| {
             let path = self.file(file);
-            // Any other file in Go is a part of the learner's own program.
+            // A Go file without its own `main` function is part of the learner's program.
             let is_apart =
                 || fs::read_to_string(&path).is_ok_and(|source| source.contains("func main("));
             path.is_file() && (!process_runner::go::is_source(Path::new(file)) || is_apart())

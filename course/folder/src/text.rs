@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-/// The characters from 0x80 to 0x9f in Windows-1252. The others are those of Unicode.
+/// The characters from 0x80 to 0x9f in Windows-1252. All other bytes equal their Unicode code points.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
-/// A text without its byte order mark, and with `\n` at the end of its lines. It is in UTF-8, in the UTF-16 of
-/// Windows PowerShell and Excel, or else in Windows-1252.
+/// Decodes text, removes its byte order mark, and normalizes line endings to `\n`. The input is UTF-8, the UTF-16 of
+/// Windows PowerShell and Excel, or else Windows-1252.
 #[must_use]
 pub fn decode(bytes: &[u8]) -> String {
     let from_windows = |byte: &u8| {

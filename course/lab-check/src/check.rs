@@ -25,7 +25,7 @@ use crate::{
     search,
 };
 
-/// Some runs of the course last minutes of virtual time. By the wall clock, nobody would wait for them.
+/// Some of the course's runs last minutes of virtual time. Nobody would wait that long in real time.
 const REAL_TIME_LIMIT_NS: u64 = 25 * node_tester::SECOND_NS;
 /// A turn of our solutions takes a hundredth of this. See [`process_runner::Limits::turn_average`].
 const TURN_AVERAGE: Duration = Duration::from_millis(25);
@@ -33,7 +33,7 @@ const TURN_AVERAGE: Duration = Duration::from_millis(25);
 /// What is checked, and with which programs.
 #[derive(Clone, Debug)]
 pub struct Check {
-    /// The scenes and seeds, and the kind of time.
+    /// The scenes and seeds, and whether they run in virtual or real time.
     pub plan: Plan,
     /// The learner's program.
     pub own: Program,
@@ -77,7 +77,7 @@ pub fn choose_part(
 }
 
 impl Check {
-    /// The check of a learner's program. The `nodes` of its random runs have the programs of other folders.
+    /// The check of a learner's program. In its random runs, the given `nodes` run programs from other folders.
     ///
     /// # Errors
     /// If a program or its interpreter is missing.
@@ -159,7 +159,7 @@ impl Check {
         Ok(grade)
     }
 
-    /// By the wall clock, programs that share the processors would be late.
+    /// In real time, programs that compete for the CPUs would miss their deadlines.
     fn jobs(&self) -> u64 {
         if self.plan.is_real_time {
             1
@@ -177,7 +177,7 @@ impl Check {
     ) -> CourseResult<()> {
         let scenes = grade.upcoming_scenes();
         let is_search = grade.search_progress().is_some();
-        // It only falls, so a scene that has exceeded it is not counted when its turn comes.
+        // The limit only decreases, so a scene that has exceeded it will not be counted when its result is recorded.
         let work_max = AtomicUsize::new(grade.scene_work_max());
         let work = |task: Task<'_>| {
             let goes_on = |work| task.is_needed() && work <= work_max.load(Ordering::Relaxed);
@@ -248,8 +248,8 @@ impl Check {
         })
     }
 
-    /// Repeats the run or the scene with which the check has ended, and records a node that runs the learner's program:
-    /// this one, or else the one that has failed.
+    /// Reruns the run or scene at which the check ended, and records one node that runs the learner's program:
+    /// `wanted`, or else the node that failed.
     ///
     /// # Errors
     /// If there is no such node.
@@ -298,7 +298,7 @@ impl Check {
     }
 }
 
-/// The nodes for which a lab supplies our solution of another, with that program.
+/// The nodes for which the lab supplies our solution of another lab, each with that program.
 fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize, Program)>> {
     let load = |name: &str| {
         let lab = Lab::named(name).expect("a manifest names only labs of the course");

@@ -18,7 +18,7 @@ use crate::{ProgressFile, find_stage};
 pub struct Hints {
     lab: &'static Lab,
     of_task: &'static [Translated],
-    /// What names the lab in a command, after a space; nothing in its folder.
+    /// The argument that names the lab in a command, with a leading space; empty inside the lab's folder.
     argument: String,
     language: Language,
     code_language: CodeLanguage,
@@ -40,7 +40,8 @@ impl Hints {
         Self { lab, of_task, argument, language, code_language, progress }
     }
 
-    /// The hints for the task follow those for the broken rule, unless that is the subject of an earlier lab.
+    /// The next hint. Hints for the broken rule come first. The hints for the task follow, unless that rule is the
+    /// subject of an earlier lab.
     ///
     /// # Errors
     /// If the lab has no hints.
@@ -72,7 +73,7 @@ impl Hints {
         self.progress.choose_hint(&progress_key(self.lab), rule, number, count)
     }
 
-    /// The hint for a rule with this number, or the next one.
+    /// The hint with this number for a rule, or else the rule's next hint.
     ///
     /// # Errors
     /// If there is no such hint.
@@ -112,7 +113,7 @@ impl Hints {
         })
     }
 
-    /// The same for the task.
+    /// The hint with this number for the task, or else the task's next hint.
     ///
     /// # Errors
     /// If there is no such hint.

@@ -7,7 +7,7 @@
 //!   Grade ─▶ ProgressFile ─▶ Hints                            progress, hints
 //!   a lab's own folder ─▶ verify                              its solutions, starters and wrong solutions
 //! ```
-//! Nothing is printed here. What takes long reports its [`Status`].
+//! This crate prints nothing. Long operations report their [`Status`].
 
 mod check;
 mod hints;
@@ -35,11 +35,11 @@ pub use verification::{Finding, ProjectVerification, Verification};
 pub enum Status<'a> {
     /// A sentence.
     Text(&'a str),
-    /// So many items are done, of so many, and what they are called.
+    /// The number of finished items, the total number, and what the items are called.
     Count(usize, usize, &'a str),
     /// Nothing, so that other output can follow.
     Idle,
 }
 
-/// Is told each [`Status`], from any thread.
+/// A callback that receives each [`Status`], from any thread.
 pub type OnStatus<'a> = &'a (dyn Fn(Status<'_>) + Sync);

@@ -1,4 +1,4 @@
-//! Does numbered tasks side by side, and returns their results in order, as a single thread would.
+//! Runs numbered tasks in parallel, and returns their results in order, as a single thread would.
 
 use std::{
     collections::BTreeMap,
@@ -18,12 +18,12 @@ pub(crate) struct Task<'a> {
 }
 
 impl Task<'_> {
-    /// False once nobody will take its result, so it can be given up.
+    /// False once this task's result is no longer needed, so that the task can be abandoned.
     pub(crate) fn is_needed(self) -> bool {
         self.number < self.needed.load(Ordering::Relaxed)
     }
 
-    /// Makes its result the last one.
+    /// Cancels all later tasks, so that this task's result is the last.
     pub(crate) fn cancel_later_tasks(self) {
         self.needed.fetch_min(self.number + 1, Ordering::Relaxed);
     }
@@ -75,7 +75,7 @@ mod tests {
     use super::{Task, in_order, thread};
 
     #[test]
-    fn a_slow_task_holds_up_no_thread_and_keeps_its_place() {
+    fn a_slow_task_blocks_no_other_thread_and_its_result_stays_in_order() {
         let both_ends = Barrier::new(2);
         let work = |task: Task<'_>| {
             if matches!(task.number, 0 | 4) {

@@ -19,13 +19,12 @@ use serde_json::{Map, Value, json};
 
 /// The entry whose field `recent` lists the learner's folders. No lab can have this name.
 const FOLDERS_ENTRY: &str = ".folders";
-/// More than a learner who solves every lab in every language has.
+/// More folders than a learner needs to solve every lab in every language.
 const FOLDERS_MAX: usize = 200;
 
-/// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
-/// A lab also has the scene that has `failed`, with the program.
-/// A project has its current stage as `rule` and its `step`, the most `stages` that have passed, and what a folder has
-/// `reached`.
+/// The progress in each lab and exercise, by name: `solved`, the broken `rule`, and the counts `hints` and
+/// `hints:RULE`. A lab also stores the scene that `failed`, with the program. A project stores its current stage as
+/// `rule`, its `step`, the highest number of `stages` passed, and what a folder has `reached`.
 #[derive(Debug, Default)]
 pub struct CourseProgress(Map<String, Value>);
 
@@ -37,8 +36,8 @@ pub struct ProgressFile {
 }
 
 impl ProgressFile {
-    /// The file below a user's folder for state, if there is one. A failure to store it is only passed to `warn`,
-    /// because the command has done its work.
+    /// The progress file in the user's state folder, if there is one. A failure to write it is only passed to `warn`,
+    /// because the command has already done its work.
     #[must_use]
     pub fn below(folder: Option<PathBuf>, warn: fn(&str)) -> Self {
         Self { path: folder.map(|folder| folder.join("archipel").join("course.json")), warn }
@@ -102,7 +101,7 @@ impl ProgressFile {
     pub fn record(&self, grade: &Grade, program: &Path) {
         let key = progress_key(grade.plan.lab);
         let rule = grade.first_failure().map(|failure| failure.rule);
-        // A generated scene that was not shrunk is left to the search, which makes its story short.
+        // A generated scene that was not shrunk is not stored: the search finds it again, and shortens its story.
         let scene = grade
             .failed_scenes()
             .next()
@@ -172,8 +171,8 @@ impl CourseProgress {
         projects::projects().iter().flat_map(of_project).collect()
     }
 
-    /// Notes that a whole check of a folder has passed so many stages. Returns true if the folder has never got
-    /// further, and its files have the `version` with which it first got so far.
+    /// Records that a full check of a folder passed `passed` stages. Returns true if the folder has never got further,
+    /// and its files still have the `version` with which it first got this far.
     pub(crate) fn reach(
         &mut self,
         project: &Project,
@@ -194,7 +193,8 @@ impl CourseProgress {
         self.0[name]["reached"] == now
     }
 
-    /// The most stages that this folder has passed, and the version of its files with which it first did.
+    /// The highest number of stages that this folder has passed, and the version of its files when it first passed
+    /// them.
     pub(crate) fn reached(&self, project: &Project, folder: &str) -> Option<(usize, u64)> {
         let reached = Some(&self.0.get(&project.name)?["reached"])
             .filter(|reached| reached["folder"] == folder)?;
@@ -250,7 +250,7 @@ impl CourseProgress {
         self.set(FOLDERS_ENTRY, "recent", paths);
     }
 
-    /// Marks it as solved.
+    /// Marks a lab, project or exercise as solved.
     pub fn set_solved(&mut self, name: &str) {
         self.set(name, "solved", true.into());
     }

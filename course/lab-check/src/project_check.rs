@@ -26,7 +26,7 @@ pub struct ProjectCheck {
     pub project: &'static Project,
     /// The index of the only stage to run.
     pub only: Option<usize>,
-    /// Which stages run otherwise.
+    /// Which stages run if `only` is not set.
     pub order: StageOrder,
     /// True if the logs of each stage are written into the learner's folder.
     pub keeps_logs: bool,
@@ -42,18 +42,18 @@ pub struct ProjectCheck {
 /// Which of the required stages a check runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StageOrder {
-    /// From the first one, until one does not pass.
+    /// All stages from the first, stopping at one that does not pass.
     FromFirst,
-    /// The one that the learner works on. If that passes, the others follow.
+    /// The stage that the learner is working on. If it passes, the other stages follow.
     CurrentFirst,
     /// All, whether or not they pass, without the race detector and the parts that only give advice.
     Every,
 }
 
-/// A stage fails that this folder has passed before.
+/// A failure of a stage that this folder has passed before.
 #[derive(Debug)]
 pub struct Regression {
-    /// True if the files are the same as then.
+    /// True if the files are unchanged since the stage passed.
     pub is_unchanged: bool,
     /// The stage that the learner is writing, with its index, if that fails too.
     pub current: Option<(usize, StageResult)>,
@@ -66,11 +66,12 @@ pub struct ProjectOutcome {
     pub result: CheckResult,
     /// The first stage that has not passed, with its index.
     pub stop: Option<(usize, StageResult)>,
-    /// Is set if that stage used to pass.
+    /// Set if the stage in `stop` used to pass.
     pub regression: Option<Regression>,
-    /// True if that stage has failed because the program is still the starter.
+    /// True if the stage in `stop` failed because the program is still the starter.
     pub is_next: bool,
-    /// True if the program has not changed since it first passed the stage before, so the learner may not have begun.
+    /// True if the program is unchanged since it first passed the previous stage, so the learner may not have started
+    /// on this stage.
     pub is_newly_reached: bool,
 }
 
@@ -108,7 +109,7 @@ impl TimedStatus<'_> {
 /// The index of the stage with this number or name.
 ///
 /// # Errors
-/// The list of the stages, if there is no such one.
+/// If there is no such stage. The message lists the stages.
 pub fn find_stage(project: &Project, wanted: &str, language: Language) -> Result<usize, String> {
     let stages = || (1_usize..).zip(&project.stages);
     stages()
@@ -265,7 +266,7 @@ impl ProjectCheck {
                 .and_then(|regression| regression.current.as_ref())
                 .or(stop.as_ref())
             {
-                // A closer look at an earlier stage does not change which one the learner is writing.
+                // Checking a single earlier stage does not change the learner's current stage.
                 Some(_) if only.is_some() && regression.is_some() && reached < count => {}
                 Some((index, result)) => {
                     progress.set_current_stage(project, Some(*index), result.step);
@@ -280,7 +281,7 @@ impl ProjectCheck {
                 None => {}
             }
         });
-        // Whoever has passed a step of a stage, or a later stage, has begun it.
+        // A stage counts as begun once one of its steps, or a later stage, has passed.
         let is_begun = stop.as_ref().is_some_and(|(_, stage)| stage.step > Some(1))
             || result.counts().passed > index;
         let is_next = is_plain_failure && only.is_none() && is_starter;

@@ -19,7 +19,7 @@ pub struct CheckResult {
     pub lab: String,
     /// True if everything has passed.
     pub passed: bool,
-    /// The scenes, with all generated ones as one.
+    /// The scene counts. All generated scenes together count as one.
     pub scenes: SceneCounts,
     /// The random runs.
     pub runs: RunCounts,
@@ -37,7 +37,7 @@ pub struct CheckResult {
     /// In a solved lab: the learner's lines of the main file that never ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lines_never_run: Vec<usize>,
-    /// What a program that has solved a lab costs, beside our solution.
+    /// For a solved lab: the program's cost, compared with our solution's.
     pub cost: Option<serde_json::Value>,
     /// The first failure.
     pub failure: Option<FirstFailure>,
@@ -74,7 +74,7 @@ pub struct FirstFailure {
     pub scene: Option<String>,
     /// The seed of its run, if it has happened in one.
     pub seed: Option<u64>,
-    /// The command that repeats it.
+    /// The command that reproduces the failure.
     pub command: String,
     /// What happened.
     pub story: String,
@@ -89,7 +89,7 @@ impl CheckResult {
         self.stages.as_ref().unwrap_or(&self.scenes)
     }
 
-    /// The result of a check that has ended. `command` repeats its first failure.
+    /// The result of a finished check. `command` reproduces its first failure.
     #[must_use]
     pub fn new(program: &Program, grade: &Grade, command: String) -> Self {
         let plan = &grade.plan;
@@ -118,7 +118,8 @@ impl CheckResult {
     }
 }
 
-/// A crash before the first message has any cause, such as newer syntax. A later one must name a package or a file.
+/// Any crash before the first message may be due to the environment, for example because of newer syntax. A later crash
+/// counts only if it names a package or a file.
 fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
     let (toolchain, (major, minor)) = program.toolchain().zip(program.interpreter_version())?;
     let of_scenes = grade.scenes.iter().filter_map(|(_, outcome)| match outcome.stop.as_ref()? {

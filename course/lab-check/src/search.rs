@@ -1,4 +1,5 @@
-//! Runs seeds side by side until one fails. That one is run again, to see whether it repeats, and is then shrunk.
+//! Runs seeds in parallel until one fails. The failing seed is run again, to see whether it is reproducible, and is
+//! then shrunk.
 
 use std::{
     sync::Mutex,
@@ -24,8 +25,8 @@ use crate::{
 
 /// How often a long run shows its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
-/// A run of the course with more messages than both of these is too long to be repeated and shrunk within seconds.
-/// The rate is for each node, in virtual time.
+/// A run of the course that exceeds both this message count and the rate below is too long to be rerun and shrunk
+/// within seconds. The rate is per node, in virtual time.
 const FLOOD_MESSAGES: u64 = 10_000;
 const FLOOD_MESSAGES_PER_SECOND: u64 = 1_000;
 
@@ -43,7 +44,7 @@ pub struct Setup {
 /// The result of all seeds.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The first invalid run, or else the first undecided one, or else the first.
+    /// The report of the first invalid run, or else of the first undecided run, or else of the first run.
     pub report: Report,
     /// The number of runs up to the first invalid one.
     pub runs: u64,
@@ -112,11 +113,11 @@ impl Runner {
 pub struct Search {
     /// The number of seeds.
     pub count: u64,
-    /// The distance between them.
+    /// The difference between consecutive seeds.
     pub step: u64,
     /// The number of threads.
     pub jobs: u64,
-    /// The attempts with which a failure is shrunk, if it is.
+    /// The maximum number of attempts to shrink a failure; `None` disables shrinking.
     pub attempts: Option<usize>,
 }
 
@@ -178,7 +179,8 @@ impl SeedProgress<'_> {
         }
     }
 
-    /// The story must wait for the earlier runs, to be the same on every machine. With much traffic, they take long.
+    /// Shows the failure on the progress line. Its story must wait for the earlier runs, so that it is the same on
+    /// every machine, and with heavy traffic those runs are slow.
     fn show_failure(&self, seed: u64, rule: &str) {
         let mut has_failure = self.has_failure.lock().expect("showing a status does not panic");
         *has_failure = true;
@@ -239,7 +241,7 @@ impl Search {
                 outcome.report = report;
             }
         }
-        // A program that hangs or floods would only do that again, and its limit is not reached at the same message.
+        // A program that hangs or floods would just do so again, and would not hit its limit at the same message.
         let is_by_limit =
             |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
         if !setup.options.is_real_time

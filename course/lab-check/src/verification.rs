@@ -19,7 +19,7 @@ const PATCHED: CodeLanguage = CodeLanguage::Python;
 /// The programs of a lab's folder, and what each must do.
 #[derive(Debug)]
 pub struct Verification {
-    /// The check that each of them gets.
+    /// The check that each program gets.
     pub plan: Plan,
     /// Which languages are not checked, because their interpreter is missing, and which names are out of date.
     pub notices: Vec<String>,
@@ -39,13 +39,13 @@ pub struct Finding {
 #[derive(Debug)]
 enum Expected {
     Passes,
-    /// It fails, and does so here if the manifest says where.
+    /// The program must fail, and at the given place if the manifest specifies one.
     FailsAsStarter(Option<StarterFailure>),
     FailsAs(Mistake),
 }
 
 impl Verification {
-    /// Reads the lab in a folder. It is checked with `seeds` in place of its own number.
+    /// Reads the lab in a folder. `seeds` overrides the lab's own number of seeds.
     ///
     /// # Errors
     /// If a file of the lab is wrong, or none of its languages can run.
@@ -86,7 +86,7 @@ impl Verification {
         let name = code_language.name();
         let [solution, starter] = [Version::Solution, Version::Starter]
             .map(|version| lab.code(code_language, version, language).unwrap_or_default());
-        // A lab that only adds checks to the one that it continues needs no new code.
+        // A lab that only adds checks to the lab that it continues needs no new code.
         let has_task =
             starter != solution || lab.starter_failure.is_some() || lab.continues.is_empty();
         let label = translate!(language, "the solution in {name}", "la solution en {name}");
@@ -120,10 +120,10 @@ impl Verification {
     }
 }
 
-/// The programs of a project's folder. Its stages are those that this program was built with.
+/// The programs in a project's folder. The stages are those compiled into this executable.
 #[derive(Debug)]
 pub struct ProjectVerification {
-    /// The project, as its folder has it.
+    /// The project as its folder defines it.
     pub project: Project,
     /// Which languages are not checked, because their interpreter is missing.
     pub notices: Vec<String>,
@@ -159,7 +159,8 @@ impl ProjectVerification {
     }
 }
 
-/// The languages whose interpreter is installed, and a notice for each other one. Fails if there is none.
+/// The languages whose interpreter is installed, and a notice for each of the other languages. Fails if no language is
+/// usable.
 fn usable_languages(
     offered: impl Iterator<Item = CodeLanguage>,
     language: Language,

@@ -1,5 +1,5 @@
-//! The rules of the lab `agree`. The nodes have messages of their own invention, so only the replies to clients are
-//! judged. The other messages are followed for the story: each belongs to the topic that it names or replies about.
+//! The rules of the lab `agree`. Learners design the messages between nodes themselves, so only the replies to clients
+//! are judged. The other messages are tracked for the story: each belongs to the topic that it names or replies about.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::{DURABLE_DECISION, NOT_ALONE, ONE_DECISION, PROPOSED_VALUE};
 use crate::shared::requests::{Request, Requests, explain_loss, is_from_client};
 
-/// The story of a decision has the last requests of its node that got replies: so many, with all these replies.
+/// How many of the deciding node's last answered requests a story cites, each with all its replies.
 const CITED_CALLS: usize = 2;
 
 /// A request of a node to one or several nodes: the first event in which it was sent, and its body as text.
@@ -26,7 +26,7 @@ struct Decision {
     value: Value,
     node: String,
     at_ns: u64,
-    /// The messages that have led to it.
+    /// The messages that led to the decision.
     citations: Citations,
 }
 
@@ -34,9 +34,9 @@ struct Decision {
 struct Topic {
     /// Each proposed value, with the event of its first proposal.
     proposals: Vec<(Value, usize)>,
-    /// For each value as JSON, the first request between nodes that has had it: its event, and a sentence.
+    /// For each value as JSON, the first request between nodes that carried it: its event, and a sentence.
     first_calls: BTreeMap<String, (usize, String)>,
-    /// For each node, what it has heard from nodes: the event, and the request that it answers.
+    /// For each node, the messages that it received from nodes: the event, and the request that the message answers.
     heard: BTreeMap<String, Vec<(usize, Option<Call>)>>,
     decision: Option<Decision>,
 }
@@ -48,8 +48,9 @@ fn describe_call(at: &Moment, text: &str) -> String {
 }
 
 impl Topic {
-    /// Follows the causes of what the node says now: the last reply that it has heard, the other replies to that
-    /// request, and in the same way what has led to that request. A protocol without replies gets its last messages.
+    /// Traces the causes of the node's current message: the last reply that it received, the other replies to that
+    /// request, and, in the same way, what led to that request. For a protocol without replies, its last messages are
+    /// cited instead.
     fn causes(&self, at: &Moment) -> Citations {
         let mut citations = Citations::new();
         let mut heard = self.heard.get(&at.name).map_or(&[][..], Vec::as_slice);
@@ -72,9 +73,9 @@ impl Topic {
 pub(super) struct Decisions {
     requests: Requests,
     topics: BTreeMap<String, Topic>,
-    /// By its sender and its `msg_id`: each request between nodes, with its topic.
+    /// Each request between nodes, with its topic, keyed by sender and `msg_id`.
     calls: BTreeMap<(String, u64), (String, Call)>,
-    /// For each node, its last such request.
+    /// The last node-to-node request that each node has sent.
     last_calls: BTreeMap<String, Call>,
     /// The nodes that have heard from another one.
     connected: BTreeSet<String>,
@@ -234,7 +235,7 @@ impl Model for Decisions {
         let call = message.in_reply_to().and_then(|id| self.calls.get(&(at.name.clone(), id)));
         let (name, call) = match call {
             Some((topic, call)) => (Some(topic.clone()), Some(call.clone())),
-            // The request of a node to itself is told where it is sent.
+            // A node's request to itself appears in the story where it is sent, not where it is received.
             None if message.src == at.name => (None, None),
             None => (self.topic_in(&message.body), None),
         };
@@ -250,7 +251,7 @@ impl Model for Decisions {
             }
             return Ok(());
         };
-        // Without a majority a node may refuse, and the workload knows when it has had one.
+        // A node may refuse if it has no majority. The workload checks whether it had one.
         if message.kind() != "propose_ok" && (at.names.len() > 1 || !at.is_scene()) {
             return Ok(());
         }

@@ -9,7 +9,7 @@ use node_tester::{rulebook::Rulebook, rules};
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "agree",
     rules: &[RULES],
-    // The protocol is free, so only the invariants judge.
+    // Learners choose their own protocol, so only the invariants are checked.
     model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,

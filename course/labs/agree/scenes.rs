@@ -1,4 +1,4 @@
-//! The scenes for agreement by any protocol. They cannot speak its messages, so peers are absent or silent.
+//! The scenes for agreement by any protocol. They cannot speak the learner's protocol, so peers are absent or silent.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,8 @@ use serde_json::json;
 
 /// A client waits a little longer than a node may take.
 const TIMEOUT_MS: u64 = 3050;
-/// So many topics get a proposal, one every millisecond. When half of them are answered, a power cut meets attempts at
-/// each of their stages.
+/// The number of topics that get a proposal, one per millisecond. When half of them are answered, a power cut
+/// interrupts attempts in every phase.
 const STAGGERED_COUNT: usize = 80;
 
 scenes! {
@@ -42,7 +42,8 @@ fn cluster_of_one(stage: &mut Stage<'_>) -> Result<(), Stop> {
     interrupt_attempts(stage)
 }
 
-/// The power fails during new attempts for topics that are decided, so their last records are not the decisive ones.
+/// Cuts the power during new attempts for topics that are already decided, so that a topic's last record is not the one
+/// that decided it.
 fn interrupt_attempts(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let last = STAGGERED_COUNT;
     tell!(

@@ -1,7 +1,7 @@
 //! `agree`: clients propose values for topics, and the nodes decide one value for each topic.
 //!
-//! The invariants judge the decisions, and this checker that there are any: if the only faults are actions that stop or
-//! isolate a minority, every proposal to another node must get one.
+//! The invariants check that decisions are correct; this checker checks liveness. If the only faults are actions that
+//! stop or isolate a minority, every proposal to a node outside that minority must get a decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,7 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     has_refusals: false,
 });
 
-/// So many requests in a row have the same topic, and compete for it.
+/// The number of consecutive requests that compete for the same topic.
 const REQUESTS_PER_TOPIC: u64 = 4;
 /// How many topics each node is asked about in the end.
 const FINAL_TOPICS: usize = 5;
@@ -69,7 +69,7 @@ impl Agree {
         let failures = history.iter().enumerate().filter(|(_, operation)| {
             (operation.is_final || is_present(operation.node)) && decision(operation).is_none()
         });
-        // A proposal that began after the faults makes the simpler story.
+        // Prefer a proposal that began after the faults, because its story is simpler.
         let faults_ns = self.options.actions.iter().map(|action| action.at_ns).max().unwrap_or(0);
         let (index, _) = failures.min_by_key(|(_, operation)| operation.start.ns <= faults_ns)?;
         let language = self.options.language;
@@ -176,7 +176,7 @@ fn decisions(history: &[Operation]) -> impl Iterator<Item = (usize, &Value)> {
     history.iter().enumerate().filter_map(|(index, operation)| Some((index, decision(operation)?)))
 }
 
-/// All operations with the topic of this one, with their indexes.
+/// All operations on the same topic as this operation, with their indexes.
 fn proposals_for<'a>(
     history: &'a [Operation],
     operation: &'a Operation,

@@ -1,5 +1,5 @@
-//! The rules of the lab `bank`: what it decides, and the balances that follow. Requests that are under way together may
-//! be decided in any order. The invariants in `shop/` judge the status of a reply, and that a decision stands.
+//! The rules of the lab `bank`: the bank's decisions, and the resulting balances. Concurrent requests may be decided in
+//! any order. The invariants in `shop/` check the status of a reply, and that a decision never changes.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// The story of a wrong balance tells at most so many of the card's orders.
+/// The maximum number of a card's orders that the story of a wrong balance cites.
 const CITED_ORDERS_MAX: usize = 5;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,7 +67,7 @@ impl Sequential for Books {
 struct Order {
     card: String,
     amount: i64,
-    /// The events in which its `pay` has arrived.
+    /// The events in which a `pay` for this order arrived.
     payments: Vec<usize>,
     /// The status and the event of the first reply.
     reported: Option<(&'static str, usize)>,

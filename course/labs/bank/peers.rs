@@ -1,4 +1,4 @@
-//! The shop and the other merchants in generated scenes. They like amounts at the limit of a card.
+//! The shop and the other merchants in generated scenes. They favour amounts at the limit of a card.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ const CROWD: usize = 120;
 #[derive(Default)]
 pub(crate) struct Merchants {
     clients: Clients,
-    /// The payment of each order, also if it was never sent.
+    /// The payment of each order, even if it was never sent.
     payments: Vec<Value>,
     /// The orders whose status a reply has reported, as JSON.
     reported: BTreeSet<String>,

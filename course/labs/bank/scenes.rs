@@ -135,7 +135,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
         self.wait_for_reply().map(drop)
     }
 
-    /// Cuts the power, and asks what has survived.
+    /// Cuts the power, and queries the bank to see which state survived.
     fn cut_power(&mut self) -> Result<(), Stop> {
         self.stage.cut_power()?;
         self.open.clear();

@@ -27,7 +27,7 @@ const PERIOD_NS: u64 = PERIOD_MS * MILLISECOND_NS;
 /// A vector clock: for each node, the event up to which its changes have possibly arrived.
 pub(super) type Clock = BTreeMap<String, usize>;
 
-/// What a message has in common with its repetitions, which may have other `msg_id`s.
+/// A fingerprint that is the same for a message and its retransmissions, whose `msg_id`s may differ.
 pub(super) fn fingerprint(message: &Message) -> u64 {
     let mut hasher = DefaultHasher::new();
     (&message.src, &message.dest).hash(&mut hasher);
@@ -40,13 +40,13 @@ pub(super) fn fingerprint(message: &Message) -> u64 {
 #[derive(Default)]
 struct Node {
     clock: Clock,
-    /// The events in which that clock has advanced, each with the result.
+    /// The events in which the node's vector clock advanced, each with the new clock.
     advances: Vec<(usize, Clock)>,
     /// In a scene: the times and the fingerprints of its messages to each peer.
     sent: BTreeMap<String, Vec<(u64, u64)>>,
     /// In a scene: when each fingerprint has first arrived.
     received: BTreeMap<u64, u64>,
-    /// When it first had something to send, and until when it has run.
+    /// When the node first had state to send, and the last time at which it was running.
     changed_ns: Option<u64>,
     alive_ns: u64,
 }
@@ -63,7 +63,7 @@ impl Gossip {
         self.nodes.entry(at.name.clone()).or_default()
     }
 
-    /// What has possibly reached the node.
+    /// The vector clock of the changes that may have reached the node.
     pub(super) fn clock(&mut self, at: &Moment) -> Clock {
         let mut clock = self.node(at).clock.clone();
         clock.insert(at.name.clone(), at.event);
@@ -100,7 +100,7 @@ impl Gossip {
         let id = fingerprint(message);
         let clock = self.clock(at);
         if at.is_scene() {
-            // A scene repeats messages, so a later one with the same content can say nothing new.
+            // A scene redelivers messages, so a later message with the same content carries no new information.
             self.clocks.entry(id).or_insert(clock);
             self.node(at).sent.entry(message.dest.clone()).or_default().push((at.now_ns, id));
         } else {

@@ -1,7 +1,8 @@
 //! The invariants of the lab `basket`: each read is compared with the changes that have reached its node.
 //!
-//! Only what is certain counts against a program. A node has certainly seen the changes that it has confirmed, those of
-//! which [`Gossip`] says so, an addition that alone explains one of its reads, and in the final phase all changes.
+//! Only certain knowledge counts against a program. A node has certainly seen: the changes that it confirmed, the
+//! changes that [`Gossip`] reports as delivered, an addition that is the only explanation for one of its reads, and, in
+//! the final phase, all changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,7 @@ struct View {
     event: usize,
     heard_ns: BTreeMap<String, u64>,
     is_final: bool,
-    /// What had possibly reached it at its reply; `None` until then.
+    /// The changes that may have reached the node by the time of its reply; `None` until it replies.
     clock: Option<Clock>,
 }
 
@@ -49,7 +50,7 @@ impl View {
 }
 
 struct Change {
-    /// It counts the changes at all nodes, as the story of a scene does.
+    /// The sequence number of the change, counted across all nodes as in the story of a scene.
     number: usize,
     view: View,
     /// The event and the time of its confirmation.
@@ -76,7 +77,8 @@ struct Item {
 }
 
 impl Item {
-    /// An addition that the reader has seen, and that none of the removals that it may have seen can have cancelled.
+    /// Finds an addition that the reader has seen, and that cannot have been cancelled by any removal that the reader
+    /// may have seen.
     fn find_live(&self, reader: &View) -> Option<&Change> {
         let may_cancel = |addition, removal: &Change| {
             (reader.may_have_seen(removal) || reader.has_seen(removal))
@@ -90,7 +92,7 @@ impl Item {
     fn find_removal(&self, reader: &View, addition: &Change) -> Option<&Change> {
         self.removals.iter().find(|removal| {
             let Change { view, .. } = removal;
-            // A node need not report the removal of what another removal had cancelled already.
+            // A node need not propagate its removal of an addition that another removal had already cancelled.
             let precedes = |other: &Change| {
                 other.view.event != view.event
                     && view.may_have_seen(other)
@@ -110,13 +112,14 @@ pub(super) struct Baskets {
     gossip: Gossip,
     requests: Requests,
     reads: BTreeMap<usize, View>,
-    /// By the item as JSON.
+    /// Keyed by the item as JSON.
     items: BTreeMap<String, Item>,
     /// The number of additions and removals so far.
     pub(super) change_count: usize,
     /// For each node, the last event in which a change or the message of a peer has arrived.
     last_inputs: BTreeMap<String, usize>,
-    /// A crash may erase what a node has seen, so from then on only the final reads are compared with that.
+    /// A crash may erase the changes that a node has seen, so after a crash only the final reads are checked against
+    /// them.
     has_crashed: bool,
 }
 

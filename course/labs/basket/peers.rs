@@ -15,16 +15,16 @@ use super::{
     scenes::{Cluster, Recording, change, deliver, read, record, send_change},
 };
 
-/// Each scene has one of these lists. Their items look like each other, or like parts of a tag.
+/// Each scene uses one of these lists. Their items resemble each other, or parts of a tag.
 const ITEMS: [[&str; 6]; 2] = [
     ["book", "Book", "books", "", "n0", "n1:2, \"x\" | y"],
     ["book", "book-1", "book ", "1", "n1", "thé vert"],
 ];
 /// Each of these further items has a short history of its own, so one merge tries many combinations at once.
 const NUMBERED_ITEMS: usize = 40;
-/// After so many rounds, the program goes on as the next node.
+/// The number of rounds after which the program restarts as the next node.
 const ROUNDS_PER_NODE: usize = 4;
-/// A long wait ends after so many seconds, or when the node has sent so many bytes in it.
+/// A long wait ends after this many seconds, or earlier if the node's output reaches the byte limit below.
 const SLEEP_SECONDS: u64 = 65;
 const SLEEP_BYTES_MAX: usize = 500_000;
 
@@ -119,7 +119,7 @@ impl Shoppers {
             }
             send_change(&mut Cluster::new(play.stage), kind, &format!("item-{number}"))?;
         }
-        // The counters of one item gain a digit.
+        // Change one item so often that its counters grow by a digit.
         let busy = format!("gift for {}", play.stage.name());
         if self.numbered_count == 0 {
             for kind in ["add", "add", "remove", "add"] {
@@ -133,7 +133,8 @@ impl Shoppers {
         self.gossip(play)
     }
 
-    /// The gossip of each peer arrives in order, but at its own pace. Its last state would hide the earlier ones.
+    /// Each peer's gossip arrives in order, but at its own pace. Delivering a peer's last state at once would mask its
+    /// earlier states.
     fn receive_next(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let next_of = |peer: &String| {
             (self.received.get(peer).copied().unwrap_or_default()..self.recordings.len())

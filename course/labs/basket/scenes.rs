@@ -41,11 +41,11 @@ scenes! {
 /// More changes than a program is likely to send or to remember, if it has a limit.
 const CROWD: usize = 120;
 
-/// What a node has sent in one second, without repetitions.
+/// The messages that a node sent in one second, without duplicates.
 pub(super) struct Recording {
     pub(super) sender: String,
     messages: Vec<Message>,
-    /// The number of changes before it, at all nodes.
+    /// The number of changes before this recording, across all nodes.
     change_count: usize,
 }
 
@@ -178,7 +178,7 @@ fn same_item(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     deliver(cluster, &addition)
 }
 
-/// Clients change so many items, two at each moment. Returns the gossip about that.
+/// Clients change `count` items, two at a time. Returns the resulting gossip.
 fn change_many(cluster: &mut Cluster<'_, '_>, kind: &str, count: usize) -> Result<Recording, Stop> {
     let name = cluster.name().to_owned();
     let before = count_changes(cluster);

@@ -31,8 +31,8 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     has_refusals: false,
 });
 
-/// So many items are in use at a time, and they are replaced after so many requests. With few changes of each item, the
-/// final basket still says something about each change.
+/// The number of items in use at a time and, below, the number of requests after which they are replaced. With few
+/// changes per item, the final basket still reveals something about each change.
 const ITEM_COUNT: u64 = 8;
 const REQUESTS_PER_ITEMS: u64 = 32;
 

@@ -23,20 +23,21 @@ use crate::shared::{
 };
 
 const RETRY_NS_MAX: u64 = 5 * SECOND_NS + SLACK_NS;
-/// So long after the last confirmation of a value, a retry may still be under way.
+/// How long after the last confirmation of a value a retry may still be in flight.
 const STOP_NS_MAX: u64 = 2 * SECOND_NS;
 
 /// A value that the node has received.
 #[derive(Default)]
 struct Known {
-    /// The events in which it has arrived first and last.
+    /// The events of the value's first and last arrival.
     arrivals: [usize; 2],
     arrived_ns: u64,
     /// The event in which the node first confirmed it to a sender.
     confirmation: Option<usize>,
     /// The last attempt for each peer that has not confirmed it promptly.
     attempts: BTreeMap<String, Attempt>,
-    /// The peers that have, each with the event of its confirmation, and when the last of them did.
+    /// The peers that have confirmed the value, each with the event of its confirmation, and the time of the last
+    /// confirmation.
     holders: BTreeMap<String, usize>,
     settled_ns: u64,
 }
@@ -51,7 +52,7 @@ struct Attempt {
 pub(super) struct Node {
     requests: Requests,
     neighbours: Vec<String>,
-    /// By the value as JSON.
+    /// Keyed by the value as JSON.
     values: BTreeMap<String, Known>,
     /// The values that neighbours must get, and since when they have waited for the next attempt.
     owed: BTreeMap<(String, String), u64>,
@@ -59,7 +60,8 @@ pub(super) struct Node {
     next_check_ns: u64,
     /// The peers' `gossip`s, each with the values that are not confirmed.
     unconfirmed: Vec<(Request, BTreeSet<String>)>,
-    /// What was overdue when the turn began. The messages of that turn come too late to make up for it.
+    /// The violation for a deadline that had already passed when the turn began. Messages sent in that turn are too
+    /// late to meet it.
     overdue: Option<RuleViolation>,
     /// This lab does not ask a node to survive a crash.
     has_crashed: bool,
@@ -81,7 +83,7 @@ impl Node {
         self.owed.remove(&(value, sender.to_owned()));
     }
 
-    /// A value may have waited in the node's queue until now, so the time for the first attempt begins again.
+    /// A value may have waited in the node's queue until now, so the deadline for the first attempt restarts.
     fn confirm(&mut self, at: &Moment, value: &str) {
         let Some(known) = self.values.get_mut(value).filter(|known| known.confirmation.is_none())
         else {
@@ -93,7 +95,7 @@ impl Node {
         }
     }
 
-    /// The values of a message of the node, which it must have received.
+    /// The values in a message that the node sent. The node must have received each of them before.
     fn known_values(&self, at: &Moment, body: &Value) -> Result<BTreeSet<String>, RuleViolation> {
         let kind = body["type"].as_str().unwrap_or_default();
         let values = values_of(body);
@@ -149,7 +151,7 @@ impl Node {
                 "You sent {sent} to {dest}, which had acknowledged {value} more than two seconds earlier.",
                 "Vous avez envoyé {sent} à {dest}, qui avait confirmé {value} plus de deux secondes auparavant."
             );
-            // Beside other values, it may as well be part of a list that is too long.
+            // If the value was sent with other values, the cause may instead be a list that includes too many values.
             if is_alone && known.arrivals[1] > confirmation {
                 violation.sentence += &translate!(
                     at.language,

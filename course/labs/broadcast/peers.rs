@@ -113,7 +113,8 @@ impl Peers for Cluster {
     fn new(play: &mut Play<'_, '_>) -> Self {
         let name = play.stage.name().to_owned();
         let mut neighbours = play.stage.peers();
-        // Every node but the first has one that only its last neighbour reaches.
+        // Unless the node under test is n0, the topology includes a node that is reachable only through the last
+        // neighbour.
         let far = if name == "n0" { None } else { Some(neighbours.remove(0)) };
         let mut topology: Map<String, Value> =
             neighbours.iter().map(|neighbour| (neighbour.clone(), json!([name]))).collect();
@@ -146,7 +147,8 @@ impl Peers for Cluster {
         self.ask(play, json!({ "type": "read" }))
     }
 
-    /// One value meets a long partition, many values meet a short one, and much later the first values come again.
+    /// One value is broadcast during a long partition and many values during a short one. Much later, the first values
+    /// arrive again.
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.revisit(play)?;
         let neighbour = play.pick(&self.neighbours);

@@ -41,7 +41,7 @@ fn broadcast(cluster: &mut Cluster<'_, '_>, value: u64) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The first message in `sent` that takes a value to a peer. It waits for one if necessary.
+/// The first message in `sent` that carries a value to a peer. Waits for such a message if necessary.
 fn wait_for_gossip(
     cluster: &mut Cluster<'_, '_>,
     peer: &str,

@@ -19,11 +19,11 @@ use crate::shared::{
 
 /// Half of the shortest timeout that the page allows. A cache may have given up on a reply that takes longer.
 const PROMPT_MS: u64 = 100;
-/// The fetches of one key in a second, among those that get a prompt reply.
+/// The maximum number of promptly answered fetches of one key per second.
 const FETCHES_MAX: usize = 3;
-/// One timer for all retries may repeat a fetch that has just been sent.
+/// A cache with a single timer for all retries may retry a fetch that it has just sent.
 const OPEN_FETCHES_MAX: usize = 2;
-/// The fetches of one key in a second that the shortest timeout explains, and one more.
+/// The number of fetches of one key per second that the shortest timeout can cause, plus one.
 const ATTEMPTS_MAX: usize = 7;
 /// The longest timeout, for a cache that polls its timers.
 const SILENCE_MS_MAX: u64 = 1_500;
@@ -50,12 +50,13 @@ pub(super) struct Cache {
     invalidated: BTreeMap<String, usize>,
     /// The keys for which a reply has arrived.
     filled: BTreeSet<String>,
-    /// In a scene: the `msg_id` and the value of each reply before the last crash. Its copy answers no new fetch.
+    /// In a scene: the `msg_id` and the value of each reply before the last crash. A duplicate of such a reply does not
+    /// answer a new fetch.
     old_replies: Vec<(Option<u64>, String)>,
 }
 
 impl Fetch {
-    /// Judges the use of the reply in the event `fill` for this read.
+    /// Checks that the cache may serve this read from the reply that arrived in the event `fill`.
     fn check_use(&self, at: &Moment, fill: usize, read: &Request) -> Result<(), RuleViolation> {
         let age_ms = elapsed_ms(self.sent_ns, read.arrived_ns);
         let invalidation = self.invalidation.filter(|[_, acknowledged]| *acknowledged < read.id);
@@ -130,7 +131,7 @@ impl Cache {
         Ok(())
     }
 
-    /// Judges the timeout, by a key about which the store has never said anything.
+    /// Checks the retry timeout, using a key for which the cache has received neither a reply nor an invalidation.
     fn check_retry(&self, at: &Moment, key: &str) -> Result<(), RuleViolation> {
         let attempts =
             || self.fetches.iter().rev().filter(|fetch| fetch.key == key).take(ATTEMPTS_MAX);
@@ -215,7 +216,7 @@ impl Model for Cache {
                 if self
                     .old_replies
                     .contains(&(message.in_reply_to(), text(&message.body["value"]))) => {}
-            // If a fetch was repeated with the same `msg_id`, this may be the reply to the first attempt.
+            // If a fetch was retried with the same `msg_id`, this may be the reply to the first attempt.
             "fetch_ok" => {
                 let msg_id = message.in_reply_to();
                 if let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.msg_id == msg_id) {

@@ -29,8 +29,8 @@ pub(super) fn request(kind: &str, key: &str) -> Value {
     json!({ "type": kind, "key": key })
 }
 
-/// The key, as JSON, of a message that answers no open request; `None` if it repeats a reply, or is a node's note to
-/// itself. Any other must be a request of this type to a node of the other role.
+/// The key, as JSON, of a message that answers no open request; `None` for a duplicate reply or a node's message to
+/// itself. Any other message must be a request of this type to a node of the other role.
 pub(super) fn key_of_call(
     at: &Moment,
     message: &Message,

@@ -136,7 +136,7 @@ impl Parties {
         self.values.insert(key.to_owned(), value);
     }
 
-    /// Takes a message of the node, which its model has accepted.
+    /// Handles a message from the node, after the model has accepted it.
     pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) {
         let dest = &message.dest;
         let text = format_body(&message.body);

@@ -18,14 +18,14 @@ use crate::shared::{clients::pick_recent, requests::SLACK_NS};
 const OPEN_MAX: usize = 6;
 /// More leases than a store is likely to keep, if it has a limit.
 const LEASE_CROWD: usize = 1_100;
-/// The same for the requests that wait at one time.
+/// More concurrently waiting requests than a program is likely to keep, if it has a limit.
 const CROWD: usize = 140;
 
 pub(super) struct Cluster {
     parties: Parties,
     keys: [&'static str; 2],
     restart_count: u64,
-    /// So many more times, a cache fetches a key again as soon as it is invalidated. Without a limit, a store that
+    /// How many more times a cache refetches a key as soon as it is invalidated. Without a limit, a store that
     /// invalidates each new lease would be kept busy for thousands of turns.
     refetches_left: u64,
     /// True if a write follows each `fetch` of the node. A value then shows from which reply it comes.
@@ -45,7 +45,7 @@ impl Cluster {
         self.keys[play.pick(&[0, 0, 1])]
     }
 
-    /// Demands a reply within a second, or within three of the last lost or late message.
+    /// Requires a reply within one second, or within three seconds of the last lost or late message.
     fn check_delay(&self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some((sent_ns, _)) = self.parties.open.first() else { return Ok(()) };
         let recovered_ns =
@@ -63,7 +63,7 @@ impl Cluster {
         if self.parties.open.len() < OPEN_MAX { self.check_delay(play) } else { self.settle(play) }
     }
 
-    /// Ends the faults, and demands all replies. What is held back may arrive now, or only later.
+    /// Ends the faults, and requires all replies. Held-back messages may arrive now or later.
     fn settle(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let had_faults = has_faulty_link(play);
         play.stage.heal();
@@ -162,7 +162,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// A cache crashes, and the reply to its first fetch comes again while the new process waits for its own.
+    /// A cache crashes, and a duplicate of the reply to its first fetch arrives while the new process awaits the reply
+    /// to its own fetch.
     fn crash_cache(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let mut old_reply = None;
         for value in ["before the crash", "after the crash"] {
@@ -204,7 +205,7 @@ impl Cluster {
         self.settle(play)
     }
 
-    /// Many keys are invalidated while their fetches are under way, and again when the cache has them.
+    /// Many keys are invalidated while their fetches are in flight, and again once they are cached.
     fn crowd_cache(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         for round in 0..3 {
             play.stage.set_link(STORE, if round == 0 { Link::Slow } else { Link::Works });
@@ -310,7 +311,7 @@ impl Cluster {
             if play.stage.now_ns() >= due_ns {
                 self.parties.expect_replies(play.stage, RECOVERY_MS)?;
             }
-            // A cache that nothing reaches keeps repeating its fetch.
+            // A cache that receives no messages keeps retrying its fetch.
             if is_one_way && silent_count > 0 {
                 self.parties.send(play.stage, &caches[0], request("fetch", key));
             }
@@ -333,7 +334,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Nothing but reads arrive for longer than a lease, so that one comes right after its end.
+    /// Only reads arrive for longer than a lease lasts, so that one read comes right after the lease expires.
     fn keep_reading(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         for _ in 0..16 {
             if self.parties.open.len() < OPEN_MAX {

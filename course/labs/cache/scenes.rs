@@ -94,7 +94,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
     fn wait_until(&mut self, milliseconds: u64, holds: fn(&Self) -> bool) -> Result<(), Stop> {
         let deadline_ns = self.stage.after_ms(milliseconds);
         loop {
-            // The rest of the turn is heard too, so that the story keeps its order.
+            // The remaining messages of the turn are handled too, so that the story stays in order.
             let until_ns = if holds(self) { self.stage.now_ns() } else { deadline_ns };
             let Some(message) = self.stage.receive(until_ns)? else { return Ok(()) };
             self.parties.hear(self.stage, &message);

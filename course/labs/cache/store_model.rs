@@ -26,7 +26,7 @@ struct Write {
     confirmed: Option<usize>,
 }
 
-/// It begins when a `fetch` arrives, which is after the cache has begun to count.
+/// A lease, which begins when a `fetch` arrives. The cache started its own lease timer earlier.
 struct Lease {
     fetch: Request,
     key: String,
@@ -43,14 +43,15 @@ struct Invalidation {
 #[derive(Default)]
 pub(super) struct Store {
     requests: Requests,
-    /// For each key, in the order of their arrival.
+    /// The writes of each key, in order of arrival.
     writes: BTreeMap<String, Vec<Write>>,
-    /// Those that have not ended, the oldest first.
+    /// The unexpired leases, oldest first.
     leases: Vec<Lease>,
-    /// The sender and the body of each `fetch` of a scene. A cache counts its lease from the original, so a copy needs
-    /// none. In a run, a cache may use a `msg_id` again after a crash.
+    /// The sender and the body of each `fetch` of a scene. A cache times its lease from the original `fetch`, so a
+    /// duplicate needs no lease. In a run, a cache may reuse a `msg_id` after a crash.
     fetches: BTreeSet<(String, String)>,
-    /// By their receiver and `msg_id`. Of several with the same, a reply proves only that the first has arrived.
+    /// Keyed by receiver and `msg_id`. If several invalidations share a key, a reply proves only that the first one
+    /// arrived.
     invalidations: BTreeMap<(String, Option<u64>), Invalidation>,
 }
 
@@ -100,7 +101,7 @@ impl Store {
 
     fn check_confirmation(&mut self, at: &Moment, write: &Request) -> Result<(), RuleViolation> {
         let key = write.text("key");
-        // A copy stays right if this write, or a later one, has the same value.
+        // A cached copy stays valid if this write, or a later one, writes the same value.
         let writes = self.writes.get(&key).into_iter().flatten().rev();
         let fresh: Vec<String> = writes
             .take_while(|noted| noted.request.id >= write.id)

@@ -1,4 +1,5 @@
-//! The invariants of the lab `causal-order`: what a read may show. The messages between nodes are free.
+//! The invariants of the lab `causal-order`: what a read may show. The format of messages between nodes is up to the
+//! program.
 
 use std::collections::{BTreeMap, BTreeSet};
 

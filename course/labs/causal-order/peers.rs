@@ -1,4 +1,5 @@
-//! The generated scenes of `causal-order`: random threads, whose posts arrive in any order, in part, and again.
+//! The generated scenes of `causal-order`: random threads, whose posts arrive out of order, partially, or more than
+//! once.
 
 use std::mem;
 
@@ -13,11 +14,11 @@ use super::thread::Thread;
 /// Texts repeat, and the order of ids says nothing about that of posts.
 const TEXTS: [&str; 5] = ["yes", "yes", "", "0", "où ? \"ici\""];
 const ID_PREFIXES: [&str; 4] = ["", "p", "n1:", "Z-"];
-/// No peer confirms a post, so a node repeats each of its own for the rest of its life.
+/// No peer acknowledges a post, so a node retransmits each of its own posts for as long as it runs.
 const POSTS_PER_NODE_MAX: usize = 6;
-/// The time that a node has to show what a message releases.
+/// How long a node may take to show the posts that a message unblocks.
 const RELEASE_MS: u64 = 1_000;
-/// A long wait ends after so many seconds, or when the node has sent so many bytes in it.
+/// A long wait ends after this many seconds, or earlier if the node's output reaches the byte limit below.
 const SLEEP_SECONDS: u64 = 65;
 const SLEEP_BYTES_MAX: usize = 500_000;
 

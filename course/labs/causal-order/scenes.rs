@@ -45,7 +45,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
         Self { stage, thread: Thread::default() }
     }
 
-    /// Becomes a node that receives these posts. A client reads a second after each of them.
+    /// Restarts the program as a node that receives these posts. A client reads one second after each post.
     fn visit(&mut self, position: usize, posts: &[usize]) -> Result<&mut Self, Stop> {
         self.thread.move_to(self.stage, position)?;
         for post in posts {

@@ -1,7 +1,8 @@
 //! [`Thread`]: the posts of a scene. The program plays the nodes one after the other, and receives its own messages.
 //!
-//! Their format is free. What a node has sent in the second after a post certainly carries that post, and perhaps all
-//! that the node had. So only the script that delivers these messages can tell that a post is overdue.
+//! The format of the messages is up to the program. The messages that a node sends in the second after a post certainly
+//! carry that post, and perhaps all other posts on that node. So only the script that delivers these messages can tell
+//! that a post is overdue.
 
 use std::{collections::BTreeSet, mem};
 
@@ -26,9 +27,9 @@ type Posts = BTreeSet<usize>;
 
 pub(super) struct Post {
     id: String,
-    /// What its author's node may have had.
+    /// The posts that the author's node may have stored before this post.
     earlier: Posts,
-    /// What that node has sent since its previous post, up to a second after this one.
+    /// The messages that the author's node sent from its previous post until one second after this post.
     pub(super) messages: Vec<Message>,
 }
 
@@ -42,8 +43,8 @@ pub(super) struct Thread {
     possible: Posts,
     /// The last read.
     pub(super) shown: Vec<usize>,
-    /// The node's messages to peers since its last post. Retries get lost: each would give the receiver another chance
-    /// to release what it has overlooked.
+    /// The node's messages to peers since its last post. Retries are dropped, because each would give the receiver
+    /// another chance to release a post that it overlooked.
     sent: Vec<Message>,
     contents: BTreeSet<(String, String)>,
     pub(super) sent_bytes: usize,
@@ -179,7 +180,8 @@ impl Thread {
         Ok(())
     }
 
-    /// A client reads. If a post that has nothing left to wait for is missing, it reads again after this time.
+    /// A client reads. If a post is missing although all its dependencies have arrived, the client reads again after
+    /// `delay_ms`.
     pub(super) fn check_read(&mut self, stage: &mut Stage<'_>, delay_ms: u64) -> Result<(), Stop> {
         let client = stage.request(json!({ "type": "read" }));
         let reply = self.run(stage, REPLY_MS, Some(&client))?;

@@ -1,7 +1,7 @@
 //! The budgets for hops and contacts, in rings that are too large to start a program for each node.
 //!
-//! The nodes are evenly spaced, so the ring looks the same from each of them. The node under test gets a read for each
-//! owner, which shows how far it forwards a request that has so far to go. A whole route is made of such hops.
+//! The nodes are evenly spaced, so the ring looks the same from each of them. The node under test gets one read per
+//! owner, which shows the length of its hop for each remaining distance. A whole route is composed of such hops.
 //!
 //! ```text
 //!   … n3 ── n2 ── n1 ── n0        clockwise; the number of a node says how many places before n0 it is
@@ -27,7 +27,7 @@ use super::{
 const POSITION: u64 = 200;
 const SETTLING_MS: u64 = 10_000;
 const CONTACTS_MAX: usize = 20;
-/// The story names so many nodes of a route.
+/// The maximum number of nodes of a route that the story names.
 const TOLD_HOPS: usize = 6;
 
 const fn position_of(node: usize, count: usize) -> u64 {
@@ -77,7 +77,8 @@ pub(super) fn growing_ring(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     check_routes(cluster)
 }
 
-/// A node must keep looking for contacts however long nothing has changed, and must drop those that it has replaced.
+/// A node must keep looking for contacts even if the ring has long been stable, and must drop the contacts that it has
+/// replaced.
 pub(super) fn late_growth(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let count = cluster.stage.names().len();
     cluster.join(POSITION, &[position_of(1, count)])?;
@@ -95,7 +96,7 @@ pub(super) fn late_growth(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     check_routes(cluster)
 }
 
-/// Lets so many seconds pass, or fewer if the node has so many turns before. Returns how many have passed.
+/// Waits for `seconds`, or until the node has taken `turns` turns. Returns the elapsed seconds.
 fn idle(cluster: &mut Cluster<'_, '_>, seconds: u64, turns: usize) -> Result<u64, Stop> {
     let turns_max = cluster.stage.turn_count() + turns;
     let mut tenths = 0;

@@ -24,18 +24,18 @@ pub(super) const CLIENT: &str = "c1";
 /// A little more than the second in which a reply is due, so that the model can say what is missing.
 pub(super) const REPLY_MS: u64 = 1_050;
 pub(super) const JOIN_MS: u64 = 10_000;
-/// The story tells so many requests of a node that does not manage to join.
+/// The maximum number of requests that the story shows for a node that fails to join.
 const TOLD_ATTEMPTS_MAX: usize = 6;
-/// So many requests for one key may come back to a node that has joined before it answers one. A node may look up a
-/// key of its own arc, but then answers when the request returns.
+/// How many requests for one key may be routed back to a joined node before it answers one. A node may look up a key in
+/// its own arc, but must then answer when the request returns.
 const RETURNS_MAX: usize = 20;
 
-/// What one request of the node meets on the ring.
+/// A fault that one of the node's requests encounters on the ring.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mishap {
-    /// A node that is still joining.
+    /// A node that is still joining refuses the request.
     Refusal,
-    /// The owner carries it out, but a node on the way gets no reply in time.
+    /// The owner executes the request, but a node on the route times out waiting for the reply.
     Timeout,
     /// Another node joins first, at this position.
     Rival(u64),
@@ -45,7 +45,7 @@ pub(super) enum Mishap {
 struct Open {
     request: Message,
     is_told: bool,
-    /// The node's own request, if the ring has routed that back to it as this one.
+    /// The node's original request, if this request is the result of the ring routing it back to the node.
     origin: Option<Message>,
 }
 
@@ -56,7 +56,7 @@ pub(super) struct Ring {
     /// The names by position. The node under test is among them once its arc has been handed over.
     pub(super) members: BTreeMap<u64, String>,
     pub(super) values: Items,
-    /// Each strikes the next request of this type.
+    /// Pending faults. Each affects the next request of the given type.
     pub(super) mishaps: Vec<(&'static str, Mishap)>,
     /// The first `handover_ok` for the node.
     pub(super) grant: Option<Message>,
@@ -65,7 +65,7 @@ pub(super) struct Ring {
     pub(super) has_joined: bool,
     /// True while the story leaves out new requests.
     pub(super) is_quiet: bool,
-    /// By their senders and `msg_id`s.
+    /// The unanswered requests, keyed by sender and `msg_id`.
     open: BTreeMap<(String, u64), Open>,
     /// For each key: how many requests have come back to the node since it last answered one.
     returns: BTreeMap<u64, usize>,
@@ -133,7 +133,7 @@ impl Ring {
         Some(Contact::new(name, *position))
     }
 
-    /// The arc that the node has, or would get now.
+    /// The arc that the node owns, or would own if it joined now.
     pub(super) fn arc(&self) -> RingArc {
         RingArc {
             start: self.predecessor().map_or(self.position, |contact| contact.position),
@@ -185,7 +185,7 @@ impl Ring {
         self.open.insert((open.request.src.clone(), id), open);
     }
 
-    /// Different senders often use the same `msg_id`, and every third request of a peer is one that was overtaken.
+    /// Different senders often use the same `msg_id`, and every third request of a peer arrives out of order.
     fn next_id(&mut self, src: &str) -> u64 {
         let used = self.used_ids.entry(src.to_owned()).or_default();
         self.last_id += u64::from(self.last_id == 0 || used.contains(&self.last_id));
@@ -198,7 +198,7 @@ impl Ring {
         id
     }
 
-    /// Takes a message of the node, which the model has accepted.
+    /// Handles a message from the node, after the model has accepted it.
     pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) -> Result<(), Stop> {
         if is_reply(message) {
             self.hear_reply(stage, message);
@@ -211,7 +211,8 @@ impl Ring {
         Ok(())
     }
 
-    /// The model cannot tell a forwarded `find` from one of the node's own, so only the ring sees one that circles.
+    /// The model cannot tell a forwarded `find` from one that the node started, so only the ring can detect a routing
+    /// loop.
     fn check_circle(&self, stage: &mut Stage<'_>, request: &Message, key: u64) -> Result<(), Stop> {
         if self.returns.get(&key).is_none_or(|count| *count <= RETURNS_MAX) {
             return Ok(());
@@ -259,7 +260,8 @@ impl Ring {
             return told
                 .any(|other| other.kind() == request.kind() && subject(&other.body) == Some(key));
         }
-        // Faults cause attempts that the story needs. A `find` after the handover is in vain, and one shows that.
+        // The story needs the attempts that faults cause. A `find` after the handover is pointless, and one example is
+        // enough to show that.
         let is_in_vain = self.grant.is_some() && request.kind() == "find";
         let has_fault =
             stage.disturbed_ns() != std::mem::replace(&mut self.disturbed_ns, stage.disturbed_ns());

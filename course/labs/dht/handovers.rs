@@ -17,7 +17,7 @@ use crate::shared::{
     store::FORMAT,
 };
 
-/// A part of its arc that the node has given away.
+/// A part of the node's arc that it has handed over.
 pub(super) struct Handover {
     newcomer: Contact,
     predecessor: Contact,
@@ -117,7 +117,7 @@ impl Place {
         self.handovers.iter().find(|handover| handover.arc().contains(key))
     }
 
-    /// The violation of a node that has acted as if its arc were another one.
+    /// The violation for a node that acted as if it owned a different arc.
     pub(super) fn blame_arc(&self, at: &Moment, rule: Rule, key: u64) -> RuleViolation {
         let keys = self.arc().describe(at.language);
         let violation = if self.arc().contains(key) {

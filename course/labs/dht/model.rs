@@ -32,7 +32,7 @@ pub(super) struct RingNode {
     requests: Requests,
     calls: Calls,
     values: Values,
-    /// The positions of the nodes whose contacts it has received.
+    /// The positions of the nodes whose contacts this node has received.
     contacts: BTreeMap<String, u64>,
     /// The position in its `join`.
     position: Option<u64>,
@@ -184,7 +184,7 @@ impl RingNode {
         if request.kind() == "join" {
             request.expect_ok(at, reply, JOIN)?;
             self.joined = Some(at.event);
-            // The second for the requests that it has held back begins now.
+            // The one-second deadline for the requests that the node has held back starts now.
             self.requests.open.iter_mut().for_each(|held| held.arrived_ns = at.now_ns);
             return if self.place.is_some() { Ok(()) } else { Err(blame_haste(at, JOIN)) };
         }
@@ -277,7 +277,7 @@ impl RingNode {
 
 impl Model for RingNode {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        // What a node sends to itself is part of its program.
+        // A node's messages to itself are internal to its program.
         if message.src == at.name {
             return;
         }
@@ -286,7 +286,7 @@ impl Model for RingNode {
         }
         let body = &message.body;
         let Some(key) = subject(body) else { return };
-        // The replies to a request and to its copy look alike, so both count from the first arrival.
+        // The replies to a request and to its duplicate look alike, so both requests count from the first arrival.
         match self
             .requests
             .open

@@ -17,9 +17,9 @@ use super::{
 const CROWD: usize = 310;
 /// The last and the first position, in clockwise order.
 const EDGES: [u64; 2] = [RING_SIZE - 1, 0];
-/// More handovers than it is likely to remember.
+/// More handovers than a program is likely to remember.
 const NEWCOMER_CROWD: u64 = 38;
-/// Newcomers ask again after so much time, unless the node has so many turns before.
+/// Newcomers ask again after this time, or earlier if the node reaches the limit on turns.
 const LULL_MS: u64 = 400_000;
 const LULL_TURNS_MAX: usize = 2_500;
 
@@ -32,7 +32,8 @@ pub(super) struct RandomRing {
     rivals_left: u64,
 }
 
-/// Each scene gives the node another name, and with it another beginning. So every check has each of them.
+/// Each scene gives the node a different name, which selects how the scene begins. So every check covers each
+/// beginning.
 fn beginning(play: &Play<'_, '_>) -> usize {
     play.stage.names().iter().position(|name| name == play.stage.name()).unwrap_or_default()
 }
@@ -96,7 +97,7 @@ impl RandomRing {
         }
     }
 
-    /// For minutes, the join lacks the messages of one type. Many requests arrive meanwhile.
+    /// The join stalls for minutes because messages of one type do not get through. Many requests arrive meanwhile.
     fn stall_join(&mut self, play: &mut Play<'_, '_>, kind: &str, link: Link) -> Result<(), Stop> {
         play.stage.end_bursts();
         play.stage.disturb_next(kind, link);
@@ -120,12 +121,12 @@ impl RandomRing {
 
     /// A newcomer asks for its keys, between two requests for one of them.
     fn newcomer(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        // The farther of two positions leaves the node an arc for the next ones.
+        // Choosing the farther of two positions leaves the node enough of its arc for later newcomers.
         let positions = [self.draw_key(play), self.draw_key(play)];
         let position = positions[usize::from(
             positions.is_sorted_by_key(|position| distance(*position, self.ring.position)),
         )];
-        // The long scene saves its arc for the crowd.
+        // The long scene reserves the node's arc for the many newcomers of `crowd`.
         if play.is_long || !self.ring.has_joined || !self.is_free(position) {
             return play.skip();
         }
@@ -277,7 +278,7 @@ impl Peers for RandomRing {
         }
     }
 
-    /// The protocol gives an owner no way to recognise the copy of a write. A client's retry is a new write.
+    /// The protocol gives an owner no way to recognise a duplicate write. A client's retry is a new write.
     fn may_repeat(message: &Message) -> bool {
         (message.kind() == "write") == message.src.starts_with('c')
     }
@@ -348,7 +349,7 @@ impl Peers for RandomRing {
             self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": position }));
             self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle())?;
         }
-        // The last newcomer gets all that the node still has.
+        // The last newcomer takes over the node's remaining values.
         self.ask_for_keys(play, before(self.ring.position, 1));
         self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle()).map(drop)
     }

@@ -19,7 +19,7 @@ pub(super) const fn distance(start: u64, end: u64) -> u64 {
     (end + RING_SIZE - start) % RING_SIZE
 }
 
-/// The position that lies so many steps before another one.
+/// The position `steps` steps before `position`.
 pub(super) const fn before(position: u64, steps: u64) -> u64 {
     distance(steps, position)
 }
@@ -38,7 +38,7 @@ pub(super) fn parse_items(list: &Value) -> Option<Items> {
     ((list.is_array() || list.is_null()) && parsed.len() == items(list).len()).then_some(parsed)
 }
 
-/// A node and its place.
+/// A node and its position on the ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Contact {
     pub(super) name: String,
@@ -75,7 +75,7 @@ impl RingArc {
         distance(key, self.end) < self.key_count()
     }
 
-    /// "the keys 901 to 1023 and 0 to 100".
+    /// Describes the arc, for example "the keys 901 to 1023 and 0 to 100".
     pub(super) fn describe(self, language: Language) -> String {
         let first = (self.start + 1) % RING_SIZE;
         let last = self.end;

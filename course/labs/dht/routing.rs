@@ -15,7 +15,7 @@ use crate::shared::requests::{PROMPT_NS, Request, error_code, text};
 struct Call {
     event: usize,
     sent_ns: u64,
-    /// Each with its event. The network may copy a request, which then gets several.
+    /// The replies, each with its event. The network may duplicate a request, which then gets several replies.
     replies: Vec<(usize, Value)>,
     is_answered_promptly: bool,
 }
@@ -36,7 +36,8 @@ struct Traffic {
 #[derive(Default)]
 pub(super) struct Calls {
     by_content: BTreeMap<String, Traffic>,
-    /// For a receiver and a `msg_id`: the content of the last such call, and its index there.
+    /// For a receiver and a `msg_id`: the content of the last such call, and its index among the calls with that
+    /// content.
     by_id: BTreeMap<(String, String), (String, usize)>,
 }
 
@@ -120,7 +121,7 @@ impl Calls {
         self.of(request).iter().any(|call| !call.is_answered_promptly)
     }
 
-    /// Demands that this reply has come from another node, or reports that none has come.
+    /// Checks that this reply either relays another node's reply, or reports that no reply arrived.
     pub(super) fn check_relay(
         &self,
         at: &Moment,

@@ -14,13 +14,13 @@ use super::ring::Items;
 struct Write {
     value: Value,
     arrived: usize,
-    /// The event from which on it has certainly taken effect.
+    /// The event by which the write has certainly taken effect.
     confirmed: Option<usize>,
 }
 
 #[derive(Default)]
 pub(super) struct Values {
-    /// What the node got when it joined, and the event of that.
+    /// The values that the node received when it joined, and the event in which they arrived.
     inherited: (Items, usize),
     writes: BTreeMap<u64, Vec<Write>>,
 }
@@ -54,7 +54,7 @@ impl Values {
         self.inherited.0.keys().chain(self.writes.keys()).copied()
     }
 
-    /// Demands that the key can have had this value, or none, at some time from the event `since` on.
+    /// Checks that the key could have held this value, or been absent, at some time since the event `since`.
     pub(super) fn check(
         &self,
         at: &Moment,

@@ -39,7 +39,7 @@ struct Dht {
     contacts: BTreeMap<usize, Contact>,
     /// The first node, and those that have answered their `join`.
     members: Vec<usize>,
-    /// What each client sends next, from the last to the first.
+    /// The next requests of each client, in reverse order.
     planned: BTreeMap<usize, Vec<Value>>,
     final_read_counts: BTreeMap<usize, u64>,
 }
@@ -65,7 +65,7 @@ impl Dht {
     }
 
     fn join(&mut self, node: usize, rng: &mut Rng) -> Value {
-        // A quarter of the nodes stand exactly on a key.
+        // A quarter of the nodes are positioned exactly on a key.
         let mut position = rng.below(4 * KEY_COUNT) * KEY_SPACING / 4;
         while self.contacts.values().any(|contact| contact.position == position) {
             position = (position + 1) % RING_SIZE;
@@ -104,7 +104,7 @@ impl Workload for Dht {
         self.planned.get_mut(&operation.client)?.pop()
     }
 
-    /// The protocol gives an owner no way to recognise the copy of a write.
+    /// The protocol gives an owner no way to recognise a duplicate write.
     fn may_copy(&self, message: &Message) -> bool {
         message.kind() != "write"
     }

@@ -30,12 +30,12 @@ use crate::shared::{
     store::{FORMAT, SERVE},
 };
 
-/// A state, and the heartbeat that has shown it. The first state has none.
+/// A state, and the heartbeat that announced it. The initial state has no heartbeat.
 struct Seen {
     state: State,
     event: Option<usize>,
     at_ns: u64,
-    /// The number of records that the node must at least flush in order to save it.
+    /// The minimum number of records that the node must flush to persist this state.
     records: usize,
 }
 
@@ -46,7 +46,7 @@ struct Forward {
     reply: Value,
 }
 
-/// The node as a request has found it.
+/// The node's state when a request arrived.
 #[derive(Clone, Copy, Default)]
 struct Arrival {
     reached: usize,
@@ -66,12 +66,12 @@ pub(super) struct Replica {
     /// The states before this index are a second old, or older than the last power cut.
     aged_count: usize,
     requests: Requests,
-    /// By the id of each open request.
+    /// Keyed by the id of each open request.
     arrivals: BTreeMap<usize, Arrival>,
-    /// The id of the last write that it has applied as a leader.
+    /// The id of the last write that the node applied as a leader.
     last_applied: Option<usize>,
     forwards: Vec<Forward>,
-    /// The writes that it has received.
+    /// The writes that the node has received.
     writes: Vec<Value>,
     timers: Timers,
     /// True if the disk seems to lack the state that should be saved. Only a power cut can tell.
@@ -104,8 +104,8 @@ impl Replica {
         self.state(self.highest)
     }
 
-    /// This state and those that can replace it, the last seen first. A leader that crashes may announce different
-    /// values with the same epoch and number, and then the later heartbeat counts.
+    /// The state at `bound` and the states that can replace it, most recently seen first. A leader that crashes may
+    /// announce different values with the same epoch and number, and then the later heartbeat counts.
     fn states_from(&self, bound: usize) -> impl Iterator<Item = &State> {
         let first = self.state(bound);
         let states = self.seen.iter().map(|seen| &seen.state).enumerate().rev();
@@ -143,7 +143,8 @@ impl Replica {
     fn lacks(&self, at: &Moment, index: usize, detail: &str) -> RuleViolation {
         let Seen { state, event, at_ns, .. } = &self.seen[index];
         let state = state.describe(at.language);
-        // Without a heartbeat since the power cut, only the disk can have given it another state.
+        // If there has been no heartbeat since the power cut, a different state can only have come from the node's
+        // disk.
         let last_ns = self.seen.last().map_or(*at_ns, |seen| seen.at_ns);
         if at.power_cut_since(last_ns).is_some() {
             let violation = violation!(
@@ -283,7 +284,8 @@ impl Replica {
         self.writes.iter().filter(|other| is_same_write(other, write)).count()
     }
 
-    /// The events in which this write was forwarded and not refused, unless it has arrived more often than that.
+    /// The events in which this write was forwarded and not refused; `None` if there are none, or fewer than the
+    /// write's arrivals.
     fn forwards_in_effect(&self, write: &Value) -> Option<Vec<usize>> {
         let forwards = self.forwards.iter().filter(|forward| {
             is_same_write(&forward.message.body, write)
@@ -330,7 +332,7 @@ impl Replica {
         violation.citing([forward.event])
     }
 
-    /// A write goes to the leader, and not again if a leader may have applied it.
+    /// A write must be forwarded to the leader, and must not be forwarded again if a leader may have applied it.
     fn judge_forward(&self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         if let Some(earlier) = self.forwards_in_effect(&message.body) {
             return Err(violation!(at, WRITE,
@@ -356,7 +358,7 @@ impl Replica {
         }
     }
 
-    /// Judges the write that has led to a new state of the leader, if one has.
+    /// Judges the write, if any, that led to the leader's new state.
     fn judge_application(&mut self, at: &Moment, state: &State) -> Result<(), RuleViolation> {
         if self.states_from(self.saved).any(|base| base.has_same_data(state)) {
             return Ok(());

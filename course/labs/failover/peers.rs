@@ -18,11 +18,11 @@ use crate::shared::{
 };
 
 const KEYS: [&str; 3] = ["a", "b", ""];
-/// A field of the state, and one that every object has in JavaScript.
+/// Keys that collide with a field of the state, and with a property of every JavaScript object.
 const ODD_KEYS: [&str; 2] = ["epoch", "constructor"];
 /// More changes and keys than a program is likely to have before it compacts its disk, or meets a limit.
 const CROWD: usize = 140;
-/// A move cuts the power only in a scene that has had fewer cuts.
+/// A move cuts the power only if the scene has had fewer power cuts than this.
 const POWER_CUTS_MAX: u64 = 5;
 /// A little longer than a flush may be put off, and than any election timeout.
 const SAVED_MS: u64 = 1050;
@@ -32,7 +32,7 @@ pub(crate) struct Cluster {
     clients: Clients,
     /// The name and the state of each peer.
     peers: Vec<(String, State)>,
-    /// The states that peers have had as leaders. One that crashes may return with an earlier one.
+    /// The states that peers have announced as leaders. A peer that crashes may restart with an earlier state.
     announced: Vec<State>,
 }
 
@@ -81,7 +81,7 @@ impl Cluster {
         self.query(play)
     }
 
-    /// A leader has been busy where nobody heard it. Then a peer with far fewer writes begins the next epoch.
+    /// A leader applies many writes while it is isolated. Then a peer with far fewer writes begins the next epoch.
     fn outrank_busy_leader(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let latest = play.model::<Replica>().highest().clone();
         let mut names = play.stage.peers();
@@ -323,7 +323,7 @@ impl Peers for Cluster {
         if play.stage.name() == "n2" { self.sleep(play, SILENCE_MS) } else { Ok(()) }
     }
 
-    /// A leader could not tell the copy of a forwarded write from a new one. A client's retry is a new write.
+    /// A leader could not tell a duplicate of a forwarded write from a new write. A client's retry is a new write.
     fn may_repeat(message: &Message) -> bool {
         (message.kind() == "write") == message.src.starts_with('c')
     }
@@ -338,7 +338,8 @@ impl Peers for Cluster {
         self.begin(play, request)
     }
 
-    /// A leader loses a change that it has announced. Its next one has the same epoch and number, but other values.
+    /// A leader loses a change that it has announced. Its next change has the same epoch and number, but different
+    /// values.
     fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
         let saved = self.state_of(peer);
         let saved = if saved.leader == peer { saved } else { saved.taken_over_by(peer) };
@@ -378,7 +379,7 @@ impl Peers for Cluster {
                 self.announce(play, next);
                 json!({ "type": "write_ok" })
             }
-            // This peer has forwarded it in turn, and has had no reply.
+            // This peer forwarded the write in turn, and received no reply.
             ("write", _) if play.rng.ratio(1, 4) => {
                 json!({ "type": "error", "code": code::TIMEOUT })
             }

@@ -15,7 +15,7 @@ type Cluster<'s, 'a> = crate::shared::store::cluster::Cluster<'s, 'a, Listeners>
 
 /// The peers' interval between heartbeats.
 pub(super) const HEARTBEAT_MS: u64 = 400;
-/// So many heartbeats take longer than any election timeout.
+/// Enough heartbeats to outlast any election timeout.
 pub(super) const HEARTBEAT_COUNT: u64 = 9;
 const KEY: &str = "party";
 
@@ -37,7 +37,7 @@ scenes! {
         "A leader and a follower lose power.", "Un leader et un suiveur subissent une coupure de courant.";
 }
 
-/// Peers that only listen. The story has each of the node's messages once.
+/// Peers that only listen. The story shows each of the node's messages once.
 #[derive(Default)]
 struct Listeners(Vec<Message>);
 
@@ -56,7 +56,7 @@ pub(super) fn who_leads() -> Value {
     json!({ "type": "who_leads" })
 }
 
-/// Tells that a leader goes on sending the heartbeat that the story has just quoted.
+/// Adds to the story that a leader keeps sending the heartbeat that was just quoted.
 pub(super) fn tell_repetition(stage: &mut Stage<'_>, leader: &str) {
     tell!(
         stage,

@@ -55,7 +55,7 @@ impl State {
         self.number == other.number && self.values == other.values
     }
 
-    /// True if this `write` gives the data of `next`.
+    /// True if applying this `write` produces the data of `next`.
     pub(super) fn leads_to(&self, write: &Value, next: &Self) -> bool {
         self.number + 1 == next.number && self.after(write).has_same_data(next)
     }

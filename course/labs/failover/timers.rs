@@ -19,8 +19,8 @@ pub(super) fn is_timed(at: &Moment) -> bool {
     at.is_scene() && !at.is_real_time
 }
 
-/// After a power cut, the model cannot tell which state the disk has kept, and so whether the node accepts a heartbeat.
-/// It therefore has an earliest and a latest time for the start of the election timer.
+/// After a power cut, the model cannot tell which state survived on disk, and hence whether the node accepts a
+/// heartbeat. It therefore tracks an earliest and a latest start time for the election timer.
 pub(super) struct Timers {
     earliest_start_ns: u64,
     latest_start_ns: u64,
@@ -30,7 +30,7 @@ pub(super) struct Timers {
     may_take_over_until_ns: u64,
     /// For each node: since when a leader has sent it nothing.
     sent_ns: Vec<u64>,
-    /// For each node: since when it has had no heartbeat although the state has changed.
+    /// For each node: since when it has been owed a heartbeat for a state change.
     owed_ns: Vec<Option<u64>>,
 }
 

@@ -1,6 +1,6 @@
 //! `failover`: clients read and write at every node. In the end, the nodes must agree and accept writes.
 //!
-//! A failover may lose confirmed writes, so only a write after the last fault must be found again.
+//! A failover may lose confirmed writes, so only writes after the last fault must survive.
 
 use kernel::Rng;
 use node_tester::{
@@ -35,7 +35,7 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
 
 struct Failover {
     options: Options,
-    /// For each node, the final requests of its first client, the next one last.
+    /// For each node, the final requests of its first client, in reverse order.
     final_requests: Vec<Vec<Value>>,
 }
 
@@ -127,7 +127,7 @@ impl Workload for Failover {
         }
     }
 
-    /// A leader could not tell the copy of a forwarded write from a new one.
+    /// A leader could not tell a duplicate of a forwarded write from a new write.
     fn may_copy(&self, message: &Message) -> bool {
         message.kind() != "write"
     }

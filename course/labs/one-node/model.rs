@@ -45,7 +45,7 @@ impl Answer {
         }
     }
 
-    /// True if it says something about the key.
+    /// True if the answer reveals something about the key.
     pub(crate) const fn is_result(&self) -> bool {
         !matches!(self, Self::Error(code) if !matches!(*code, code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED))
     }
@@ -80,7 +80,7 @@ impl Sequential for Register {
     }
 }
 
-/// A story tells so many of the last requests and replies that concern a change of the key.
+/// The maximum number of recent requests and replies about changes of the key that a story cites.
 const CITED_CHANGES_MAX: usize = 6;
 
 #[derive(Default)]
@@ -98,7 +98,7 @@ struct Key {
 }
 
 impl Key {
-    /// Takes a correct reply. `is_changing` says whether another change of the key is under way.
+    /// Records a correct reply. `is_changing` says whether another change of the key is in flight.
     fn accept(&mut self, at: &Moment, request: &Request, reply: &Value, is_changing: bool) {
         let field = if request.kind() == "cas" { "to" } else { "value" };
         let is_confirmation = request.kind() != "read" && error_code(reply).is_none();
@@ -143,7 +143,7 @@ impl Key {
             );
         };
         let from = request.text("from");
-        // A loose comparison may take the new value for the old one, which is no race.
+        // A loose comparison may mistake the new value for the old one, which is not a race.
         let loosely = |text: &str| text.trim_matches(['"', '0']).to_lowercase();
         let is_race = promise.overlaps(request)
             && promise.request.text("from") == from
@@ -187,7 +187,7 @@ impl Key {
     }
 }
 
-/// The keys of one node. The lab `shards` uses it for those that the node owns.
+/// The keys of one node. The lab `shards` uses this model for the keys that the node owns.
 #[derive(Default)]
 pub(crate) struct Store {
     pub(crate) requests: Requests,

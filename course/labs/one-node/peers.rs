@@ -69,7 +69,7 @@ impl Changes {
     }
 }
 
-/// Another value, which a loose comparison takes for this one.
+/// A different value that a loose comparison treats as equal to this one.
 fn resemble(value: &Value) -> Value {
     match value.as_str() {
         None => json!(value.to_string()),
@@ -78,7 +78,7 @@ fn resemble(value: &Value) -> Value {
     }
 }
 
-/// True if this reply is the first that can show a change: one of its key is under way.
+/// True if this reply can be the first to reveal a change, because a change of its key is in flight.
 pub(crate) fn may_show_change(clients: &Clients, reply: &Message) -> bool {
     clients.request_of(reply).is_some_and(|request| {
         clients.open.iter().any(|open| open.kind() != "read" && open.body["key"] == request["key"])

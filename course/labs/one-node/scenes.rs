@@ -1,4 +1,4 @@
-//! A store on one node: compare-and-set, and replies that a power cut cannot make untrue.
+//! A store on one node: compare-and-set, and replies that stay true after a power cut.
 
 use node_tester::{message::Message, scenes::Stop};
 use serde_json::{Value, json};
@@ -86,7 +86,7 @@ fn refusal_during_flush(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     observe_during_flush(cluster, cas(1, 1))
 }
 
-/// Changes the key from 1 to 0, and sends a request whose answer says which of the two it has found.
+/// Changes the key from 1 to 0, and sends a request whose reply reveals which of the two values it saw.
 fn observe_during_flush(cluster: &mut Cluster<'_, '_>, request: Value) -> Result<(), Stop> {
     cluster.ask(write(KEY, 1))?;
     cluster.begin(write(KEY, 0));

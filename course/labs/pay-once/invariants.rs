@@ -1,8 +1,8 @@
 //! The rules of the lab `pay-once`.
 //!
-//! The first answer to a payment claims a range of balances: from the one before it down to the one after it. Payments
-//! that are under way together may be charged in any order, so these ranges may have gaps, but they never overlap, and
-//! the payments without an answer must be able to fill the gaps.
+//! The first answer to a payment claims a range of balances, from the balance before the payment down to the balance
+//! after it. Concurrent payments may be charged in any order, so these ranges may have gaps. But they never overlap,
+//! and the unanswered payments must be able to fill the gaps.
 
 use std::collections::BTreeMap;
 
@@ -21,24 +21,24 @@ struct Payment {
     amount: i128,
     /// The event of its first request.
     asked: usize,
-    /// Its first answer, with the event of that.
+    /// The payment's first answer, and the event of that answer.
     answer: Option<(i128, usize)>,
 }
 
 #[derive(Default)]
 pub(super) struct Account {
     requests: Requests,
-    /// By their names as JSON.
+    /// Keyed by the payment's name as JSON.
     payments: BTreeMap<String, Payment>,
-    /// For the balance after each answered payment, the one before it.
+    /// Maps the balance after each answered payment to the balance before it.
     ranges: BTreeMap<i128, i128>,
     /// The sum of the payments that have an answer.
     answered: i128,
-    /// The sum of the others.
+    /// The sum of the unanswered payments.
     unanswered: i128,
-    /// The event of the last first answer.
+    /// The most recent event in which a payment was answered for the first time.
     last_answer: Option<usize>,
-    /// The amount and the event of the last copy since then.
+    /// The amount and the event of the last duplicate since `last_answer`.
     last_copy: Option<(i128, usize)>,
 }
 
@@ -88,7 +88,7 @@ impl Account {
         Err(violation.citing(self.last_answer))
     }
 
-    /// A copy has got `answer`, although the first answer was another one.
+    /// The violation for a duplicate payment whose `answer` differs from the first answer.
     fn blame_copy(
         &self,
         at: &Moment,

@@ -1,4 +1,5 @@
-//! The clients of an account in generated scenes: new payments, and copies at once, much later, or after very many.
+//! The clients of an account in generated scenes. They send new payments, and duplicates that follow at once, much
+//! later, or after very many other payments.
 
 use node_tester::{
     message::Message,

@@ -94,7 +94,7 @@ fn much_later(stage: &mut Stage<'_>) -> Result<(), Stop> {
 /// The clients of the node.
 struct Payers<'s, 'n> {
     stage: &'s mut Stage<'n>,
-    /// The last one of each client.
+    /// The last `msg_id` of each client.
     msg_ids: BTreeMap<&'static str, u64>,
 }
 

@@ -1,4 +1,4 @@
-//! `pay-once`: clients repeat their payments, and an account must charge each of them once.
+//! `pay-once`: clients retry their payments, and an account must charge each payment once.
 
 use kernel::Rng;
 use node_tester::{
@@ -25,7 +25,7 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
 struct PayOnce(Options);
 
 impl Workload for PayOnce {
-    /// Every second request names an earlier number, which is often a recent one.
+    /// About half of the requests reuse an earlier payment number, often a recent one.
     fn request(&mut self, number: u64, _client: usize, rng: &mut Rng) -> Value {
         let payment = match rng.below(4) {
             0 => rng.below(number + 1),

@@ -23,9 +23,10 @@ use crate::shared::{
 
 /// The model numbers the writes of a promoted backup from here on.
 const PROMOTED_FIRST: u64 = 1 << 62;
-/// A primary's reads show a write so long after it has confirmed it, at the latest.
+/// The maximum time from a primary's confirmation of a write until its reads show that write.
 const STALE_NS_MAX: u64 = SECOND_NS;
-/// After a lost copy, or behind another write, a primary may need a timer to send, and another one to confirm.
+/// After a lost copy, or when a write queues behind another, a primary may wait for one timer before it sends and for
+/// another before it confirms.
 const CATCH_UP_NS: u64 = 3 * SECOND_NS;
 
 /// A key and a value, both as JSON.
@@ -41,7 +42,7 @@ enum Role {
     #[default]
     Backup,
     Promoted,
-    /// It has crashed, which this lab does not ask it to survive.
+    /// The node has crashed. This lab does not require it to survive a crash.
     Gone,
 }
 
@@ -50,14 +51,14 @@ enum Role {
 struct Backup {
     acknowledged: u64,
     acknowledgement: Option<usize>,
-    /// Since when it has been owed a copy.
+    /// Since when the primary has owed this backup a copy.
     waits_since_ns: Option<u64>,
-    /// The last event in which each copy was sent to it.
+    /// The last event in which each copy was sent to this backup.
     sent: BTreeMap<u64, usize>,
     /// In a scene: the numbers that were sent to it a moment ago and await their acknowledgements, with the times and
     /// the `msg_id`s.
     in_flight: Vec<(u64, u64, Option<u64>)>,
-    /// The copies that it has acknowledged so promptly that the primary has no reason to send them again.
+    /// The copies that this backup acknowledged so promptly that the primary has no reason to resend them.
     settled: BTreeSet<u64>,
 }
 
@@ -83,9 +84,10 @@ pub(super) struct Replica {
     pub(super) requests: Requests,
     /// The writes that the node has numbered or received.
     copies: BTreeMap<u64, Write>,
-    /// The first and the last event in which each of them has arrived.
+    /// The events of the first and last arrival of each copy.
     arrivals: BTreeMap<u64, [usize; 2]>,
-    /// For each key: numbers, the times after which no read may return an older write, and the replies that say so.
+    /// For each key: write numbers, each with the time after which no read may return an older write, and the reply
+    /// that established this bound.
     floors: BTreeMap<String, Vec<(u64, u64, usize)>>,
     /// The numbers that it has confirmed as the primary, or acknowledged as a backup.
     answered: BTreeSet<u64>,
@@ -94,9 +96,9 @@ pub(super) struct Replica {
     backups: BTreeMap<String, Backup>,
     /// When a copy was last lost, or a write last had to wait for another one.
     delayed_ns: Option<u64>,
-    /// As a backup it has all copies up to this one, even if it ignores those that are early.
+    /// As a backup, the node holds all copies up to this number, even if it ignores copies that arrive out of order.
     complete: u64,
-    /// The copies that it must acknowledge, with their times of arrival.
+    /// The copies that the node must acknowledge, with their arrival times.
     owed: BTreeMap<u64, u64>,
 }
 
@@ -274,7 +276,7 @@ impl Replica {
         Ok(())
     }
 
-    /// That a value was written at all is for the invariants to judge.
+    /// The invariants, not this function, check that the value was written at all.
     fn judge_read(
         &mut self,
         at: &Moment,

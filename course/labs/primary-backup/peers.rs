@@ -14,12 +14,12 @@ use super::model::Replica;
 use crate::shared::clients::{Clients, WithClients, pick_recent};
 
 const PRIMARY: &str = "n0";
-/// The copies of a busy time. Their numbers pass 256, above which Python's `is` fails for equal numbers.
+/// The number of copies in a burst. Their numbers exceed 256, above which Python's `is` fails for equal numbers.
 const CROWD: usize = 270;
 /// The writes that pile up while a backup is cut off.
 const BACKLOG: usize = 70;
 
-/// A backup that holds early copies, and acknowledges in order.
+/// A backup that buffers out-of-order copies, and acknowledges in order.
 #[derive(Default)]
 struct Backup {
     applied: u64,
@@ -62,7 +62,7 @@ impl Cluster {
 
     fn send_copy(&mut self, play: &mut Play<'_, '_>, mut copy: Value) {
         self.sent_count += 1;
-        // These differ from the numbers of the copies, and from the ids of `Clients`.
+        // These `msg_id`s differ from the numbers of the copies, and from the ids of `Clients`.
         copy["msg_id"] = json!(1000 + self.sent_count);
         play.send_and_tell(PRIMARY, copy);
     }
@@ -187,7 +187,7 @@ impl Cluster {
         self.read_all(play)
     }
 
-    /// Promotes the backup while it lacks a copy, and has later ones.
+    /// Promotes the backup while it is missing a copy but has received later copies.
     fn finish_as_backup(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if play.rng.ratio(1, 2) {
             self.unacknowledged().into_iter().for_each(|copy| self.send_copy(play, copy));

@@ -1,7 +1,7 @@
 //! A primary and its backups. The node under test is the primary n0, or the backup n1.
 //!
-//! A backup may hold a copy that is early, drop it, or apply it if nothing newer of its key has arrived. The scenes'
-//! own backups acknowledge copies in order, so a primary may take an acknowledgement to cover all earlier ones.
+//! A backup may buffer an out-of-order copy, drop it, or apply it if no newer write of its key has arrived. The scenes'
+//! own backups acknowledge copies in order, so a primary may treat acknowledgements as cumulative.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +41,7 @@ struct Others {
     applied: BTreeMap<String, u64>,
     /// True while no copy reaches n2.
     is_n2_cut_off: bool,
-    /// The copies that the story has as lost.
+    /// The copies that the story has reported as lost.
     lost: BTreeSet<u64>,
     /// The last acknowledgement of each backup.
     last_replies: BTreeMap<String, Value>,
@@ -92,7 +92,7 @@ fn two_writes(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.ask(read(KEY))
 }
 
-/// Sends a copy to the backup under test, and waits for its acknowledgement for at most so many milliseconds.
+/// Sends a copy to the backup under test, and waits up to the given number of milliseconds for its acknowledgement.
 fn send_copy(
     cluster: &mut Cluster<'_, '_>,
     number: u64,
@@ -107,7 +107,7 @@ fn send_copy(
         json!({ "type": "copy", "msg_id": msg_id, "number": number, "key": key, "value": value });
     cluster.send_and_tell("n0", copy);
     cluster.run_until(milliseconds, |cluster| cluster.peers.acknowledged.contains(&number))?;
-    // The story has the other messages of that turn before it goes on.
+    // Adds the remaining messages of that turn to the story before the scene continues.
     cluster.run_for(0)
 }
 

@@ -58,7 +58,7 @@ impl PrimaryBackup {
             && self.options.actions.iter().any(|action| action.kind == power_cut)
     }
 
-    /// The final requests of a client. The first client of each node has its index.
+    /// The final requests of a client. The first client of each node has the same index as the node.
     fn plan_final_requests(&self, client: usize) -> VecDeque<Value> {
         let primary = usize::from(self.is_failover());
         if client >= self.options.node_count || (self.is_failover() && client != primary) {
@@ -86,7 +86,7 @@ impl PrimaryBackup {
         value.map_or_else(|| translate!(self.options.language, "nothing", "une clé absente"), show)
     }
 
-    /// The writes of the key of a read that may have taken effect before it ended.
+    /// The writes to a read's key that may have taken effect before the read ended.
     fn writes_before<'a>(
         &self,
         history: &'a [Operation],
@@ -153,13 +153,13 @@ impl PrimaryBackup {
         })
     }
 
-    /// The reads and writes as the checkers of consistency models take them.
+    /// Converts the reads and writes to the history format of the consistency checkers.
     fn convert(&self, history: &[Operation]) -> History {
         let bytes = |value: &Value| value.to_string().into_bytes();
         let mut unknown_counts: BTreeMap<usize, u64> = BTreeMap::new();
         let mut events = Vec::new();
         for operation in history {
-            // A process ends with an unknown outcome, so its client continues as a new one.
+            // An unknown outcome ends a process of the history, so the client continues as a new process.
             let unknown_count = unknown_counts.entry(operation.client).or_default();
             let process = Process(*unknown_count << 32 | operation.client as u64);
             let write = OpInput::Write(bytes(&operation.request["value"]));
@@ -210,7 +210,7 @@ impl Workload for PrimaryBackup {
         let key = format!("key-{}", number / REQUESTS_PER_KEY_PAIR * 2 + rng.below(2));
         if client.is_multiple_of(self.options.node_count) && rng.ratio(3, 4) {
             self.written_keys.insert(key.clone());
-            // A text, so that a story does not take the number of a copy for this value.
+            // The value is a string, so that it cannot be confused with the number of a copy in a story.
             json!({ "type": "write", "key": key, "value": format!("v{number}") })
         } else {
             json!({ "type": "read", "key": key })

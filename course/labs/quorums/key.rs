@@ -1,7 +1,7 @@
 //! [`Key`]: what a node has heard and promised about one key, and what it may therefore say.
 //!
-//! A coordinator may use its own replica without a message, so the model always counts that one. If a majority needs
-//! it, the reply to the client is also a promise of that replica.
+//! A coordinator may use its own replica without a message, so the model always counts that replica. If the majority
+//! depends on it, the reply to the client is also a promise by that replica.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use crate::shared::{
     store::{FORMAT, promise::Promise},
 };
 
-/// What orders versions. The default is that of a key that was never written.
+/// The sort key of a version. The default is the rank of a key that was never written.
 pub(super) type Rank = (i128, String);
 
 pub(super) fn rank_of(body: &Value) -> Option<Rank> {
@@ -30,13 +30,13 @@ pub(super) fn rank_of(body: &Value) -> Option<Rank> {
 
 struct Version {
     item: Item,
-    /// The event in which the node has first sent or received it.
+    /// The event in which the node first sent or received this version.
     event: usize,
-    /// True if the node has chosen it.
+    /// True if the node itself chose this version.
     is_own: bool,
-    /// The last event in which a `set` has brought it.
+    /// The last event in which this version arrived in a `set`.
     last_set: Option<usize>,
-    /// So many of the node's records are older than this version.
+    /// The number of the node's records that are older than this version.
     older_records: usize,
 }
 
@@ -57,17 +57,18 @@ pub(super) struct Report {
     pub(super) event: usize,
 }
 
-/// What the node's own replica must have.
+/// The state that the node's own replica must hold.
 #[derive(Clone, Default)]
 pub(super) struct Replica {
-    /// The highest version that it must have after a power cut, and the reply that says so.
+    /// The highest version that the replica must still hold after a power cut, and the reply that promised it.
     promised: Rank,
     promise: Option<Promise>,
-    /// The peers that had that version then, with the events that show it.
+    /// The peers that held the promised version at the time of the promise, with the events that show it.
     holders: Vec<(String, usize)>,
-    /// True if it has acknowledged or reported that version. Otherwise the coordinator may not have stored it at all.
+    /// True if the replica has acknowledged or reported the promised version. Otherwise the coordinator may not have
+    /// stored it at all.
     has_had_promised: bool,
-    /// The highest version that it has reported since its start, and in which event.
+    /// The highest version that the replica has reported since it started, and the event of that report.
     shown: (Rank, Option<usize>),
     /// The number of its records.
     pub(super) records: usize,
@@ -87,7 +88,7 @@ pub(super) struct Key {
 }
 
 impl Key {
-    /// The replica as a request finds it that arrives now.
+    /// The state of the replica, as seen by a request that arrives now.
     pub(super) fn replica(&self, at: &Moment) -> Replica {
         Replica { records: at.appended, ..self.replica.clone() }
     }
@@ -100,7 +101,8 @@ impl Key {
         }
     }
 
-    /// Takes a reply after which the replica must keep a version. A `set_ok` says so more directly than others.
+    /// Records a reply that obliges the replica to keep a version. A `set_ok` is preferred, because it is the most
+    /// explicit promise.
     pub(super) fn promise(
         &mut self,
         at: &Moment,
@@ -128,7 +130,7 @@ impl Key {
             .to_string()
     }
 
-    /// Takes the version and the value of a message that the node receives.
+    /// Records the version and the value in a message that the node receives.
     ///
     /// # Errors
     /// If the node has given this version to another value.
@@ -145,7 +147,7 @@ impl Key {
         Ok(())
     }
 
-    /// Takes the version and the value of a message that the node sends.
+    /// Checks and records the version and the value in a message that the node sends.
     pub(super) fn judge_item(&mut self, at: &Moment, body: &Value) -> Result<Rank, RuleViolation> {
         let Some(rank) = rank_of(body) else {
             return Err(violation!(
@@ -195,7 +197,7 @@ impl Key {
         self.versions.iter().filter(move |(_, version)| text(&version.item.value) == value)
     }
 
-    /// Judges a `get_ok`. `own` is the replica as the `get` has found it.
+    /// Judges a `get_ok`. `own` is the state of the replica when the `get` arrived.
     pub(super) fn judge_report(
         &mut self,
         at: &Moment,
@@ -334,7 +336,7 @@ impl Key {
         ))
     }
 
-    /// Judges the reply to a `read` or a `write`. `own` is the replica as that request has found it.
+    /// Judges the reply to a `read` or a `write`. `own` is the state of the replica when that request arrived.
     pub(super) fn judge_client(
         &mut self,
         at: &Moment,

@@ -1,6 +1,6 @@
 //! The rules of the lab `quorums`: what a replica may report, and what a coordinator must have heard before it answers.
 //!
-//! This module matches requests with their replies, and [`Key`] judges those.
+//! This module matches requests with their replies, and [`Key`] judges the replies.
 
 use std::collections::BTreeMap;
 
@@ -28,14 +28,15 @@ struct Call {
 #[derive(Default)]
 pub(super) struct Node {
     requests: Requests,
-    /// The replica as each open request has found it.
+    /// The state of the replica when each open request arrived.
     arrivals: BTreeMap<usize, Replica>,
     keys: BTreeMap<String, Key>,
-    /// By peer, type of the reply, and `msg_id`.
+    /// Keyed by peer, reply type, and `msg_id`.
     calls: BTreeMap<(String, String, String), Call>,
     /// A version that the node has chosen, and has then received with another value.
     collision: Option<RuleViolation>,
-    /// In a run, a clock gives fractions whose last digit changes as they are parsed and printed. The model stops then.
+    /// In a run, versions taken from a clock may have fractions whose last digit changes when they are parsed and
+    /// printed. The model then stops judging.
     has_fractions: bool,
 }
 

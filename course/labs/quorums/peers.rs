@@ -24,7 +24,7 @@ pub(crate) struct Cluster {
     history: Vec<(Value, Item)>,
     /// The keys and values of all writes.
     written: Vec<(Value, Value)>,
-    /// Those of the node's clients. No two are the same, so that the model can tell them apart.
+    /// The keys and values written by the node's clients. No two are the same, so that the model can tell them apart.
     requested: Vec<(Value, Value)>,
     /// The keys and versions that the node has acknowledged.
     acknowledged: BTreeSet<String>,
@@ -117,7 +117,7 @@ impl Cluster {
         require_result(play.stage, &request, &self.last_reply)
     }
 
-    /// One round of a request lacks a single node. The others answer each repetition, at once or late.
+    /// One round of a request is one node short of a majority. The reachable nodes answer each retry, at once or late.
     fn request_without_majority(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         play.stage.heal();
         self.fatal_round = Some(play.pick(&["get", "set"]));
@@ -136,7 +136,7 @@ impl Cluster {
         }
     }
 
-    /// The number of a version that lies so far above the newest one of this key.
+    /// A version number that is `distance` above the newest version of this key.
     fn number_above(&self, key: &Value, distance: u64) -> u64 {
         let of_key = self.history.iter().filter(|(known, _)| known == key).map(|(_, item)| item);
         let newest = of_key.max_by_key(|item| item.rank()).cloned().unwrap_or_default();
@@ -198,8 +198,8 @@ impl Cluster {
         self.make_room(play)
     }
 
-    /// A read finds the newest write on a single node of its majority. That write may look like none, or like the one
-    /// that all nodes have, in its value or in the number of its version.
+    /// A read finds the newest write on only one node of its majority. In its value or its version number, that write
+    /// may resemble an unwritten key, or the write that all nodes store.
     fn read_unfinished_write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let reached = self.cut_off_minority(play);
         let holder = play.pick(&reached);

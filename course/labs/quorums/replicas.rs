@@ -21,9 +21,10 @@ use crate::shared::{
     },
 };
 
-/// How long a `set` travels. A node that does not wait for it has answered its client before it arrives.
+/// The latency of a `set`. A node that does not wait for the acknowledgement answers its client before the `set`
+/// arrives.
 const SET_LATENCY_MS: u64 = 20;
-/// Versions that come from a clock may have a fraction, of which so many parts are told apart.
+/// Versions that come from a clock may have a fraction, which is compared at a resolution of `1 / PARTS`.
 const PARTS: i128 = 1_000_000;
 
 /// A version and its value.
@@ -63,7 +64,7 @@ impl Item {
         json!({ "type": "get_ok", "version": self.version, "value": self.value })
     }
 
-    /// What orders versions; `None` if the version is malformed.
+    /// The sort key of the version; `None` if the version is malformed.
     pub(crate) fn rank(&self) -> Option<(i128, &str)> {
         let [number, text] = self.version.as_array()?.as_slice() else { return None };
         let whole = number.as_u64().map(|number| i128::from(number) * PARTS);

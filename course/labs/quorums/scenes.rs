@@ -1,4 +1,4 @@
-//! A store without a leader, on three nodes. The node under test is a replica, and coordinates its clients' requests.
+//! A leaderless store on three nodes. The node under test is a replica, and coordinates its clients' requests.
 
 use node_tester::{scenes::Stop, tell};
 use serde_json::{Value, json};

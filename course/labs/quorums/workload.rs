@@ -25,7 +25,7 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     has_refusals: true,
 });
 
-/// A key is replaced after so many requests, because writes of unknown outcome make the search long.
+/// A key is replaced after this many requests, because writes of unknown outcome slow down the checker's search.
 const REQUESTS_PER_KEY: u64 = 60;
 
 struct Quorums {

@@ -1,4 +1,4 @@
-//! Scenes about clients: forwarding, reads and copies of requests (§8).
+//! Scenes about clients: forwarding, reads and duplicate requests (§8).
 
 use node_tester::{fail, scenes::Stop, tell};
 use serde_json::json;
@@ -138,7 +138,8 @@ fn copied_request(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.call(&read())
 }
 
-/// A leader need not look for copies, so in a mixed cluster every node has to skip them when it applies its log.
+/// A leader need not detect duplicate requests, so in a mixed cluster every node has to skip them when it applies its
+/// log.
 fn copied_entry(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let mut leader = cluster.new_leader("n1", &[]);
     let op = cluster.new_op("n2", write(1));

@@ -102,7 +102,7 @@ fn figure_8(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     cluster.peer("n1").term = rival;
     cluster.stage.send("n1", appended(rival, false, 0));
-    // n1 stays cut off until the term is known whose entries it must not acknowledge.
+    // n1 stays cut off until the new term is known, because it must not acknowledge entries of that term.
     let second = cluster.elect(&["n1"])?;
     cluster.peer("n1").withheld_term = Some(second);
     cluster.connect_only(&["n1"]);

@@ -109,7 +109,8 @@ fn late_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.await_campaign().map(drop)
 }
 
-/// Gives the node two entries. Returns a later leader that has the first one, and another one at index 2.
+/// Gives the node two entries. Returns a later leader whose log contains the first entry, but a different entry at
+/// index 2.
 pub(crate) fn diverge(cluster: &mut Cluster<'_, '_>) -> Result<Leader, Stop> {
     let mut old = cluster.new_leader("n1", &[]);
     cluster.add_writes(&mut old, &[1, 2]);

@@ -16,7 +16,8 @@ const DISK_BYTES_MAX: usize = 20_000;
 const CATCH_UP_BYTES_MAX: usize = 60_000;
 const VALUE_CHARACTERS: usize = 200;
 
-/// The write with this number, from a client of `node`. Its name is none that the stage gives to other clients.
+/// The write with this number, from a client of `node`. The client's name differs from all names that the stage gives
+/// to other clients.
 pub(super) fn long_write(number: usize, node: &str) -> Op {
     let key = number % 3;
     let value = format!("{number:.<VALUE_CHARACTERS$}");
@@ -24,7 +25,8 @@ pub(super) fn long_write(number: usize, node: &str) -> Op {
     Op::new(request, format!("c10{key}"), node)
 }
 
-/// Waits until the disk is within its budget, after so many writes. `leader` sends heartbeats, unless the node leads.
+/// Waits until the disk is within its budget after the given number of writes. `leader` sends heartbeats, unless the
+/// node leads.
 pub(super) fn await_small_disk(
     cluster: &mut Cluster<'_, '_>,
     leader: Option<&Leader>,
@@ -62,7 +64,7 @@ pub(super) fn await_catch_up(
     let peer = cluster.peer(name);
     peer.is_cut_off = false;
     peer.received_bytes = Some(0);
-    // Waiting beyond the budget tells a leader that is wasteful from one that is stuck.
+    // Waiting beyond the budget distinguishes a wasteful leader from a stuck one.
     let is_in_time = cluster.wait_until(|cluster| {
         let peer = cluster.peer(name);
         peer.log.len() >= length || peer.received_bytes > Some(10 * CATCH_UP_BYTES_MAX)

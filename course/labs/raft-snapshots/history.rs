@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::shared::raft::messages::LogEnd;
 
-/// Each entry as JSON, with the place of the one before it.
+/// Each entry as JSON, with the term and index of its predecessor.
 #[derive(Default)]
 pub(super) struct History(BTreeMap<LogEnd, (LogEnd, Value)>);
 

@@ -25,7 +25,7 @@ pub(super) struct SnapshotInvariants {
 }
 
 impl SnapshotInvariants {
-    /// The `append` that has the effect of this message on its receiver, if that is a snapshot.
+    /// If the message is a snapshot, returns the `append` that would have the same effect on the receiver.
     pub(super) fn as_whole_log(&self, message: &Message) -> Option<Message> {
         let end = snapshot_end(message)?;
         let history = self.history.borrow();
@@ -78,7 +78,7 @@ impl Model for SnapshotInvariants {
         if message.dest == at.name {
             return self.as_whole_log(message);
         }
-        // Its sender only claims to have the last entry, and that it is committed.
+        // The sender of a snapshot claims only that it holds the last entry, and that this entry is committed.
         let end = snapshot_end(message)?;
         self.history.borrow().log_through(end).map(|_| as_append(message, end, &[]))
     }

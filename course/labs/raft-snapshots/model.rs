@@ -26,7 +26,7 @@ impl CompactingRaft {
         }))
     }
 
-    /// The story always has the last snapshot that has arrived, because it may have replaced the node's state.
+    /// The story always includes the last snapshot that arrived, because it may have replaced the node's state.
     fn explain(&self, violation: RuleViolation, at: &Moment) -> RuleViolation {
         let is_cited =
             |event: &usize| *event == at.event || violation.citations.contains_key(event);
@@ -36,7 +36,7 @@ impl CompactingRaft {
     }
 }
 
-/// Adds to a sentence about an `append` that this may have been a snapshot.
+/// Adds a note to a violation about an `append`, saying that the message may have been a snapshot.
 pub(super) fn with_note(mut violation: RuleViolation, at: &Moment) -> RuleViolation {
     violation.sentence += at.language.choose([
         " (A `snapshot` counts as an `append` that delivers and commits all entries up to its `last_index`.)",

@@ -48,7 +48,7 @@ pub(super) fn snapshot(stage: &Stage<'_>, leader: &Leader, index: usize) -> Valu
     })
 }
 
-/// A leader that is about to send the entries behind `previous` may send a snapshot, which is sometimes an old one.
+/// A leader that is about to send the entries after `previous` may send a snapshot, which is sometimes stale.
 pub(crate) fn draw_snapshot(
     play: &mut Play<'_, '_>,
     leader: &Leader,
@@ -67,7 +67,7 @@ pub(crate) fn describe_received(language: Language, peer: &str, body: &Value) ->
     Some(translate!(language, "{peer} sent you {snapshot}.", "{peer} vous a envoyé {snapshot}."))
 }
 
-/// The same for a message of the node.
+/// The sentence for a message that the node sends, if that message is a snapshot.
 pub(crate) fn describe_sent(stage: &Stage<'_>, message: &Message) -> Option<String> {
     let language = stage.language();
     let peer = &message.dest;

@@ -14,12 +14,13 @@ use crate::shared::raft::{
     messages::Op,
 };
 
-/// After so many of the varied requests, they repeat.
+/// The length of the cycle of varied requests.
 const PERIOD: usize = 9;
 /// The page suggests a compaction after at most 40 entries.
 const WRITES: usize = 45;
 
-/// One of a row of requests that has all kinds of results, keys that look alike, and values that look like none.
+/// One request of a sequence that covers all kinds of results, similar-looking keys, and values that could be mistaken
+/// for missing ones.
 fn varied_op(number: usize) -> Op {
     let empty = [json!(0), json!(""), Value::Null][number / PERIOD % 3].clone();
     let mut request = match number % PERIOD {
@@ -120,7 +121,7 @@ pub(super) fn passed_on(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
             send_snapshot(cluster, &leader, leader.commit)?;
             send_snapshot(cluster, &leader, first + 1)?;
         }
-        // The next leader replaces the last entries by copies of requests that are in the snapshot.
+        // The next leader replaces the last entries with duplicates of requests that are in the snapshot.
         let kept = leader.log.len() - 2;
         let mut leader = cluster.new_leader("n2", &leader.log[..kept]);
         (first..installed).for_each(|number| leader.push(varied_op(number)));

@@ -1,8 +1,8 @@
 //! The rulebook of the lab `raft-snapshots`.
 //!
-//! A snapshot means the same as an `append` with all entries up to its last one, committed. So it is restated as such
-//! an `append`, and the rules and peers of the earlier labs apply to it. When a node compacts its log, and what its
-//! records hold, is its own choice: only budgets and power cuts test that.
+//! A snapshot is equivalent to an `append` of all entries up to the snapshot's last entry, all committed. So it is
+//! restated as such an `append`, and the rules and peers of the earlier labs apply to it. A node is free to choose when
+//! it compacts its log and what its records contain: only budgets and power cuts test these choices.
 //!
 //! ```text
 //!   history      every entry that was sent, from which a snapshot's log is rebuilt

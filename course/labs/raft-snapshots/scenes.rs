@@ -14,11 +14,11 @@ use crate::shared::raft::{
     rules,
 };
 
-/// The long writes that arrive together.
+/// The number of long writes that arrive together.
 const BATCH: usize = 10;
-/// So many long writes exceed the budget of the disk.
+/// Enough long writes to exceed the disk budget.
 const MANY_WRITES: usize = 70;
-/// So many exceed the budget for catching up.
+/// Enough long writes to exceed the catch-up budget.
 const MISSED_WRITES: usize = 250;
 
 scenes! {
@@ -114,7 +114,7 @@ pub(super) fn send_snapshot(
     )
 }
 
-/// The node takes over from the leader, and so shows the end of its log and its data.
+/// The node takes over from the leader, which reveals the end of the node's log and its data.
 fn elect_and_read(
     cluster: &mut Cluster<'_, '_>,
     leader: &Leader,
@@ -141,7 +141,7 @@ fn long_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Vous avez acquitté {MISSED_WRITES} entrées, et votre disque est resté petit."
     );
     cluster.offer("n1", &leader.heartbeat())?;
-    // An index that is wrong in memory must show before the power cut, or it would look like a loss.
+    // An index that is wrong in memory must be detected before the power cut, or it would look like data loss.
     cluster.await_campaign()?;
     tell!(
         cluster,
@@ -165,7 +165,7 @@ fn watch_disk(cluster: &mut Cluster<'_, '_>, holds: fn(&Disk) -> bool) -> Result
     Ok(false)
 }
 
-/// Cuts the power when the first `kept` of the records that are not flushed have reached the disk.
+/// Cuts the power once the first `kept` unflushed records have reached the disk.
 fn interrupt_write(
     cluster: &mut Cluster<'_, '_>,
     leader: &Leader,
@@ -188,7 +188,7 @@ fn interrupt_write(
     cluster.replicate(leader, length)
 }
 
-/// Entries and their `commit` arrive apart. What a node writes after the `commit` is probably a snapshot.
+/// Entries and their `commit` arrive separately. What a node writes after the `commit` is probably a snapshot.
 fn crash_in_compaction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let mut leader = cluster.new_leader("n1", &[]);
     tell_load(cluster);
@@ -202,7 +202,7 @@ fn crash_in_compaction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         leader.commit = leader.log.len() - 2;
         cluster.send_append("n1", &leader.heartbeat());
         if watch_disk(cluster, |disk| disk.unflushed() > 0)? {
-            // Each cut keeps one record more, and the last one keeps all.
+            // Each power cut keeps one more record than the previous cut, and the last cut keeps all records.
             let count = cluster.stage.unflushed();
             let is_last = kept >= count.min(3);
             interrupt_write(cluster, &leader, if is_last { count } else { kept })?;
@@ -224,7 +224,7 @@ fn crash_in_compaction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let mut leader = cluster.new_leader("n1", &[]);
     tell_load(cluster);
-    // Each pair has a number of writes, and whether a snapshot brings them.
+    // Each pair is a number of writes, and whether they arrive in a snapshot.
     let rounds = [
         [(43, false), (43, false), (1, false)],
         [(3, true), (3, true), (1, false)],
@@ -340,7 +340,7 @@ fn old_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     send_snapshot(cluster, &leader, 4)?;
     send_snapshot(cluster, &leader, 2)?;
     cluster.offer("n1", &leader.heartbeat())?;
-    // Reads change nothing, so the last one still shows which snapshot has won.
+    // These reads do not change the data, so the final read still shows which snapshot won.
     for _ in 0..2 {
         leader.push(cluster.new_op("n1", read()));
     }
@@ -361,7 +361,7 @@ fn only_snapshots(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         send_snapshot(cluster, &leader, leader.commit)?;
         cluster.wait(HEARTBEAT_MS + 20)?;
     }
-    // Until an acknowledgement gets through, the leader repeats its snapshot.
+    // The leader resends its snapshot until an acknowledgement gets through.
     for _ in 0..6 {
         send_snapshot(cluster, &leader, leader.commit)?;
         cluster.wait(HEARTBEAT_MS + 20)?;
@@ -446,7 +446,7 @@ fn just_behind(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     cluster.elect(&["n2", "n3"])?;
     await_catch_up(cluster, "n2", 3)?;
-    // The term of this copy is over, so the node must go on leading.
+    // This duplicate snapshot is from an old term, so the node must remain the leader.
     offer_snapshot(cluster, &leader, 3);
     cluster.wait(LONG_WAIT_MS)?;
     cluster.call(&read())

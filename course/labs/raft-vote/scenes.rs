@@ -73,7 +73,8 @@ fn follow(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn two_candidates(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let term = cluster.obtain_vote("n1", LogEnd::default())?;
     ask_for_second_vote(cluster, term)?;
-    // They go on in later terms. A timer that votes do not restart expires between two of them, which earns advice.
+    // The candidates keep campaigning in later terms. If granting a vote does not reset the node's election timer, the
+    // timer expires between two votes, and the learner gets advice.
     for candidate in ["n2", "n1"].repeat(6) {
         cluster.obtain_vote(candidate, LogEnd::default())?;
         cluster.wait(2 * HEARTBEAT_MS)?;

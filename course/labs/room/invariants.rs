@@ -21,35 +21,35 @@ const SETTLING_NS: u64 = 10 * SECOND_NS;
 
 #[derive(Default)]
 pub(super) struct Room {
-    /// Those of clients, and in a scene those of the peers that the lab plays.
+    /// The requests of clients and, in a scene, of the peers that the lab plays.
     requests: Requests,
-    /// The messages that a node has announced, or the lab in the name of n0, by their numbers.
+    /// The messages announced by a node, or by the lab acting as n0, keyed by number.
     pub(super) messages: BTreeMap<u64, Numbered>,
-    /// By the text as JSON.
+    /// Keyed by the text as JSON.
     texts: BTreeMap<String, Text>,
-    /// By the id as JSON: the number in the first reply, with the events of the request and of that reply.
+    /// For each post id, as JSON: the number in the first reply, with the events of the request and of that reply.
     confirmed: BTreeMap<String, (u64, [usize; 2])>,
     /// By the id as JSON: the event in which a post has last reached a node.
     last_arrivals: BTreeMap<String, usize>,
     /// By their clients.
     readers: BTreeMap<String, Reader>,
-    /// By the name as JSON: the event of a user's last `join` or `leave`.
+    /// For each user name, as JSON: the event of the user's last `join` or `leave`.
     last_requests: BTreeMap<String, usize>,
 }
 
-/// The posts that have one text.
+/// The posts that share the same text.
 #[derive(Default)]
 struct Text {
-    /// The ids that clients have given them.
+    /// The ids that clients have given these posts.
     ids: BTreeSet<String>,
-    /// The events in which one of them has reached a node.
+    /// The events in which one of these posts reached a node.
     arrivals: Vec<usize>,
     numbers: Vec<u64>,
 }
 
 pub(super) struct Numbered {
     text: Value,
-    /// The message that has first announced it, and when.
+    /// The event of the message that first announced this number, and its time.
     event: usize,
     announced_ns: u64,
 }
@@ -89,7 +89,7 @@ impl Room {
         posts.arrivals.last().copied()
     }
 
-    /// A node tells somebody that a number stands for a text.
+    /// Handles a node's announcement that a number is assigned to a text.
     fn announce(&mut self, at: &Moment, number: &Value, text: &Value) -> Result<(), RuleViolation> {
         let Some(number) = number.as_u64() else { return Ok(()) };
         let found = show(text);
@@ -199,7 +199,8 @@ impl Room {
             .filter(is_repeated)
             .and_then(|number| self.last_post_of(number));
         let Some(reader) = self.readers.get_mut(client) else {
-            // The client of a run may have given up its request, so nothing says in which order they were handled.
+            // In a run, a client may have abandoned a request, so the order in which its requests were handled is
+            // unknown.
             if !at.is_scene() {
                 return Ok(());
             }
@@ -249,7 +250,7 @@ reader.next = next + 1; reader.events[1] = at.event;
         Err(violation.citing(reader.events).citing(known.map(|known| known.event)))
     }
 
-    /// The reply has all messages that were announced before the `fetch` arrived.
+    /// The reply must contain all messages that were announced before the `fetch` arrived.
     fn judge_fetch(
         &self,
         at: &Moment,

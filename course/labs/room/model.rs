@@ -22,14 +22,14 @@ use crate::shared::{
     requests::{PROMPT_NS, Request, Requests, SLACK_NS},
 };
 
-/// A report counts for two to five seconds. The margins are for a node that looks at its clock now and then.
+/// A report stays valid for two to five seconds. The margins allow for a node that polls its clock.
 const REPORT_NS_MIN: u64 = 1_900 * MILLISECOND_NS;
 const REPORT_NS_MAX: u64 = 5_500 * MILLISECOND_NS;
 /// A little more than the second between two reports.
 const PERIOD_NS_MAX: u64 = 1_100 * MILLISECOND_NS;
-/// The first report may take so much longer, because the node may still be loading its disk.
+/// Extra time for the first report, because the node may still be loading its disk.
 const LOADING_NS: u64 = 500 * MILLISECOND_NS;
-/// So long after a lost reply of n0, requests may fail.
+/// How long requests may fail after a reply from n0 is lost.
 const RECOVERY_NS: u64 = 10 * SECOND_NS;
 
 /// Names as JSON.
@@ -50,10 +50,11 @@ pub(super) struct Node {
     users: BTreeMap<String, Stay>,
     /// The peers' reports, the oldest first.
     reports: Vec<Report>,
-    /// When each peer must have got the next report. That begins with the first `who` or `present` that arrives, so
-    /// that a learner can pass the scenes about messages before those about presence.
+    /// For each peer, the deadline for the node's next report. Deadlines apply only from the first `who` or `present`
+    /// that arrives, so that a learner can pass the scenes about messages before those about presence.
     report_due_ns: BTreeMap<String, u64>,
-    /// What was overdue when the turn began. The messages of that turn come too late to make up for it.
+    /// The violation for a deadline that had already passed when the turn began. Messages sent in that turn are too
+    /// late to meet it.
     overdue: Option<RuleViolation>,
 }
 
@@ -61,9 +62,9 @@ struct Post {
     text: Value,
     /// When the last copy of the post has arrived, if any has.
     repeated_ns: Option<u64>,
-    /// The events in which it has arrived first and last.
+    /// The events of the post's first and last arrival.
     arrivals: [usize; 2],
-    /// The records on the disk when it first arrived. Only a later one can contain it.
+    /// The number of records on disk when the post first arrived. Only a later record can contain the post.
     records_before: usize,
 }
 
@@ -155,18 +156,18 @@ impl Node {
         Ok(())
     }
 
-    /// An own user who has been there since this time, and is not listed.
+    /// Finds a local user who has been present since `ns` but is not listed.
     fn missing_user(&self, listed: &Names, ns: u64) -> Option<(&String, &Stay)> {
         let mut unlisted = self.users.iter().filter(|(user, _)| !listed.contains(*user));
         unlisted.find(|(_, stay)| stay.since_ns.is_some_and(|since_ns| since_ns <= ns))
     }
 
-    /// True if this has been an own user at some moment since that time.
+    /// True if `user` was a local user at some moment since `ns`.
     fn was_user(&self, user: &str, ns: u64) -> bool {
         self.users.get(user).is_some_and(|stay| stay.left_ns.is_none_or(|left_ns| left_ns > ns))
     }
 
-    /// No reply shows that a node has handled a report, so it has a little time for that.
+    /// No reply confirms that a node has handled a report, so the node gets a short grace period.
     fn judge_who(&self, at: &Moment, asked_ns: u64, listed: &Names) -> Result<(), RuleViolation> {
         if let Some((user, stay)) = self.missing_user(listed, asked_ns) {
             let violation = violation!(
@@ -297,7 +298,7 @@ impl Node {
     }
 }
 
-/// The latest time for the report after one that is sent now.
+/// The deadline for the next report, if a report is sent now.
 const fn next_report_ns(at: &Moment) -> u64 {
     at.now_ns + PERIOD_NS_MAX + if at.is_real_time { SLACK_NS } else { 0 }
 }

@@ -1,5 +1,5 @@
-//! The generated scenes of the room: users who come and go, and peers that report theirs. If the node is n0, posts and
-//! fetches arrive. Otherwise the lab plays n0, whose messages are lost, late or repeated.
+//! The generated scenes of the room: users who come and go, and peers that report their own users. If the node is n0,
+//! posts and fetches arrive. Otherwise the lab plays n0, whose messages are lost, late or duplicated.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ const USERS: [&str; 5] = ["Ada", "Ben", "ada", "Zoé B.", "0"];
 const TEXTS: [&str; 6] = ["hello", "hello", "", "0", "où ? \"ici\"", "bye"];
 /// More posts than a program is likely to remember or to put into one message, if it has a limit.
 const CROWD: usize = 130;
-/// After them, so much time passes, unless the node has so many turns before.
+/// The idle time after the `CROWD` posts. It ends early if the node reaches the limit on turns.
 const LULL_MS: u64 = 130_000;
 const LULL_TURNS_MAX: usize = 1_000;
 
@@ -155,8 +155,8 @@ fn pick_peer(play: &mut Play<'_, '_>) -> String {
     play.pick(&play.stage.peers())
 }
 
-/// Ends the scene if a user lacks a message up to `last`, although n0 has been reachable for so many seconds. No model
-/// can tell that, because the `publish` may have been lost.
+/// Ends the scene if a user lacks a message up to `last`, although n0 has been reachable for `seconds`. No model can
+/// detect this, because the `publish` may have been lost.
 pub(super) fn expect_delivery(stage: &mut Stage<'_>, last: u64, seconds: u64) -> Result<(), Stop> {
     let lagging = stage.model::<Room>().and_then(|room| room.lagging_reader(stage.name(), last));
     let Some((user, next)) = lagging.map(|reader| (reader.user.clone(), reader.next)) else {
@@ -178,7 +178,7 @@ pub(super) fn expect_delivery(stage: &mut Stage<'_>, last: u64, seconds: u64) ->
 }
 
 impl Visitors {
-    /// The highest number that n0 has given.
+    /// The highest number that n0 has assigned.
     fn last_number(&self, play: &Play<'_, '_>) -> u64 {
         let announced = play.model::<Room>().messages.keys().next_back().copied();
         announced.unwrap_or_default().max(self.room.len() as u64)
@@ -224,7 +224,7 @@ impl Visitors {
         self.request(play, &sender, self.posts[index].clone());
     }
 
-    /// Very many posts and a long time lie between the first posts and their copies.
+    /// Sends duplicates of the first posts after very many other posts and a long time.
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         for number in 0..CROWD {
             play.stage
@@ -245,7 +245,7 @@ impl Visitors {
         Ok(())
     }
 
-    /// An earlier post, or an earlier `publish`. Mostly it is a recent one.
+    /// Resends an earlier post or `publish`, usually a recent one.
     fn repeat(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let count = self.posts.len().max(self.room.len());
         let recent = count.saturating_sub(play.pick(&[1, 4, count]));
@@ -291,13 +291,13 @@ impl Visitors {
         }
     }
 
-    /// A user who waits for no reply.
+    /// Picks a user with no pending request.
     fn pick_user(&self, play: &mut Play<'_, '_>) -> Option<&'static str> {
         let user = play.pick(&USERS);
         self.open.values().all(|request| request["user"] != user).then_some(user)
     }
 
-    /// A user who is there already has lost the connection, and comes back as another client.
+    /// A join by a user who is already present simulates a lost connection: the user returns as another client.
     fn join(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some(user) = self.pick_user(play) else { return play.skip() };
         let after = self.pick_after(play);

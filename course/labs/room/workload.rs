@@ -1,8 +1,8 @@
-//! `room`: clients post, repeat posts, leave and join, and nodes push numbered messages to them.
+//! `room`: clients post, retry posts, leave and join, and nodes push numbered messages to them.
 //!
-//! Each client has one user. It leaves before it joins, so that every push belongs to one `join`. It joins after any
-//! number that was confirmed, as a user does who has read that far at another node. The invariants judge the replies
-//! and the pushes.
+//! Each client has one user. The user leaves before joining, so that every push belongs to one `join`. A join may
+//! resume after any confirmed number, as if the user had read that far at another node. The invariants judge the
+//! replies and the pushes.
 
 use kernel::Rng;
 use node_tester::{

@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// A request that the node has passed on.
+/// A request that the node has forwarded.
 struct Forward {
     message: Message,
     event: usize,
@@ -36,9 +36,10 @@ pub(super) struct Shard {
     questions: Requests,
     /// The owner of each key and list of nodes, both as JSON, with the event that has shown it.
     owners: BTreeMap<(String, String), (String, usize)>,
-    /// By their content: the events of the requests, and for each `msg_id` that in which one was passed on.
+    /// Keyed by request content: the events in which such requests arrived and, for each `msg_id`, the event in which
+    /// one was forwarded.
     counts: BTreeMap<String, (Vec<usize>, BTreeMap<String, usize>)>,
-    /// Those that may belong to an open request.
+    /// The forwarded requests that may belong to an open request.
     forwards: Vec<Forward>,
 }
 
@@ -101,7 +102,7 @@ impl Shard {
             );
             return Err(violation.citing([placed]).citing(received.last().copied()));
         }
-        // With a field of its own, or the same `msg_id`, a program can let the owner recognise a repetition.
+        // A program can let the owner recognise a retry by adding a custom field or by reusing the `msg_id`.
         let is_plain =
             |name: &String| ["type", "msg_id", "key", "value", "from", "to"].contains(&&**name);
         if message.kind() != "read"
@@ -203,7 +204,7 @@ impl Forward {
 impl Model for Shard {
     fn receive(&mut self, at: &Moment, message: &Message) {
         if message.src == at.name {
-            // A node may pass its own requests on to itself.
+            // A node may forward its own requests to itself.
         } else if message.kind() == "owner" {
             self.questions.receive(at, message);
         } else if Store::is_request(message) {

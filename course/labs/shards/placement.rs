@@ -13,10 +13,9 @@ use serde_json::{Value, json};
 use super::{BALANCE, FEW_MOVES, SAME_OWNER};
 use crate::shared::requests::{Request, Requests};
 
-/// With so many keys, chance keeps a ring with 100 points for each node more than three standard deviations away from
-/// every bound.
+/// With this many keys, a ring with 100 points per node is more than three standard deviations away from every bound.
 pub(super) const KEY_COUNT: usize = 600;
-/// Of so many keys, chance cannot leave a node with less than a sixth of its share.
+/// With this many keys, chance alone cannot leave a node with less than a sixth of its share.
 pub(super) const SAMPLE_COUNT: usize = 240;
 const MOVED_PERCENT_MAX: usize = 35;
 
@@ -33,7 +32,7 @@ type Series = BTreeMap<String, Placed>;
 #[derive(Default)]
 pub(super) struct Placement {
     questions: Requests,
-    /// By the key without its digits, and the list of nodes.
+    /// Indexed by the key without its digits, and by the list of nodes.
     series: BTreeMap<(String, String), Series>,
 }
 
@@ -66,7 +65,7 @@ impl Placement {
         }
         let events = [request.id, at.event];
         series.insert(key, Placed { owner: reply["node"].clone(), by: at.name.clone(), events });
-        // A run chooses its keys at random, so chance would decide.
+        // A run chooses its keys at random, so these checks could fail by chance.
         if !at.is_scene() || nodes.len() < 3 {
             return Ok(());
         }

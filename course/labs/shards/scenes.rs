@@ -59,7 +59,7 @@ fn even_shares(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn another_process(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     place_keys(cluster, 30, 3)?;
     cluster.become_node(1)?;
-    // The opposite order exposes a program that hands out keys in turn and remembers them.
+    // Asking in reverse order exposes a program that assigns keys round-robin and remembers the assignment.
     (0..30).rev().try_for_each(|number| ask_owner(cluster, number, 3).map(drop))
 }
 

@@ -41,9 +41,10 @@ fn price(order: &Value) -> i64 {
 pub(super) struct Payments {
     /// In a run: the models of both services, by their nodes. No scene judges a classmate's program.
     services: BTreeMap<&'static str, Box<dyn Model>>,
-    /// True once a customer has ordered. In a scene, that tells a shop from a bank.
+    /// True once a customer has ordered. In a scene, this distinguishes a shop from a bank.
     has_customers: bool,
-    /// The order of each request, by its `msg_id` and its sender. It is `None` if several orders have had them.
+    /// The order that each request is about, keyed by `msg_id` and sender; `None` if that key was used for several
+    /// orders.
     requests: Facts<(u64, String), Option<String>>,
     /// The card and the amount of each order: from its customer, or in a served node from its first `pay`.
     payments: Facts<String, (String, i64)>,
@@ -80,7 +81,7 @@ impl Payments {
 
     fn note_request(&mut self, at: &Moment, sender: &str, body: &Value) {
         let Some((id, order)) = body["msg_id"].as_u64().zip(body["order"].as_str()) else { return };
-        // A shop that starts again may use its numbers again, so a reply may be to either request.
+        // A restarted shop may reuse its `msg_id`s, so a reply may answer either request.
         let key = (id, sender.to_owned());
         let own = Some(order.to_owned());
         if self.requests.first(at, key.clone(), own.clone()).0 != own {
@@ -241,7 +242,7 @@ impl Model for Payments {
             "pay_ok" | "cancel_ok" if is_bank || is_to_peer => self.judge_reply(at, message),
             "audit_ok" if is_bank => self.judge_audit(at, message),
             "pay" | "cancel" if is_to_peer => self.judge_request(at, message),
-            // A served node drops malformed messages, so it leaves those of other types alone.
+            // A served node drops malformed messages, so messages of other types are not reported as malformed there.
             kind if is_to_peer && !is_bank && kind != "audit" && at.setting != Setting::Served => {
                 self.judge_request(at, message)
             }

@@ -45,13 +45,13 @@ impl Seen {
 struct Purchase {
     animals: Vec<Value>,
     arrived: Seen,
-    /// The first message about it to a customer or the bank.
+    /// The first message about this purchase to a customer or the bank.
     known: Option<Seen>,
-    /// The first message that has shown that it has got its animals.
+    /// The first message that showed that the animals are reserved for this purchase.
     accepted: Option<Seen>,
     /// The status that follows from the bank's decision, and the last reply that has reported it.
     decision: Option<(&'static str, Seen)>,
-    /// When this process had to have acted on that decision.
+    /// The deadline by which the current process must have acted on the bank's decision.
     settled_ns: Option<u64>,
     /// The first reply that has reported a final status.
     closed: Option<(&'static str, Seen)>,
@@ -59,12 +59,12 @@ struct Purchase {
     may_cancel: bool,
     /// The first reply that has confirmed a cancellation, and the event of its request.
     cancelled: Option<(Seen, usize)>,
-    /// While it is surely open: since when the bank has waited for the next attempt.
+    /// While the purchase is certainly open: since when the bank has been waiting for the next attempt.
     waits_since: Option<Seen>,
 }
 
 impl Purchase {
-    /// True if it has got its animals, and nothing can have released them.
+    /// True if the purchase has reserved its animals, and nothing can have released them.
     fn holds(&self) -> bool {
         self.accepted.is_some() && self.decision.is_none_or(|(status, _)| status == "paid")
     }
@@ -90,7 +90,7 @@ impl Purchase {
 #[derive(Default)]
 pub(super) struct Shop {
     requests: Requests,
-    /// By their numbers as JSON.
+    /// Keyed by the order number as JSON.
     purchases: BTreeMap<String, Purchase>,
     /// By the `msg_id` of a request to the bank: its purchase, and when it was sent.
     calls: BTreeMap<String, (String, u64)>,
@@ -125,7 +125,7 @@ impl Shop {
         Err(violation.citing(rival.events()))
     }
 
-    /// Judges a status that a reply gives a purchase; `None` says that it does not exist.
+    /// Judges the status that a reply reports for a purchase; `None` means that the purchase does not exist.
     fn judge_status(
         &self,
         at: &Moment,

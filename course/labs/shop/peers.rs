@@ -23,7 +23,7 @@ const CROWD: usize = 70;
 pub(crate) struct World {
     clients: Clients,
     orders: Vec<Value>,
-    /// The bank's decision about each order, whose number is JSON.
+    /// The bank's decision about each order, keyed by the order number as JSON.
     decisions: BTreeMap<String, &'static str>,
     /// What the shop has said so far.
     promises: BTreeSet<String>,

@@ -54,7 +54,7 @@ fn lost_replies(world: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "From then on, no message from the bank reached you. Each second, a customer asked for the status.",
         "Dès lors, aucun message de la banque ne vous est parvenu. Chaque seconde, un client demandait le statut."
     );
-    // A shop that takes a timeout for a refusal shows that here, before it has been silent for too long.
+    // A shop that mistakes a timeout for a refusal is caught here, before it would fail for being silent too long.
     for _ in 0..OUTAGE_SECONDS {
         world.wait_for(1_000, |_| false)?;
         world.stage.request(json!({ "type": "status", "order": "o1" }));
@@ -188,7 +188,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
         Ok(self)
     }
 
-    /// The newest request for an order that has one of these types. It waits for one if necessary.
+    /// The newest request of one of these types for an order. Waits for such a request if necessary.
     fn take_request(&mut self, order: &str, kinds: &[&str]) -> Result<Option<Message>, Stop> {
         let fits = |message: &Message| {
             message.dest == PEER
@@ -213,8 +213,8 @@ impl<'s, 'a> Cluster<'s, 'a> {
         Ok(())
     }
 
-    /// Answers the next request for an order with this status, or with "cancelled" if it is a cancellation in time.
-    /// When the shop has had time to act on that, the customer asks.
+    /// Answers the next request for an order with this status, or with "cancelled" if it is a timely cancellation. Once
+    /// the shop has had time to act on the answer, the customer asks for the status.
     fn answer(&mut self, order: &str, kinds: &[&str], status: &str) -> Result<(), Stop> {
         if let Some(request) = self.take_request(order, kinds)? {
             let kind = request.kind();

@@ -175,7 +175,7 @@ mod tests {
         }
     }
 
-    /// A shop that uses a `msg_id` again can take the reply for another order, which no single message shows.
+    /// A shop that reuses a `msg_id` can attribute a reply to the wrong order, which no single message reveals.
     #[test]
     fn an_order_is_paid_in_both_final_audits_or_in_neither() {
         let rule = |at_shop: &str, at_bank: &str| {

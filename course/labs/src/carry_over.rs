@@ -5,10 +5,10 @@
 //!                │ shared lines
 //!   the learner's program ─────── the same changes ──▶ CarriedOver
 //! ```
-//! The marks say exactly what the changes are: mostly comments with a TODO, and sometimes code. Each is put beside a
-//! line that both programs have in the same function. A line of the learner is never changed, and is removed only if
-//! it is also in our solution and the lab replaces it. If any code has no sure place, all code is added as comments,
-//! so that the program does what it did before.
+//! The marks define the changes exactly: mostly TODO comments, and sometimes code. Each change is anchored to a line
+//! that both programs contain in the same function. A learner's line is never changed, and is removed only if it is
+//! also in our solution and the lab replaces it. If any code cannot be placed reliably, all code is added as comments,
+//! so that the program behaves as before.
 
 use std::ops::Range;
 
@@ -16,7 +16,7 @@ use node_tester::{language::Language, translate};
 
 use crate::{CodeLanguage, Lab, Version, outline::task};
 
-/// A line with fewer letters and digits, such as `}`, says too little about its place.
+/// A line with fewer letters and digits, such as `}`, is too ambiguous to be an anchor.
 const ANCHOR_LETTERS_MIN: usize = 4;
 
 /// A learner's program with what a later lab adds.
@@ -33,15 +33,16 @@ pub struct CarriedOver {
 /// Lines that were added at one place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Addition {
-    /// The number of the first one in the new program, from 1.
+    /// The 1-based number of the first added line in the new program.
     pub line: usize,
     /// The lines, without empty ones at either end.
     pub lines: Vec<String>,
 }
 
 impl Lab {
-    /// A program for an `earlier` lab, with the heading of this lab and with what the labs since then add. `None`
-    /// unless this lab continues that one in this programming language. `starter` is the kind that the result replaces.
+    /// Extends a program for an `earlier` lab with the heading of this lab and the additions of all labs since then.
+    /// Returns `None` unless this lab continues the earlier lab in this programming language. `starter` is the kind of
+    /// starter that the result replaces.
     #[must_use]
     pub fn carry_over(
         &self,
@@ -183,7 +184,7 @@ impl Merge {
     }
 }
 
-/// Compares two programs that were derived from one source. Each line has its number there.
+/// Compares two programs that were derived from the same source. Each line comes with its line number in that source.
 fn find_changes<'a>(base: &[(usize, String)], starter: &'a [(usize, String)]) -> Vec<Change<'a>> {
     let mut changes = Vec::new();
     let mut change = Change { old: 0..0, new: Vec::new() };
@@ -225,11 +226,11 @@ impl Change<'_> {
 struct Line<'a> {
     text: &'a str,
     indent: &'a str,
-    /// The text without what a formatter changes, and with our comments in English.
+    /// The normalised text: formatting is removed, and our comments are in English.
     key: String,
-    /// The name of the outermost function that it belongs to, or nothing.
+    /// The name of the outermost function that contains the line; empty if there is none.
     function: &'a str,
-    /// True if it begins that function.
+    /// True if this is the first line of that function.
     is_head: bool,
     is_comment: bool,
 }
@@ -293,7 +294,8 @@ struct Programs<'a> {
 }
 
 impl Programs<'_> {
-    /// The learner's line that is this one of ours. Each program must have it once in that function.
+    /// Finds the learner's line that matches our line at `index`. The line must occur exactly once in that function in
+    /// each program.
     fn find(&self, index: usize) -> Option<usize> {
         let wanted = &self.base[index];
         let only = |lines: &[Line<'_>]| {
@@ -333,7 +335,8 @@ impl Programs<'_> {
         }
     }
 
-    /// The place above the learner's copy of our first line from `start` on, if that has this depth.
+    /// The place above the learner's copy of our first non-blank line from `start` on, provided that our line is
+    /// indented by `depth`.
     fn place_before(&self, start: usize, depth: usize) -> Option<Place> {
         let gap = self.base[start..].iter().position(|line| !line.is_blank())?;
         if self.base[start + gap].indent.len() != depth {
@@ -379,8 +382,9 @@ impl Programs<'_> {
         Some(Place { replaced: at..at, indent: indent.into() })
     }
 
-    /// A place for a comment: below the nearest line above the change that the learner has too, in the same block or
-    /// one around it. If the change is in a function that only we have, that is the head of an earlier function.
+    /// A place for a comment: below the nearest line above the change that the learner's program also contains, in the
+    /// same or an enclosing block. If the change is in a function that exists only in our solution, that line is the
+    /// first line of an earlier function.
     fn near_place(&self, change: &Change<'_>) -> Place {
         let depth = change.indent().len();
         let mut outer = change.indent().len();

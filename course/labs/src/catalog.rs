@@ -66,7 +66,7 @@ fn read_in_order(folders: &[LabFolder]) -> Result<Vec<Lab>, FolderError> {
     Ok(labs)
 }
 
-/// Replaces `{{number NAME}}` by the number of that lab, and `{{count}}` by the number of labs.
+/// If a lab's folder is invalid. Every test of the labs reads all folders.
 #[must_use]
 pub fn fill_numbers(text: &str) -> Cow<'_, str> {
     if !text.contains("{{number ") && !text.contains("{{count}}") {
@@ -83,7 +83,7 @@ pub fn fill_numbers(text: &str) -> Cow<'_, str> {
 mod tests {
     use super::{LabFolder, fill_numbers, read_in_order};
 
-    /// The names in their order, for labs that are given by their names and what they come after.
+    /// Sorts the labs into course order. Each lab is given as its name and the name of its predecessor.
     fn order(labs: &[(&str, &str)]) -> Result<Vec<String>, String> {
         let folder = |(name, after): &(&str, &str)| {
             let after = if after.is_empty() { String::new() } else { format!("after = '{after}'") };
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn the_order_follows_from_what_each_lab_comes_after() {
+    fn labs_are_ordered_by_their_declared_predecessors() {
         let labs = [("bank", "shop"), ("echo", ""), ("shop", "echo")];
         assert_eq!(order(&labs).unwrap(), ["echo", "shop", "bank"]);
         let fork = order(&[("bank", "echo"), ("echo", ""), ("shop", "echo")]).unwrap_err();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_stands_for_its_number() {
+    fn a_placeholder_with_a_lab_name_is_replaced_by_the_lab_number() {
         assert_eq!(fill_numbers("lab {{number shards}}, {{number x}}"), "lab 6, {{number x}}");
     }
 }

@@ -1,6 +1,6 @@
 //! [`Comments`]: the French text of the comments and docstrings in a solution, from the `comments.toml` beside it.
 //!
-//! They are translated line by line. So a program has the same line numbers in both languages, and one entry serves
+//! Comments are translated line by line. So a program has the same line numbers in both languages, and one entry serves
 //! Python and TypeScript.
 
 use node_tester::language::{CodeLanguage, Language, Translated};
@@ -9,15 +9,15 @@ use crate::{FolderError, LabFolder, document::Field, fill_numbers};
 
 const DOCSTRING: &str = "\"\"\"";
 
-/// Lines of comments in both languages, without the signs that make them comments.
+/// Comment lines in both languages, without their comment markers.
 #[derive(Clone, Debug, Default)]
 pub struct Comments(pub Vec<Translated>);
 
 impl Comments {
-    /// The name of their file.
+    /// The name of the file that holds the translations.
     pub const FILE: &str = "comments.toml";
 
-    /// Reads those of a folder. There are none if it lacks the file.
+    /// Reads the translations in a folder. There are none if the file is missing.
     ///
     /// # Errors
     /// If the file is malformed.
@@ -48,7 +48,7 @@ impl Comments {
         program.split_inclusive('\n').map(self.translator(language)).collect()
     }
 
-    /// A function that does the same for one line.
+    /// Returns a function that translates the known comments in a single line.
     pub(crate) fn translator(&self, language: Language) -> impl Fn(&str) -> String {
         let pairs =
             self.0.iter().map(|comment| [comment.get(language.other()), comment.get(language)]);
@@ -102,11 +102,11 @@ fn begins_comment(before: &str) -> bool {
         || ["#", "//", "/*", "/**", DOCSTRING].iter().any(|sign| before.ends_with(sign))
 }
 
-/// Skips one character, or a whole string, in which the sign of a comment means nothing.
+/// Skips one character, or a whole string literal, because a comment marker means nothing inside a string.
 fn skip_code(code: &str) -> &str {
     let mut letters = code.chars();
     if let Some(quote @ ('"' | '\'' | '`')) = letters.next() {
-        // A quote in a regular expression begins no string, and must not hide the lines below.
+        // A quote in a regular expression does not start a string, and must not hide the lines below.
         let is_inside = |letter: &char| *letter != quote && (*letter != '\n' || quote == '`');
         while let Some(letter) = letters.next().filter(is_inside) {
             if letter == '\\' {

@@ -1,15 +1,16 @@
 //! [`CostTable`]: what a program that has solved a lab costs, beside our solution. It changes no verdict and no score.
 //!
-//! Both are measured in the first run of each kind. Our figures come from the lab's `cost.toml`, which a test keeps up
-//! to date, so that a check does not have to run our solution. A short starter has the code of later labs too, so it is
-//! compared with its own solution.
+//! The program and our solution are both measured in the first run of each kind. Our figures come from the lab's
+//! `cost.toml`, which a test keeps up to date, so that a check does not have to run our solution. A short starter also
+//! contains the code of later labs, so it is compared with its own solution.
 
 use node_tester::{MILLISECOND_NS, SECOND_NS, cost::Cost, language::Language, translate};
 use serde_json::{Value, json};
 
 use crate::{FolderError, Grade, LabFolder, document::Table};
 
-/// A figure gets a remark if it is so many times ours. Other timers and random numbers explain a smaller difference.
+/// A figure gets a remark if it exceeds ours by this factor. Different timers and random numbers can explain a smaller
+/// difference.
 const REMARK_FACTOR: f64 = 3.0;
 
 /// A row of the table.
@@ -60,7 +61,7 @@ const MEASURES: [Measure; 5] = [
             "Un nœud enregistre-t-il tout son état là où le changement suffirait ?",
         ]),
     },
-    // A few requests that meet a fault dominate the mean, so a high one says little about the program.
+    // The few requests that hit a fault dominate the mean, so a high mean says little about the program.
     Measure {
         key: "latencyMs",
         label: ["mean latency in ms", "latence moyenne en ms"],
@@ -70,7 +71,7 @@ const MEASURES: [Measure; 5] = [
 ];
 
 /// The messages, their bytes, the flushes, the bytes written to disk, and the mean latency in milliseconds. The first
-/// four are for each request, or for each second if the runs have no requests.
+/// four are per request, or per second if the runs have no requests.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct CostFigures(pub [f64; MEASURES.len()]);
 
@@ -114,9 +115,9 @@ impl CostFigures {
 /// What a lab's solutions cost in its runs, as far as that was measured.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SolutionCosts {
-    /// That of its solution.
+    /// The cost of the lab's full solution.
     pub long: Option<CostFigures>,
-    /// That of the solution of its short starter.
+    /// The cost of the solution of the lab's short starter.
     pub short: Option<CostFigures>,
 }
 
@@ -139,7 +140,7 @@ impl SolutionCosts {
         })
     }
 
-    /// The figures with which the program of a short or of another starter is compared.
+    /// The baseline figures for a program, depending on whether it began as a short starter.
     #[must_use]
     pub const fn get(self, is_short: bool) -> Option<CostFigures> {
         if is_short { self.short } else { self.long }
@@ -150,7 +151,7 @@ impl SolutionCosts {
 #[derive(Clone, Copy, Debug)]
 pub struct CostTable {
     yours: CostFigures,
-    /// It is `None` unless our solution was measured in the same runs.
+    /// The figures of our solution; `None` unless it was measured in the same runs.
     ours: Option<CostFigures>,
     has_requests: bool,
     language: Language,

@@ -1,4 +1,5 @@
-//! The learner's lines that never ran in a check. A pass says nothing about them, so it points them out.
+//! Coverage: the learner's lines that never ran in a check. Passing says nothing about these lines, so the result lists
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ impl Plan {
 }
 
 impl Grade {
-    /// Takes the lines of the program's main file that no node has run. They only count in a lab that is solved.
+    /// Records the lines of the program's main file that no node has run. They count only if the lab is solved.
     pub fn record_missed_lines(&mut self, source: &str, numbers: &BTreeSet<usize>) {
         if !self.is_solved() {
             return;
@@ -53,7 +54,8 @@ impl Grade {
     }
 }
 
-/// The lines of code that no starter has. A line such as `return` is everywhere, so the line before it must match too.
+/// The lines of code that appear in no starter. A line such as `return` appears everywhere, so the preceding line must
+/// match too.
 fn own_lines(source: &str, starters: &[String]) -> BTreeMap<usize, String> {
     let mut given = BTreeSet::new();
     for starter in starters {

@@ -1,4 +1,4 @@
-//! Reads the files of a lab's folder as people type them. Every error names its file, and its line if it has one.
+//! Reads the hand-written files in a lab's folder. Every error names the file and, where possible, the line.
 
 use std::fmt;
 
@@ -196,7 +196,8 @@ impl<'a> Field<'a> {
         })
     }
 
-    /// A line that is added at the end of a manifest belongs to its last table, which the writer did not intend.
+    /// Reports a top-level key inside a table. A line appended to a manifest belongs to its last table, which the
+    /// author did not intend.
     pub(crate) fn misplaced(self) -> Option<FolderError> {
         let key = self.key.replace('_', "-");
         let is_of_manifest = self.document.path.ends_with(crate::MANIFEST)
@@ -208,7 +209,7 @@ impl<'a> Field<'a> {
         })
     }
 
-    /// The values for English and French. One that is missing is replaced by the other.
+    /// The values for English and French. A missing language falls back to the other.
     pub(crate) fn in_both_languages(self) -> Result<[Self; 2], FolderError> {
         if !self.value.is_table() {
             return Ok([self; 2]);

@@ -1,7 +1,7 @@
 //! [`Grade`]: the result of a check, and the one loop over scenes and seeds.
 //!
-//! The terminal, the book's page and the tests run programs in different ways, and the page cannot wait for one. So
-//! the loop calls nothing: it names the next [`Step`], and is given its result.
+//! The terminal, the book's page and the tests run programs in different ways, and the page cannot block on a program.
+//! So the grading loop runs nothing itself: it returns the next [`Step`], and the caller passes in the result.
 //!
 //! ```text
 //!   Plan ─▶ Grade::next_step ─▶ Scene ─▶ record_scene       the written scenes
@@ -40,23 +40,23 @@ pub struct Plan {
     pub language: Language,
     /// The scenes, in order.
     pub scenes: Vec<&'static Scene>,
-    /// The scene that has failed last time. It is played before the others, if they include it or generate it.
+    /// The scene that failed last time. It is played first, provided that the plan's scenes include or generate it.
     pub first_scene: Option<&'static Scene>,
     /// The seeds. They run only after all scenes have passed.
     pub seeds: Option<RangeInclusive<u64>>,
-    /// If only a part of each run is wanted, such as what shrinking has left of it.
+    /// Set if only a part of each run is wanted, such as the part that remains after shrinking.
     pub part: Option<Part>,
     /// True if no scene is played after one that has failed.
     pub stops_at_first_failure: bool,
     /// True if the written scenes go on after a crash or a hang. A score needs that; a learner would only wait.
     pub plays_every_scene: bool,
-    /// True if a generated scene that has failed is made smaller.
+    /// True if a failed generated scene is shrunk.
     pub shrinks: bool,
     /// True if the program runs by the wall clock. Then no model judges it, and it gets no generated scenes.
     pub is_real_time: bool,
     /// True if the program has begun as a short starter.
     pub is_short: bool,
-    /// The language whose names hints and stories use.
+    /// The programming language whose identifiers appear in hints and stories.
     pub code_language: CodeLanguage,
 }
 
@@ -95,7 +95,7 @@ impl Plan {
         Self { seeds: Some(1..=count), ..self }
     }
 
-    /// The same check with as many seeds, of which this is the first.
+    /// The same check with the same number of seeds, starting at `first`.
     #[must_use]
     pub fn starting_at(self, first: u64) -> Self {
         let shift = |seed: &u64| seed + first - 1;
@@ -143,20 +143,20 @@ pub enum Place {
 pub enum Step {
     /// Play this scene with [`SCENE_SEED`], and call [`Grade::record_scene`].
     Scene(&'static Scene),
-    /// Run the first of these seeds, or as many as suits, and call [`Grade::record_runs`].
+    /// Run one or more of these seeds, starting with the first, and call [`Grade::record_runs`].
     Runs(Box<Seeds>),
 }
 
-/// Seeds of one kind of run, which can run side by side.
+/// Seeds of one kind of run, which can run in parallel.
 #[derive(Clone, Debug)]
 pub struct Seeds {
-    /// The options of all of them.
+    /// The options shared by all these seeds.
     pub options: Options,
     /// The first seed.
     pub first: u64,
-    /// The distance between them.
+    /// The difference between consecutive seeds.
     pub step: u64,
-    /// Their number, at least 1.
+    /// The number of seeds, at least 1.
     pub count: u64,
 }
 
@@ -187,13 +187,14 @@ pub struct Failure {
 pub struct Grade {
     /// What is checked.
     pub plan: Plan,
-    /// The scenes that were played. One entry stands for all generated scenes, or is the smallest that has failed.
+    /// The scenes that were played. The generated scenes share one entry, which is the smallest failing scene if any
+    /// failed.
     pub scenes: Vec<(&'static Scene, Outcome)>,
     /// The number of runs that have passed.
     pub seeds_passed: u64,
     /// The run that has failed or is undecided, or else the one that was recorded last.
     pub report: Option<Report>,
-    /// If a second run of the failed seed differed: the first message that differs, in each of the two.
+    /// If rerunning the failed seed gave a different run: the first differing message of each run.
     pub difference: Option<[String; 2]>,
     /// What the program could do better, from the scenes that it has passed. It changes no verdict and no score.
     pub advice: BTreeSet<&'static str>,
@@ -205,7 +206,7 @@ pub struct Grade {
     search: Option<Search>,
     /// The first scene if it is a generated one, until it has been played. It counts only if it fails again.
     repeated: Option<&'static Scene>,
-    /// The work of the written scenes since one has failed.
+    /// The work spent on written scenes since the first failure.
     work_after_failure: usize,
 }
 
@@ -216,7 +217,7 @@ impl Grade {
         if let Some(written) = plan.first_scene.filter(|scene| !scene.is_generated()) {
             plan.scenes.sort_by_key(|scene| scene.name != written.name);
         }
-        // Further seeds, or other ones, also mean further or other generated scenes.
+        // More or different seeds also mean more or different generated scenes.
         let first = plan.seeds.as_ref().map_or(1, |seeds| *seeds.start());
         let count_min = if plan.seed_count() > plan.lab.seeds { plan.seed_count() } else { 0 };
         let search =
@@ -258,7 +259,7 @@ impl Grade {
         self.upcoming_seeds().next().map(Box::new).map(Step::Runs)
     }
 
-    /// The scene of [`Step::Scene`], and those that are likely to follow it. They can be played side by side, and
+    /// The scene of [`Step::Scene`], and the scenes that are likely to follow it. They can be played in parallel, and
     /// are recorded in order for as long as [`Self::next_step`] names them.
     #[must_use]
     pub fn upcoming_scenes(&self) -> Vec<&'static Scene> {
@@ -270,7 +271,7 @@ impl Grade {
         self.repeated.into_iter().chain(later).collect()
     }
 
-    /// The search, if it is its turn.
+    /// The search through the generated scenes, if it is the current step.
     fn search(&self) -> Option<&Search> {
         let scene = self.plan.scenes.get(self.scenes.len())?;
         if scene.is_all_generated() { self.search.as_ref() } else { None }
@@ -297,7 +298,7 @@ impl Grade {
         })
     }
 
-    /// The seeds of [`Step::Runs`], and those of the later kinds of runs. They can all run side by side.
+    /// The seeds of [`Step::Runs`], and the seeds of the later kinds of runs. They can all run in parallel.
     pub fn upcoming_seeds(&self) -> impl Iterator<Item = Seeds> {
         let Plan { lab, language, seeds, part, .. } = &self.plan;
         let kinds = lab.runs().len() as u64;
@@ -329,13 +330,13 @@ impl Grade {
     }
 
     fn limits_written_scenes(&self) -> bool {
-        // In real time, the work is that of polling the program every millisecond.
+        // In real time, the work reflects polling the program every millisecond.
         self.verdict() == LabVerdict::Failed
             && !self.plan.plays_every_scene
             && !self.plan.is_real_time
     }
 
-    /// Takes the result of [`Step::Scene`].
+    /// Records the result of [`Step::Scene`].
     pub fn record_scene(&mut self, scene: &'static Scene, outcome: Outcome) {
         if self.limits_written_scenes() {
             self.work_after_failure += outcome.work;
@@ -347,7 +348,7 @@ impl Grade {
             if outcome.stop.is_none() {
                 return;
             }
-            // It takes the place of the search, which would only have to find and shrink it again.
+            // The failed scene replaces the search, which would only find and shrink the same scene again.
             self.search = None;
             self.plan.scenes.retain(|other| !other.is_all_generated());
             self.plan.scenes.insert(0, scene);
@@ -369,8 +370,8 @@ impl Grade {
         self.record_scene(scene, outcome);
     }
 
-    /// Takes the result of the first `count` seeds of [`Step::Runs`]. All have passed, except perhaps that of `report`.
-    /// If all have, `report` is that of the first.
+    /// Records the result of the first `count` seeds of [`Step::Runs`]. All of them have passed, except perhaps the
+    /// seed of `report`. If all have passed, `report` belongs to the first seed.
     pub fn record_runs(&mut self, count: u64, report: Report) {
         let first = self.plan.seeds.as_ref().map_or(1, |seeds| *seeds.start());
         if report.seed < first + self.plan.lab.runs().len() as u64 {
@@ -463,7 +464,7 @@ impl Grade {
 }
 
 impl Place {
-    /// The name of the scene, if it is one.
+    /// The name of the scene, if this place is a scene.
     #[must_use]
     pub const fn scene(self) -> Option<&'static str> {
         match self {
@@ -506,7 +507,7 @@ mod tests {
         }
     }
 
-    /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
+    /// Runs the grading loop with fake results, one seed at a time. Returns the seeds in the order in which they ran.
     fn grade(plan: Plan, failing_scenes: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
         let mut grade = Grade::new(plan);
         let mut seeds = Vec::new();

@@ -9,10 +9,10 @@ use crate::{
     document::{Document, Field},
 };
 
-/// The key of their list.
+/// The TOML key of the list of rule hints.
 pub(crate) const KEY: &str = "rule-hints";
 
-/// A hint for a program that breaks one of some rules.
+/// A hint for a program that breaks any of the listed rules.
 #[derive(Clone, Debug)]
 pub(crate) struct RuleHint {
     rules: Vec<String>,
@@ -46,7 +46,7 @@ pub(crate) fn common() -> &'static [RuleHint] {
 }
 
 impl Lab {
-    /// The hints for a rule, the smallest first. They come from the latest lab that has any for it.
+    /// The hints for a rule, least revealing first. They come from the latest lab that defines hints for the rule.
     #[must_use]
     pub fn hints_about(&self, rule: &str) -> Vec<&Translated> {
         let is_about = |hint: &&RuleHint| hint.rules.iter().any(|name| name == rule);

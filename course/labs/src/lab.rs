@@ -18,7 +18,8 @@ pub struct Lab {
     pub title: Translated,
     /// Where the course lists it. It is `None` for a lab that was named by the path of its folder.
     pub listing: Option<Listing>,
-    /// What names it in a command: its name if the course lists it, or else the path of its folder.
+    /// The argument that identifies the lab in a command: its name if the course lists it, or else the path of its
+    /// folder.
     pub argument: String,
     /// The labs whose solution its starter contains, the latest first.
     pub continues: Vec<String>,
@@ -36,9 +37,9 @@ pub struct Lab {
     pub system: System,
     /// What its solutions cost in its runs.
     pub cost: SolutionCosts,
-    /// Hints, from the smallest to the one that almost gives the solution away.
+    /// Hints, from the least revealing to the one that almost gives the solution away.
     pub hints: Vec<Translated>,
-    /// Those that are about what the short starter leaves to do.
+    /// The hints for the tasks that remain in the short starter.
     pub short_hints: Vec<Translated>,
     /// Its own hints for rules, then those of each lab that it builds on.
     pub(crate) rule_hints: Vec<Vec<RuleHint>>,
@@ -66,7 +67,7 @@ pub struct Listing {
 /// A text that the learner can read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Page {
-    /// A page of the book, without the ending: `queue-labs/pay-once`.
+    /// A page of the book, without the file extension: `queue-labs/pay-once`.
     Book(String),
     /// The path of a file in a teacher's folder.
     File(String),
@@ -133,7 +134,7 @@ impl Lab {
         translate!(language, "Lab {number}{name}: {title}", "TP {number}{name} : {title}")
     }
 
-    /// The kinds of random runs. The seeds take turns among them.
+    /// The kinds of random runs. Seeds are assigned to them round-robin.
     #[must_use]
     pub fn runs(&self) -> &[Options] {
         &self.runs.options

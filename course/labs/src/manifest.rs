@@ -44,7 +44,8 @@ pub(crate) const KEYS: &[&str] = &[
 ];
 
 impl Lab {
-    /// Reads a lab that is named by its folder. The folder of a lab of the course gets the check of that lab.
+    /// Reads a lab that is specified by its folder. The folder of one of the course's labs gets the same check as that
+    /// lab.
     ///
     /// # Errors
     /// The first mistake in its manifest or in the marks of its solutions, or a file that is missing.
@@ -94,7 +95,7 @@ pub(crate) fn read(
     })
 }
 
-/// A manifest, with the labs from which it takes what it does not say.
+/// A manifest, with the labs from which it inherits the settings that it omits.
 struct Manifest<'a> {
     folder: &'a LabFolder,
     keys: Table<'a>,
@@ -191,7 +192,7 @@ impl Manifest<'_> {
         let workload_of = |runs: &Runs| runs.options.first().map(|options| options.workload);
         let similar = self.earlier.iter().filter(|lab| workload_of(&lab.runs) == workload_of(runs));
         let related = self.continued.into_iter().chain(similar);
-        // A lab that continues one without clients may well add them.
+        // Skip empty lists: a lab may add clients although the lab that it continues has none.
         related.filter_map(|lab| lab.system.requests.as_deref()).find(|all| !all.is_empty())
     }
 
@@ -282,7 +283,8 @@ impl Manifest<'_> {
         has_own_source: bool,
     ) -> Result<Option<StarterFailure>, FolderError> {
         let Some(field) = self.keys.get("starter-failure") else {
-            // Another program, or other scenes, may fail elsewhere than the original does.
+            // With a different program or different scenes, the starter may fail at a different place than in the
+            // original.
             let is_alike = !has_own_source && self.keys.get("scenes").is_none();
             if !is_alike {
                 return Ok(None);

@@ -23,12 +23,12 @@
 
 use node_tester::language::Language;
 
-/// The beginning of a mark that only the short starter of a lab heeds.
+/// The prefix of a mark that applies only to a lab's short starter.
 pub(crate) const SHORT: &str = "short ";
-/// The beginning of a mark whose code is in no program of an earlier lab.
+/// The prefix of a mark whose code is left out of the programs of all earlier labs.
 pub(crate) const OPTIONAL: &str = "optional ";
 
-/// How far the learner is with the lab of a marked region.
+/// The learner's progress in the lab that a marked region belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Region {
     Solved,
@@ -36,7 +36,7 @@ pub(crate) enum Region {
     Later,
 }
 
-/// What a line of a solution is.
+/// The kind of a line in a solution.
 enum Line<'a> {
     /// The text between the angle brackets.
     Open(&'a str),
@@ -206,7 +206,7 @@ def vote():
     }
 
     #[test]
-    fn a_starter_has_its_task_and_the_solutions_of_earlier_labs() {
+    fn a_starter_contains_its_task_and_the_solutions_of_earlier_labs() {
         let first = text(Region::Current, Region::Later, Language::English);
         assert_eq!(first, "def vote():\n    # TODO: Decide,\n    # and reply.\n    pass\n");
         let french = text(Region::Current, Region::Later, Language::French);
@@ -224,14 +224,14 @@ def vote():
     }
 
     #[test]
-    fn code_from_a_lab_on_is_in_its_starter_and_in_no_earlier_program() {
+    fn code_marked_from_a_lab_is_in_that_labs_starter_and_in_no_earlier_program() {
         let source = "# <from two>\n#: here()\nforward()\n# </from two>\n";
         let text = |two| render(source, "#", Language::English, |_| two);
         assert_eq!([Region::Later, Region::Current].map(text), ["here()\n", "forward()\n"]);
     }
 
     #[test]
-    fn a_task_in_one_language_serves_both() {
+    fn a_task_written_in_one_language_is_used_for_both_languages() {
         let source = "#<one> \n# fr:Votez.\nvote()\n#</one>\n";
         assert_eq!(render(source, "#", Language::English, |_| Region::Current), "# TODO: Votez.\n");
     }

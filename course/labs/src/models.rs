@@ -1,7 +1,7 @@
 //! Chooses the models that judge a lab, and its generated scenes, from the labs of the course that its manifest names.
 //!
-//! A teacher's lab may borrow a few scenes for another task. So a model judges only what its own lab has too: the same
-//! scenes, and runs of the same kind.
+//! A teacher's lab may borrow a few scenes for a different task. So a model judges only what also occurs in the model's
+//! own lab: the same scenes, and runs of the same kind.
 
 use node_tester::{options::Options, scenes::Scene};
 
@@ -10,8 +10,8 @@ use crate::{
     registry::{rulebook_of, with_scenes},
 };
 
-/// Adds models and generated scenes to a lab that has none. `original` names the lab whose task it sets: the one that
-/// it varies, or itself if it belongs to the course.
+/// Adds models and generated scenes to a lab that has none. `original` names the lab that defines the task: the lab of
+/// which this is a variant, or this lab itself if it belongs to the course.
 pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab {
     let is_original = |other: &Lab| original == Some(&other.name);
     let is_named = |other: &&Lab| {
@@ -20,14 +20,14 @@ pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab 
             || lab.continues.contains(&other.name)
             || own_scenes(other).any(|scene| plays(&lab, scene))
     };
-    // The latest comes first, because its model allows the messages that it adds to the labs before it.
+    // The latest lab comes first, because its model also allows the messages that it adds to earlier labs.
     let course = earlier.iter().chain(lab.listing.is_some().then_some(&lab));
     let named: Vec<&Lab> =
         course.rev().filter(is_named).filter(|other| rulebook_of(&other.name).is_some()).collect();
     let judge_of = |scene: &Scene| named.iter().copied().find(|other| plays(other, scene));
     let rulebook = |judge: Option<&Lab>| rulebook_of(&judge?.name);
 
-    // Generated scenes ask for all that a lab is about, which a selection of its scenes does not.
+    // Generated scenes test everything that a lab covers, whereas a selection of its written scenes does not.
     let latest =
         lab.scenes.iter().filter_map(|scene| judge_of(scene)).max_by_key(|judge| judge.number());
     let whole = latest.filter(|other| plays_all_of(&lab, other));
@@ -62,7 +62,7 @@ fn own_scenes(lab: &Lab) -> impl Iterator<Item = &'static Scene> {
     rulebook_of(&lab.name).into_iter().flat_map(|rulebook| rulebook.scenes)
 }
 
-/// True if `lab` plays the scenes in the folder of `other`, or all that `other` plays if it has none of its own.
+/// True if `lab` plays all scenes in the folder of `other` or, if that folder has none, all scenes that `other` plays.
 fn plays_all_of(lab: &Lab, other: &Lab) -> bool {
     let own: Vec<&Scene> = own_scenes(other).collect();
     let scenes = if own.is_empty() { plain_scenes(other) } else { own };
@@ -78,8 +78,8 @@ fn is_same(one: &Scene, other: &Scene) -> bool {
     (one.name, one.summary) == (other.name, other.summary)
 }
 
-/// The model of a lab with a single node would reject what a node has learned from its peers. That of a cluster
-/// follows the messages between nodes, which a single node does not send.
+/// The model of a single-node lab would reject what a node has learned from its peers. The model of a cluster tracks
+/// the messages between nodes, which a single node does not send.
 fn has_run_like(lab: &Lab, run: &Options) -> bool {
     let is_alike = |own: &Options| {
         own.workload == run.workload && (own.node_count == 1) == (run.node_count == 1)

@@ -13,11 +13,12 @@ const TEMPLATE: &str = include_str!("../../library/outline.go");
 #[cfg(target_family = "wasm")]
 const TEMPLATE: &str = "";
 
-/// The handler of the template, which is repeated with the line that registers it.
+/// The template's example handler. It is copied for each message type, together with the line that registers it.
 const EXAMPLE: &str = "handleExample";
 
 impl Lab {
-    /// If its starter in this language is only an outline: the language of the starter from which that is derived.
+    /// If the lab's starter in this language is only an outline: the language of the starter from which the outline is
+    /// derived.
     #[must_use]
     pub fn outlined_from(&self, code_language: CodeLanguage) -> Option<CodeLanguage> {
         let is_outline = !code_language.is_in_book() && self.source_in(code_language).is_none();

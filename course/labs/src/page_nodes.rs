@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 use crate::CodeLanguage;
 
-/// How long a line may stay without its end or its flush, in virtual time.
+/// How long an output line may remain unterminated or unflushed, in virtual time.
 const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 const LOG_END_LINES: usize = 10;
 const TURN_LINES_MAX: usize = 30;
@@ -60,7 +60,7 @@ struct Process {
     log_end: Vec<String>,
     /// What follows the last line break on standard output.
     unfinished: String,
-    /// When that text, or what is in the program's buffer, must have become a line.
+    /// The deadline by which the unfinished text, or the text in the program's buffer, must become a complete line.
     due_ns: Option<u64>,
 }
 

@@ -12,7 +12,7 @@ use crate::{
 /// A changed solution.
 #[derive(Clone, Debug)]
 pub struct Patch {
-    /// What it does differently.
+    /// How this program differs from the solution.
     pub name: String,
     /// The whole program, in Python.
     pub program: String,
@@ -82,7 +82,7 @@ impl Lab {
     /// If `alternatives.toml` is malformed, or an edit does not fit the solution.
     pub fn alternatives(&self, folder: &LabFolder) -> Result<Vec<Patch>, FolderError> {
         let read = |field: Field<'_>| self.read_patch(&field.table(&["name", "edits"])?);
-        // Version 0.2.0 has the second name.
+        // Version 0.2.0 calls this list `shapes`.
         Ok([read_list(folder, "alternatives", read)?, read_list(folder, "shapes", read)?].concat())
     }
 
@@ -114,7 +114,7 @@ pub fn edit_solution(program: &str, old: &str, new: &str) -> Result<String, Stri
     }
 }
 
-/// Reads the list in the file that is named like its only key. The file may be missing.
+/// Reads a list from the file named after `key`, which is the file's only key. The file may be missing.
 fn read_list<T>(
     folder: &LabFolder,
     key: &'static str,

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_teachers_lab_without_requests_gets_those_that_fit_its_task() {
+    fn a_teachers_lab_without_requests_inherits_the_requests_that_fit_its_task() {
         let with_workload = |name: &str| format!("title = 'T'\n[[runs]]\nworkload = '{name}'");
         for (manifest, expected) in [
             ("variant-of = 'pay-once'".to_owned(), Some("pay")),

@@ -18,7 +18,7 @@ pub static SUITES: LazyLock<Vec<Suite>> = LazyLock::new(|| {
 /// The workload with this name, of Maelstrom or of the course.
 ///
 /// # Errors
-/// The advice to choose among the names.
+/// If the name is unknown. The message lists the valid names.
 pub fn workload_named(name: &str) -> Result<WorkloadKind, String> {
     workloads().find(|workload| workload.name() == name).ok_or_else(|| {
         format!(
@@ -83,10 +83,10 @@ impl Suite {
         self.groups().flat_map(|group| group.scenes.iter().map(|scene| group.judging(scene)))
     }
 
-    /// The scenes that have one of these names or belong to a group that has. No name selects all.
+    /// The scenes whose own name or group name is in `names`. An empty list selects all scenes.
     ///
     /// # Errors
-    /// The first name that no scene or group has.
+    /// The first name that matches no scene or group.
     pub fn select<'a>(&self, names: &'a [String]) -> Result<Vec<&'static Scene>, &'a str> {
         let fits = |name: &str, scene: &Scene| {
             scene.name == name || scene.rulebook.is_some_and(|rulebook| rulebook.group.1 == name)
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_stands_for_one_rule_of_a_lab() {
+    fn rule_names_are_unique_within_a_lab() {
         for rulebook in RULEBOOKS {
             let mut texts = BTreeMap::new();
             // Some labs state the rule about replies in their own words.

@@ -78,7 +78,7 @@ impl Grade {
         })
     }
 
-    /// The same for a check that has ended, with its story, its hints, and the address of its run in the player.
+    /// The scenes and counts of a finished check, with its story, its hints, and the address of its run in the player.
     #[must_use]
     pub fn result(&self) -> Value {
         let Plan { lab, language, .. } = self.plan;
@@ -172,7 +172,7 @@ impl CheckResponder {
                 .and_then(|lab| lab.program(code_language, Version::Solution, language));
             programs.push(solution.expect("a manifest names only labs of the course"));
         }
-        // Scenes have only the learner's program.
+        // Scenes run only the learner's program.
         let mut alone = PageNodes::new(self.call, programs, code_language, language);
         let mut cluster = alone.clone();
         cluster.supplied = lab.supplied.iter().map(|(node, _)| *node).zip(1..).collect();

@@ -42,14 +42,14 @@ const KEYS: &[&str] = &[
 
 const NODE_COUNT_DEFAULT: usize = 5;
 
-/// Keys with their values. Of two with the same key, the later one counts.
+/// Keys with their values. If a key occurs twice, the later value wins.
 type Settings = Vec<(String, String)>;
 
 /// The kinds of random runs of a lab.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Runs {
     pub(crate) options: Vec<Options>,
-    /// What `[all-runs]` says, and everything that each run says. A variant adds its own to them.
+    /// The settings in `[all-runs]`, and the complete settings of each run. A variant adds its own settings to them.
     shared: Settings,
     each: Vec<Settings>,
 }
@@ -85,7 +85,8 @@ impl Runs {
                 }
             }
         }
-        // The first run of each kind has all its nemeses, and gives the cost. A teacher's own runs get no other faults.
+        // The first run of each kind uses all its nemeses, and is the run whose cost is measured. A teacher's own runs
+        // get no other faults.
         let is_inherited = own.is_empty() && manifest.get("runs").is_none();
         let first_swarm_seed = if is_of_course {
             Some(runs.options.len() as u64 + 1)
@@ -107,7 +108,7 @@ impl Runs {
     }
 
     fn add(&mut self, settings: Settings, field: Field<'_>) -> Result<(), FolderError> {
-        // The tester names the options of a command line.
+        // The tester's errors name command-line options, so strip the dashes to get the manifest's keys.
         let options =
             to_options(&settings).map_err(|reason| field.error(reason.replace("--", "")))?;
         self.options.push(options);
@@ -116,7 +117,7 @@ impl Runs {
     }
 }
 
-/// Reads a table, and tries each of its values, so that an error has the line of its key.
+/// Reads a table and validates each value, so that an error points to the line of its key.
 fn read_settings(field: Field<'_>) -> Result<Settings, FolderError> {
     let mut trial = Options::new(WorkloadKind::Echo, NODE_COUNT_DEFAULT);
     let read = |member: Field<'_>| {
@@ -132,7 +133,7 @@ fn read_settings(field: Field<'_>) -> Result<Settings, FolderError> {
 fn to_options(settings: &Settings) -> Result<Options, String> {
     let last = |wanted: &str| settings.iter().rfind(|(key, _)| key == wanted).map(|(_, text)| text);
     let workload = workload_named(last("workload").ok_or("This run needs the key `workload`.")?)?;
-    // The number of clients depends on that of the nodes, wherever that stands.
+    // The number of clients depends on the number of nodes, so read `node-count` first, wherever it appears.
     let node_count = last("node-count").map_or(Ok(NODE_COUNT_DEFAULT), |text| parse_count(text))?;
     let mut options = Options::new(workload, node_count);
     for (key, text) in settings.iter().filter(|(key, _)| key != "node-count") {
@@ -158,7 +159,7 @@ fn set(options: &mut Options, key: &str, text: &str) -> Result<(), String> {
             options.nemeses = parse_list(text, parse_nemeses)?.into_iter().flatten().collect();
         }
         "nemesis-interval" => options.nemesis_interval_ns = parse_duration(text, SECOND_NS)?,
-        // Version 0.2.0 has the second name.
+        // Version 0.2.0 calls this key `contests`.
         "races" | "contests" => options.races = parse_count(text)? as u64,
         "services" => {
             options.services = parse_list(text, parse_service)?.into_iter().flatten().collect();
@@ -237,7 +238,7 @@ pub fn parse_nemeses(text: &str) -> Result<BTreeSet<Nemesis>, String> {
     }
 }
 
-/// What to choose in place of a fault that only other commands have.
+/// The nemesis to suggest in place of a fault that only other commands support.
 fn nearest_nemesis(name: &str) -> Option<&'static str> {
     Some(match name {
         "restart" => "`power-cut`, after which the nodes restart by themselves",

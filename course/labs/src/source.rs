@@ -25,7 +25,7 @@ pub enum Version {
     Solution,
     /// The starter for a session of the book: the finished program, except for the regions marked `<short LAB>`.
     ShortStarter,
-    /// The same with this lab's short regions solved.
+    /// The short starter with this lab's short regions solved.
     ShortSolution,
 }
 
@@ -35,7 +35,7 @@ const SHORT_NOTE: [&str; 2] = [
     "Ceci est le code de départ court : tout le reste du code est fourni.",
 ];
 
-/// The solutions of a lab with their marks. It has at least one.
+/// The solutions of a lab with their marks. There is at least one solution.
 #[derive(Clone, Debug)]
 pub(crate) struct Source(Vec<(CodeLanguage, String)>);
 
@@ -80,12 +80,12 @@ impl Lab {
             .filter(|code_language| self.source_in(*code_language).is_some())
     }
 
-    /// Those of them that the book shows and runs: both, for a lab of the course.
+    /// The solution languages that the book shows and runs. A lab of the course supports both of the book's languages.
     pub fn book_languages(&self) -> impl Iterator<Item = CodeLanguage> {
         self.code_languages().filter(|language| CodeLanguage::IN_BOOK.contains(language))
     }
 
-    /// Those in which it has a starter, which may be an outline.
+    /// The programming languages in which the lab has a starter, which may be an outline.
     pub fn starter_languages(&self) -> impl Iterator<Item = CodeLanguage> {
         let outlined = CodeLanguage::ALL
             .into_iter()
@@ -93,7 +93,8 @@ impl Lab {
         self.code_languages().chain(outlined)
     }
 
-    /// Its solution with the marks. A series of labs shares it, and the one in Go may end at an earlier lab.
+    /// The lab's solution with its marks. A series of labs shares one source, and the Go source may end at an earlier
+    /// lab.
     pub(crate) fn source_in(&self, code_language: CodeLanguage) -> Option<&str> {
         let text = self.source.get(code_language)?;
         let lacks = |lab: &String| {
@@ -111,7 +112,7 @@ impl Lab {
         languages.all(|language| self.has_short_starter_in(language))
     }
 
-    /// The same for one language.
+    /// True if the lab has a short starter in this programming language.
     #[must_use]
     pub fn has_short_starter_in(&self, code_language: CodeLanguage) -> bool {
         let mark = format!("<{SHORT}{}>", self.variant_of.as_ref().unwrap_or(&self.name));
@@ -124,7 +125,7 @@ impl Lab {
         if is_short(program) { &self.short_hints } else { &self.hints }
     }
 
-    /// The starter with which a learner's program has begun, by its header.
+    /// The starter from which a learner's program began, as identified by its header.
     #[must_use]
     pub fn starter_of(&self, program: &str) -> Version {
         if is_short(program) && self.has_short_starter() {
@@ -231,7 +232,7 @@ impl Lab {
         )
     }
 
-    /// The same without the header, which says how to check the lab.
+    /// The text of the starter or the solution without the header, which says how to check the lab.
     #[must_use]
     pub fn code(
         &self,

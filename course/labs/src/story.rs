@@ -65,7 +65,7 @@ impl Grade {
         Some(self.plan.code_language.rename(hints.first()?.get(self.plan.language)))
     }
 
-    /// "3 of 5 scenes and 0 of 20 random runs passed."
+    /// A summary such as "3 of 5 scenes and 0 of 20 random runs passed."
     #[must_use]
     pub fn counts(&self) -> String {
         let plan = &self.plan;

@@ -11,7 +11,7 @@ use crate::{
 
 /// Its key in a manifest.
 pub(crate) const KEY: &str = "system";
-/// A cluster on one machine has ports for so many processes.
+/// The number of processes for which a cluster on one machine has ports.
 const PROCESSES_MAX: u16 = 9;
 
 /// The processes of a running system, and its page.
@@ -21,9 +21,10 @@ pub struct System {
     pub page: SystemPage,
     /// Its servers.
     pub nodes: Vec<SystemNode>,
-    /// The number of workers that take tasks from its only node. With any, there is a producer too.
+    /// The number of workers that take tasks from the system's only node. If there are workers, there is also a
+    /// producer.
     pub worker_count: u16,
-    /// The usual port of the first node. The others have the next ones.
+    /// The usual port of the first node. The other nodes use the following ports.
     pub port: u16,
     /// The requests that its page proposes. The list is empty if the nodes have no clients, and `None` if it is
     /// unknown which requests they handle.
@@ -37,7 +38,7 @@ pub struct SystemNode {
     pub name: String,
     /// What it runs in place of the learner's program: the solution of this lab, or this file of a project.
     pub supplied: Option<String>,
-    /// Its additional variables. The name of a node in braces stands for the address of that node.
+    /// The node's additional environment variables. A node name in braces stands for the address of that node.
     pub env: Vec<(String, String)>,
     /// True if only other nodes use it, so that it has no page.
     pub is_internal: bool,
@@ -54,7 +55,7 @@ pub enum SystemPage {
     Registers,
     /// Reads, writes and compare-and-set.
     Store,
-    /// The same for Raft.
+    /// Reads, writes and compare-and-set on a Raft cluster.
     Raft,
     /// A chat room whose first node is the sequencer.
     Chat,
@@ -64,7 +65,7 @@ pub enum SystemPage {
     Lines,
     /// The page that each node serves.
     Served,
-    /// The same for nodes that report their role at `/status`.
+    /// The page that each node serves, for nodes that also report their role at `/status`.
     Replicas,
     /// The learner's `page.html`, for nodes that only accept WebSockets.
     File,
@@ -248,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variant_has_the_system_of_its_original_unless_it_describes_one() {
+    fn a_variant_inherits_the_system_of_its_original_unless_it_defines_its_own() {
         assert_eq!(of_variant("").unwrap().page, SystemPage::Raft);
         assert_eq!(of_variant("system = { page = 'raft', nodes = 5 }").unwrap().nodes.len(), 5);
     }

@@ -36,7 +36,7 @@ impl Witness {
         Some(Self { invariants: create(&at)?, at })
     }
 
-    /// Takes a message that the node `from` has sent to a node.
+    /// Checks a message that the node `from` has sent to a node.
     ///
     /// # Errors
     /// If it breaks a rule. The sentence may quote the message, and is not escaped.
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bank_keeps_its_decision_and_a_shop_its_price() {
+    fn a_bank_must_not_change_its_decision_nor_a_shop_its_price() {
         let pay = |id, order, amount| {
             (
                 "n0",

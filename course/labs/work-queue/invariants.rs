@@ -22,7 +22,7 @@ use crate::shared::requests::{Request, Requests, error_code, explain_loss, is_fr
 
 /// The shortest lease that passes. Programs round their clocks.
 const LEASE_NS_MIN: u64 = (LEASE_MS - 10) * MILLISECOND_NS;
-/// So long after a delivery, every queue has noticed that the lease has ended.
+/// The time after a delivery by which every queue must have noticed that the lease has expired.
 pub(super) const NOTICED_NS: u64 = LEASE_MS * MILLISECOND_NS + SECOND_NS;
 
 struct Delivery {
@@ -36,14 +36,15 @@ struct Delivery {
 struct Task {
     confirmed_ns: Option<u64>,
     deliveries: Vec<Delivery>,
-    /// The greatest number of deliveries whose replies a power cut has prevented.
+    /// An upper bound on the deliveries whose replies were lost in a power cut.
     unseen: usize,
-    /// If the last delivery may be such a one: the latest time at which it began.
+    /// If the last delivery may have been an unseen delivery: the latest time at which it can have begun.
     unseen_ns: Option<u64>,
     done_ns: Option<u64>,
     /// True if a `complete` may have succeeded, although no reply has said so for a known token.
     may_be_done: bool,
-    /// True if it was not delivered when it would have been, but for deliveries that nobody has seen.
+    /// True if a `take` did not return this task, and only unseen deliveries that used up its attempts can explain
+    /// that.
     is_exhausted: bool,
     /// The requests and replies that have changed it.
     events: Vec<usize>,
@@ -61,7 +62,7 @@ impl Task {
         self.done_ns.or(delivered_ns).or(self.confirmed_ns).unwrap_or(u64::MAX)
     }
 
-    /// Adds its history to a violation that concerns it, and what a power cut has done to that.
+    /// Adds the task's history to a violation that concerns it, including the effect of a power cut.
     fn explain(&self, at: &Moment, violation: RuleViolation) -> RuleViolation {
         explain_loss(at, self.promised_ns(), violation).citing(self.events.iter().copied())
     }
@@ -70,11 +71,11 @@ impl Task {
 #[derive(Default)]
 pub(super) struct Queue {
     requests: Requests,
-    /// By their names as JSON.
+    /// Keyed by the task's name as JSON.
     tasks: BTreeMap<String, Task>,
     /// The tokens that were accepted before any reply had shown them, with their tasks.
     guessed: BTreeSet<(String, String)>,
-    /// When a node last started again.
+    /// When a node last restarted.
     restarted_ns: Option<u64>,
 }
 
@@ -146,7 +147,7 @@ impl Queue {
 
     /// The tasks that were neither done nor leased at any time since the request arrived.
     fn idle_tasks(&self, at: &Moment, request: &Request) -> impl Iterator<Item = (&String, &Task)> {
-        // A queue that polls its leases gets its second after a start, too.
+        // A queue that polls its leases also gets a grace period of one second after a restart.
         let is_recent = |ns: u64| ns + SECOND_NS >= request.arrived_ns;
         let has_settled = at.setting != Setting::Run && !self.restarted_ns.is_some_and(is_recent);
         // The nodes of a cluster may need time to tell each other.
@@ -166,7 +167,7 @@ impl Queue {
         let (waiting, exhausted): (Vec<_>, Vec<_>) = self
             .idle_tasks(at, request)
             .partition(|(_, task)| task.deliveries.len() + task.unseen < ATTEMPTS_MAX);
-        // Each of the other open requests may have got one.
+        // Each of the other open `take` requests may have received one of the waiting tasks.
         let rivals = self.requests.of_kind("take").count();
         let Some((name, task)) = waiting.get(rivals) else {
             if rivals > 0 {

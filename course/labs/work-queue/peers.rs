@@ -1,4 +1,4 @@
-//! The producers and workers of a queue in generated scenes. They like to act just before or after a lease ends.
+//! The producers and workers of a queue in generated scenes. They tend to act just before or after a lease expires.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::{ATTEMPTS_MAX, LEASE_MS, invariants::NOTICED_NS};
 use crate::shared::clients::{Clients, WithClients, new_name, pick_recent};
 
-/// The last steps are left out for a node that has had so many turns, which only one that polls very fast has.
+/// The last steps are skipped once the node has taken this many turns, which happens only if it polls very fast.
 const TURNS_MAX: usize = 30_000;
 /// More tasks than a program is likely to hold or to remember, if it has a limit.
 const CROWD: usize = 110;
@@ -80,7 +80,7 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         self.begin(play, complete(&task, &token))
     }
 
-    /// Each of three new tasks gets the token of another one, while two are leased and one is waiting.
+    /// Each of three new tasks is reported with another task's token, while two are leased and one is waiting.
     fn swap_tokens(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let tasks = ["left", "middle", "right"].map(Value::from);
         let first = self.deliveries.len();
@@ -108,7 +108,8 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         Ok(())
     }
 
-    /// Asks for the dead letters and for all tasks. The order varies, because a queue may end its leases in only one.
+    /// Asks for the dead letters and for all tasks. The order varies, because a queue might expire its leases in only
+    /// one of the two handlers.
     fn inspect(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if play.rng.ratio(1, 2) {
             self.ask(play, json!({ "type": "dead_letters" }))?;
@@ -144,7 +145,7 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         self.sleep(play, seconds * 1000)
     }
 
-    /// Very many tasks wait together and are done. Then the first tasks are put again.
+    /// Very many tasks are queued at once and completed. Then the first tasks are put again.
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         tell!(
             play,
@@ -225,7 +226,8 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
         Ok(())
     }
 
-    /// A lease that was forgotten shows at once, one that began anew after a second, and a completion when it ends.
+    /// A forgotten lease is detected at once, a restarted lease after a second, and a forgotten completion when its
+    /// lease expires.
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
         let started_ns = play.stage.now_ns();

@@ -101,7 +101,7 @@ fn poison_task(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.take().map(drop)
 }
 
-/// A queue that looks for dead letters only during a `take` does not list this one.
+/// A queue that looks for dead letters only during a `take` fails to list this scene's dead letter.
 fn idle_queue(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);
     workers.put("poison")?;

@@ -33,7 +33,7 @@ impl<'s, 'n> Workers<'s, 'n> {
         Self { stage, tasks: BTreeSet::new() }
     }
 
-    /// Sends a request, and tells and returns its reply.
+    /// Sends a request, adds the reply to the story, and returns the reply.
     fn ask(&mut self, client: &str, msg_id: u64, body: Value) -> Result<Value, Stop> {
         let reply = Request::send(self.stage, client, msg_id, body).reply(self.stage)?;
         self.stage.tell(describe_reply(self.stage.language(), &reply));

@@ -30,7 +30,7 @@ struct WorkQueue {
     options: Options,
     /// The `complete` requests of workers that have stalled.
     stalled: Vec<Value>,
-    /// The final requests, in reverse order. A `take` stays until it gets no task.
+    /// The final requests, in reverse order. A `take` is repeated until it returns no task.
     final_kinds: Vec<&'static str>,
 }
 

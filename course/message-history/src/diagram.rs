@@ -11,9 +11,10 @@ pub(crate) const ROWS_MAX: usize = 2000;
 const BYTES_MAX: usize = 4 << 20;
 /// A fold with more kinds of message is continued in a new row.
 const GROUPS_MAX: usize = 200;
-/// Repetitions get their row after such a lull, so that they do not interrupt the messages of one request.
+/// Repeated messages get their row after a quiet period of this length, so that they do not interrupt the messages of
+/// one request.
 const LULL: Micros = SECOND / 3;
-/// Without a lull, they get their row after this time.
+/// Without a quiet period, repeated messages get their row after this time.
 const FOLD_DELAY_MAX: Micros = 2 * SECOND;
 
 #[derive(Debug, Serialize)]
@@ -120,7 +121,7 @@ impl Diagram {
         }
     }
 
-    /// Updates the example of a group, if that is this message.
+    /// Updates the message that a group shows as its example, if this message is that example.
     pub(crate) fn update_folded(&mut self, message: &Message) {
         let is_example = |group: &&mut Group| group.last.id == message.id && group.matches(message);
         if let Some(group) = self.open_fold().iter_mut().find(is_example) {

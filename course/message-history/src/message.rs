@@ -112,7 +112,7 @@ impl Message {
     }
 }
 
-/// The beginning of a text, with an ellipsis if the text goes on.
+/// The beginning of a text, with an ellipsis if it is truncated.
 pub(crate) fn shorten(text: &str, bytes_max: usize) -> String {
     if text.len() <= bytes_max {
         return text.to_owned();

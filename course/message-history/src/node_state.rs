@@ -67,7 +67,7 @@ impl NodeState {
         differences(self.data(), next.data())
     }
 
-    /// The changes beside those of a store's keys.
+    /// The changes to fields other than a store's keys.
     pub(crate) fn changed_fields<'a>(&'a self, next: &'a Self) -> Vec<Difference<'a>> {
         if !self.0.is_null() && !next.0.is_object() {
             return vec![Difference { key: "state", old: Some(&self.0), new: Some(&next.0) }];

@@ -10,10 +10,10 @@ use crate::{
 };
 
 const NOTES_MAX: usize = 100;
-/// Of a value that changes more often than this, only the latest change is kept.
+/// If a value changes again within this time, only its latest change is kept.
 const MERGE_WINDOW: Micros = SECOND;
 
-/// The message on which something changed.
+/// The message that caused a change.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Cause {
     pub(crate) id: MessageId,
@@ -107,7 +107,7 @@ pub(crate) struct Notes(VecDeque<TimedNote>);
 
 impl Notes {
     pub(crate) fn push(&mut self, at: Micros, note: Note) {
-        // Otherwise a steady writer would push the faults out of the list within seconds.
+        // Merge rapid changes, or a steady writer would push the faults out of the list within seconds.
         if let Note::Replaced(new) = &note {
             self.0.retain(|earlier| {
                 let Note::Replaced(old) = &earlier.note else { return true };

@@ -25,7 +25,7 @@ pub struct Observation {
 }
 
 impl Observation {
-    /// Parses the JSON with which a node reports it.
+    /// Parses an observation from the JSON line that a node reports.
     #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
         serde_json::from_str(line).ok()
@@ -38,7 +38,8 @@ impl Observation {
 pub enum Event {
     /// The program sent a message to a node.
     Sent { id: MessageId, to: usize, body: Value, cause: Option<MessageId> },
-    /// A node's message arrived. The body is repeated, because a long partition outlasts the record of the sending.
+    /// A node's message arrived. The event repeats the body, because the record of the send may be evicted during a
+    /// long partition.
     Received { id: MessageId, from: usize, body: Value },
     /// A client's request arrived. The page finds its own requests by their `tag`. `port` is the port to which the
     /// client connected: each worker connects to its own proxy.
@@ -86,7 +87,7 @@ pub struct ProxiedMessage {
     pub text: String,
     /// The request to which it responds.
     pub reply_to: Option<MessageId>,
-    /// True if a cut holds it back. If it passes later, the proxy reports it again.
+    /// True if a cut link holds the message back. If the message gets through later, the proxy reports it again.
     pub is_held: bool,
 }
 
@@ -112,7 +113,8 @@ impl ProcessState {
     }
 }
 
-/// A copy of a body or a state that is small enough to report. In a large object, each large field becomes a text.
+/// A copy of a body or a state that is small enough to report. In a large object, each large field is replaced by a
+/// string.
 #[must_use]
 pub fn abridge(value: &Value) -> Value {
     if value.to_string().len() <= VALUE_BYTES_MAX {

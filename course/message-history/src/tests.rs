@@ -213,7 +213,7 @@ fn a_write_is_missing_only_while_its_node_is_down() {
 }
 
 #[test]
-fn of_several_messages_the_one_that_carries_the_value_is_the_cause() {
+fn the_cause_of_a_change_is_the_message_that_carries_the_new_value() {
     let mut story = Story::new();
     story.book(0, "Ada");
     let empty = story.deliver(1, 0, heartbeat(&json!({ "data": {} })), None);
@@ -269,7 +269,7 @@ fn a_held_message_keeps_its_request_through_a_long_partition() {
 }
 
 #[test]
-fn a_replaced_entry_is_told_with_both_commands_and_is_lost_only_if_it_was_confirmed() {
+fn a_replaced_entry_is_reported_with_both_commands_and_is_lost_only_if_it_was_confirmed() {
     let log =
         |terms: &[u64]| json!({ "role": "follower", "first_index": 1, "commit": 0, "log": terms });
     for is_confirmed in [false, true] {

@@ -78,7 +78,7 @@ impl Traffic {
         let queue = if is_listed { &mut self.listed } else { &mut self.folded };
         queue.push_back(message.id);
         let evicted = if queue.len() > TRACKED_MAX { queue.pop_front() } else { None };
-        // A message that has moved to the other queue is evicted from there.
+        // A message that has moved to the other queue is left for that queue to evict.
         if let Some(evicted) = evicted
             && self.is_listed(evicted) == is_listed
         {

@@ -3,8 +3,8 @@
 //! A later request *overwrites* a write only if it reaches a node that the write had reached before. So a write on
 //! the other side of a partition overwrites nothing: it never met the value that it later displaces.
 //!
-//! In doubt nothing is reported: a write must have been seen in a node's state, and every running node must show a
-//! state in which it could be seen.
+//! Only certain losses are reported: the write must have been seen in a node's state, and every running node must show
+//! a state in which the write would be visible.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -20,7 +20,7 @@ use crate::{
 };
 
 const WRITES_MAX: usize = 256;
-/// Writes with a longer key or value are not followed.
+/// Writes with a longer key or value are not tracked.
 const WRITE_BYTES_MAX: usize = 4096;
 /// A write may be missing for a moment while the only copy is in a message.
 const GRACE: Micros = SECOND / 2;
@@ -33,11 +33,11 @@ struct Write {
     key: String,
     /// `None` for a request such as `delete`, which can only overwrite others.
     value: Option<Value>,
-    /// Where Raft's log has it.
+    /// The write's entry in Raft's log.
     entry: Option<EntryId>,
     /// The nodes that received one of its messages, or showed its value.
     reached: BTreeSet<usize>,
-    /// The requests that overwrite it, unless they are refused.
+    /// The requests that overwrite this write, unless they are refused.
     overwriters: BTreeSet<MessageId>,
     is_answered: bool,
     confirmed_by: Option<usize>,
@@ -50,7 +50,7 @@ struct Write {
 }
 
 impl Write {
-    /// `None` if the state does not tell.
+    /// Whether the state contains this write; `None` if that cannot be determined.
     fn is_in(&self, state: &NodeState) -> Option<bool> {
         if let Some(entry) = self.entry
             && state.indexes().is_some()
@@ -68,7 +68,7 @@ pub(crate) struct LostWrite<'a> {
     key: String,
     value: String,
     confirmed_by: usize,
-    /// The nodes that showed it when they stopped. Their disks may still have it.
+    /// The nodes whose state contained the write when they stopped. It may still be on their disks.
     stopped_holders: &'a BTreeSet<usize>,
     removal: Option<&'a Note>,
 }
@@ -111,7 +111,8 @@ impl Writes {
     pub(crate) fn on_arrival(&mut self, request: MessageId, node: usize) {
         let Some(index) = self.position(request) else { return };
         self.0[index].reached.insert(node);
-        // A copy that arrives after the reply, as at the end of a partition, is no longer the client's doing.
+        // A copy that arrives after the reply, for example when a partition heals, does not count as an overwrite by
+        // the client.
         if !self.0[index].is_answered {
             self.overwrite_at(index, node);
         }
@@ -127,7 +128,7 @@ impl Writes {
                     && operation["request"]["key"] == write.key
             };
             if let Some(write) = self.0.iter_mut().find(is_proposed) {
-                // A request that is in the log twice may lose either copy, so it is not followed.
+                // A request that is in the log twice may lose either copy, so it is not tracked.
                 if write.entry.is_some_and(|first| first != id) {
                     write.value = None;
                 }
@@ -169,7 +170,7 @@ impl Writes {
         }
     }
 
-    /// `running` has the states of the nodes that run or are paused.
+    /// `running` holds the states of the running and paused nodes.
     pub(crate) fn audit(&mut self, now: Micros, running: &[&NodeState]) {
         for write in &mut self.0 {
             let must_exist =

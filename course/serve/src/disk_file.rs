@@ -73,7 +73,8 @@ impl DiskFile {
         }
         let file = File::options().read(true).write(true).open(&path).map_err(failed)?;
         file.set_len(end as u64).map_err(failed)?;
-        // After `kill -9`, records may be only in the system's cache. The program will rely on all that it loads.
+        // After `kill -9`, records may be only in the page cache. The program will assume that everything it loads is
+        // durable.
         let has_unflushed = end > header.len() && !is_mark(&bytes, end - FRAME_HEAD_BYTES);
         file.sync_all().map_err(failed)?;
         let mut disk = Self { path, file, start: header.len(), end, has_unflushed, lock };
@@ -166,7 +167,7 @@ fn owner(bytes: &[u8]) -> Option<String> {
     Some(String::from_utf8_lossy(&rest[..length]).into_owned())
 }
 
-/// The offset is included, so that a frame is valid only at its own place.
+/// The checksum covers the offset, so that a frame is valid only where it was written.
 fn checksum(offset: usize, length: [u8; 4], record: &[u8]) -> [u8; 4] {
     crc32c_of(&[&(offset as u64).to_le_bytes(), &length, record]).to_le_bytes()
 }
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_that_is_torn_at_any_byte_is_discarded_and_the_disk_goes_on() {
+    fn a_tail_torn_at_any_byte_is_discarded_and_the_disk_stays_usable() {
         let folder = Folder::new("lab-torn");
         let (bytes, start, ends) = example(folder.path());
         for length in start..=bytes.len() {
@@ -247,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_to_flushed_records_is_refused_and_later_damage_ends_the_disk() {
+    fn damage_to_flushed_records_is_an_error_and_damage_after_them_truncates_the_disk() {
         let folder = Folder::new("lab-damage");
         let (bytes, start, ends) = example(folder.path());
         for offset in start..bytes.len() {
@@ -279,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trim_keeps_the_last_records_also_after_an_interrupted_one() {
+    fn a_trim_keeps_the_last_records_even_after_an_interrupted_trim() {
         let folder = Folder::new("lab-trim");
         let (bytes, ..) = example(folder.path());
         for keep in 0..=5 {
@@ -296,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_serves_one_process_and_one_node() {
+    fn a_folder_is_restricted_to_one_process_and_one_node() {
         let folder = Folder::new("lab-lock");
         let open = |node| DiskFile::open(folder.path(), node, Language::English);
         let disk = open("n0").unwrap();

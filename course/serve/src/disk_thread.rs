@@ -14,8 +14,8 @@ use crate::{ServeError, disk_file::DiskFile, router::Router};
 /// The number of requests that may wait. Beyond that, the program's output is not read.
 pub(crate) const REQUESTS_MAX: usize = 256;
 
-/// Serves requests until their sender is dropped. After an error of the system it is unknown what the file holds, so
-/// the node must stop.
+/// Serves requests until their sender is dropped. After an I/O error the file's content is unknown, so the node must
+/// stop.
 pub(crate) fn run(
     mut file: DiskFile,
     mut requests: mpsc::Receiver<Message>,
@@ -37,7 +37,8 @@ fn serve_batch(file: &mut DiskFile, batch: &[Message], router: &Router) -> io::R
             ("append", Some(record)) => file.append(record.to_string().as_bytes())?,
             ("flush", _) => flushes.push(request),
             ("load", _) => reply(router, request, load_reply(file, request, router)?)?,
-            // The simulated disk words the errors, so that both say the same.
+            // The simulated disk produces the error messages, so that the real and the simulated disk report the same
+            // text.
             _ => {
                 if let Some(keep) = disk::records_to_keep(request) {
                     file.trim(keep)?;

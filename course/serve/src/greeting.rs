@@ -1,4 +1,5 @@
-//! The first lines of a connection between two nodes. With a secret, each proves to the other that it has it.
+//! The handshake at the start of a connection between two nodes. If a secret is configured, each node proves to the
+//! other that it holds the secret.
 //!
 //! ```text
 //!   n0 ── hello {node_ids, nonce} ─────▶ n1
@@ -37,12 +38,12 @@ const NO_NODE: [&str; 2] = [
 const SAME_SECRET: [&str; 2] =
     ["Give all nodes the same --secret.", "Donnez le même --secret à tous les nœuds."];
 
-/// What the nodes of a cluster share, and others do not have.
+/// The shared secret with which the nodes of a cluster authenticate each other.
 #[derive(Clone)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Spaces around and between its words do not count, because people copy it from a board.
+    /// Whitespace around and between the secret's words is normalised, because people copy the secret from a board.
     #[must_use]
     pub fn new(text: &str) -> Self {
         Self(text.split_whitespace().collect::<Vec<_>>().join(" "))
@@ -54,7 +55,8 @@ impl Secret {
         self.0.chars().count()
     }
 
-    /// The HMAC of one side, whose `role` keeps it from being sent back as that of the other.
+    /// The HMAC of one side. `role` prevents a reflection attack, in which a proof is sent back as the other side's
+    /// proof.
     fn hmac(&self, role: &str, hello: &Message, challenge: &Value) -> Hmac<Sha256> {
         let mut hmac =
             Hmac::new_from_slice(self.0.as_bytes()).expect("HMAC accepts keys of any length");
@@ -124,7 +126,7 @@ pub(crate) async fn greet(
     }
 }
 
-/// Answers the greeting on a connection that another has opened. Returns the peer's name if it belongs to this cluster.
+/// Answers the greeting on an incoming connection. Returns the peer's name if the peer belongs to this cluster.
 pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -> Option<String> {
     let language = router.language;
     let advice = router.language.choose(SAME_SECRET);

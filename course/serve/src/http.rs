@@ -69,7 +69,8 @@ pub(crate) async fn respond(
     let origin = RequestOrigin { tag: request["msg_id"].as_u64(), port: host_port(&head) };
     let reply = match queue_fields(&request) {
         Some(asked) => {
-            // In a task of its own, the reply reaches the board even if the worker is killed while it waits.
+            // The call runs in its own task, so that the reply reaches the board even if the worker is killed while it
+            // waits.
             let reply = tokio::spawn(call_queue(
                 Arc::clone(&router),
                 request,
@@ -89,7 +90,7 @@ pub(crate) async fn respond(
     }
     let response = ApiResponse::ok(&fields);
     let mut permit = memory.permit(framework::body::SMALL_BYTES_MAX);
-    // Without memory the response is sent all the same, because the request cannot be repeated.
+    // The response is sent even if the memory budget is exhausted, because the request cannot be retried.
     permit.resize(response.length());
     Ok(response.holding(permit))
 }

@@ -7,9 +7,9 @@
 //!   peers   ◀─▶ greeting, peers ◀───────┘   │  ▲           │
 //!                                    overview  └─ disk_thread ◀─▶ disk_file
 //! ```
-//! The program runs in real time, without a shim. Clients and peers are served once it has answered `init`.
-//! `presence` and `task_board` follow the requests of a chat and of a queue, whose programs see no sockets or pages.
-//! Under `archipel lab up`, the router also reports each message through the `tracer`.
+//! The program runs in real time, without a shim. Clients and peers are served once it has answered `init`. `presence`
+//! and `task_board` track the requests to a chat and to a queue, whose programs see no sockets or pages. Under
+//! `archipel lab up`, the router also reports each message through the `tracer`.
 
 mod disk_file;
 mod disk_thread;
@@ -84,7 +84,7 @@ pub struct Config {
     pub client_address: SocketAddr,
     /// Where other nodes connect. A node without peers does not listen there.
     pub peer_address: SocketAddr,
-    /// What its peers must have too. Without it, anybody who reaches that port can claim to be a peer.
+    /// The secret shared with the peers. Without a secret, anybody who can reach the peer port can claim to be a peer.
     pub secret: Option<Secret>,
     /// The lab by whose rules the messages between nodes are judged.
     pub rules_of: Option<&'static Lab>,
@@ -96,7 +96,7 @@ pub struct Config {
     pub limits: Limits,
     /// The host names and the origins of pages that are allowed.
     pub origins: Origins,
-    /// How long the program may take to answer `init`, and to read from its full input.
+    /// How long the program may take to answer `init`, or to resume reading when its input is full.
     pub program_timeout: Duration,
     /// Where the node reports its messages, if `archipel lab up` has started it.
     pub trace: Option<TraceConfig>,

@@ -25,7 +25,7 @@ pub(crate) struct Overview {
     /// The last report of each peer, and until when that peer counts as heard.
     reports: BTreeMap<String, (Instant, Value)>,
     witness: Option<Witness>,
-    /// For a node and a rule: the first violation, and the number of all.
+    /// For each node and rule: the first violation, and the total number of violations.
     violations: BTreeMap<(String, &'static str), (String, u64)>,
 }
 
@@ -45,7 +45,8 @@ impl Overview {
         }
     }
 
-    /// Of this node and the peers that it hears, the one that shows the role `leader` in the highest term or epoch.
+    /// The node that shows the role `leader` in the highest term or epoch, among this node and the peers whose reports
+    /// arrive.
     pub(crate) fn leader(&self, own_name: &str, own_state: &Value) -> Option<String> {
         let peers =
             self.heard().into_iter().map(|peer| (peer.as_str(), &self.reports[peer].1["state"]));

@@ -12,7 +12,8 @@ use node_tester::language::Language;
 use serde_json::{Value, json};
 
 const PATH: &str = "/page/";
-/// No other page may embed this one, because a visitor could then be led to click on something that sends a request.
+/// No other page may embed this page, to prevent clickjacking: a visitor could be tricked into a click that sends a
+/// request.
 const POLICY: &str = "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 macro_rules! files {
@@ -63,7 +64,8 @@ pub struct Page {
     pub system: System,
     /// True if `archipel lab up` serves the page, which then has its controls.
     pub has_controls: bool,
-    /// The ports at which a browser on this machine reaches the nodes. The page moves there if its node dies.
+    /// The ports at which a browser on this machine reaches the nodes. The page fails over to one of them if its node
+    /// dies.
     pub ports: Vec<u16>,
     /// The files of the page of a running cluster.
     pub shared_files: &'static [PageFile],

@@ -1,5 +1,5 @@
-//! The connections between nodes. Each node connects to every other one, and sends its messages as JSON lines.
-//! `greeting` has the first lines.
+//! The connections between nodes. Each node connects to every other node, and sends its messages as JSON lines.
+//! `greeting` implements the handshake.
 
 use std::{
     collections::BTreeMap,
@@ -30,7 +30,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The number of connections that may be open without having greeted.
 const STRANGERS_MAX: usize = 256;
-/// A line grows a little when it is numbered and written again.
+/// A line grows a little when it is numbered and re-serialised.
 const PEER_LINE_BYTES_MAX: usize = LINE_BYTES_MAX + 1024;
 
 /// Sends the lines of `queue` to a peer, and reconnects for as long as the node runs.
@@ -122,7 +122,8 @@ async fn send_lines(mut stream: TcpStream, queue: &mut LineReceiver, router: &Ro
             }
         }
     };
-    // The peer sends nothing here. Reading notices its end at once, and not only after a message has been lost.
+    // The peer sends nothing on this connection. Reading detects a closed connection at once, rather than only after a
+    // message has been lost.
     let mut byte = [0];
     let ended: io::Result<()> = tokio::select! {
         written = write => written,
@@ -138,7 +139,8 @@ async fn send_lines(mut stream: TcpStream, queue: &mut LineReceiver, router: &Ro
 /// Accepts the connections of peers, and routes their messages.
 pub(crate) async fn receive_from_all(listener: TcpListener, router: Arc<Router>) {
     let strangers = Arc::new(Semaphore::new(STRANGERS_MAX));
-    // A peer has one connection. When a new one replaces its sender here, the old one ends.
+    // Each peer has one connection. A new connection replaces the old connection's channel sender in this map, which
+    // ends the old connection.
     let current = Arc::new(Mutex::new(BTreeMap::new()));
     let mut connections = JoinSet::new();
     loop {

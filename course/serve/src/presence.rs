@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-/// The most users that are tracked. Further ones stay in the room until they send `leave`.
+/// The maximum number of tracked users. Untracked users stay in the room until they send `leave`.
 const USERS_MAX: usize = 16_384;
 /// The longest name that is tracked, in bytes.
 const USER_BYTES_MAX: usize = 1024;
@@ -18,7 +18,7 @@ const USER_BYTES_MAX: usize = 1024;
 pub(crate) struct Presence(BTreeMap<String, String>);
 
 impl Presence {
-    /// Takes a request that the program receives. `socket` is its client, unless that uses HTTP.
+    /// Records a request that the program receives. `socket` names the client, and is `None` for an HTTP client.
     pub(crate) fn observe(&mut self, request: &Value, socket: Option<&str>) {
         let Some(user) = request["user"].as_str() else { return };
         // A `join` without `after` belongs to another protocol, which may have no `leave`.

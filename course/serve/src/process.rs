@@ -59,7 +59,7 @@ pub(crate) async fn run(
             if kind == "exit" { log.traceback(&config.program, Activity::Unknown) } else { None };
         let crashed = language.choose(["has crashed.", "a planté."]);
         let predicate = if traceback.is_some() { crashed.to_owned() } else { predicate };
-        // Clients get the error, but not the program's output, which may hold the data of others.
+        // Clients get the error, but not the program's output, which may contain other clients' data.
         let colon = language.choose([":", " :"]);
         let error = traceback
             .as_ref()
@@ -243,7 +243,7 @@ async fn write_input(
     }
 }
 
-/// Waits until the program has exited, or uses too much.
+/// Waits until the program exits or exceeds its resource limits.
 async fn watch(process: &mut Process, limits: &Limits, language: Language) -> Fault {
     loop {
         sleep(CHECK_INTERVAL).await;
@@ -289,7 +289,7 @@ mod tests {
     use crate::queue::line_queue;
 
     #[tokio::test]
-    async fn a_program_that_leaves_its_full_input_unread_hangs() {
+    async fn a_program_that_does_not_read_its_full_input_is_reported_as_hanging() {
         let (mut stdin, _unread) = tokio::io::duplex(64 << 10);
         let (sender, input) = line_queue();
         assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));

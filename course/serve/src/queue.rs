@@ -17,14 +17,14 @@ use tokio::{
 /// The longest message of a program or a peer, in bytes.
 pub(crate) const LINE_BYTES_MAX: usize = 64 << 20;
 
-/// The end of a queue that adds lines. It never waits, so that a slow receiver delays nobody else.
+/// The sending half of a line queue. It never blocks, so that a slow receiver delays nobody else.
 #[derive(Clone, Debug)]
 pub(crate) struct LineSender {
     lines: mpsc::UnboundedSender<Bytes>,
     queued_bytes: Arc<AtomicUsize>,
 }
 
-/// The end of a queue that removes lines.
+/// The receiving half of a line queue.
 #[derive(Debug)]
 pub(crate) struct LineReceiver {
     lines: mpsc::UnboundedReceiver<Bytes>,
@@ -101,7 +101,7 @@ mod tests {
     use super::{Bytes, Line, line_queue, read_line};
 
     #[tokio::test]
-    async fn a_full_queue_takes_lines_again_when_some_have_left() {
+    async fn a_full_queue_accepts_lines_again_after_some_are_removed() {
         let (sender, mut receiver) = line_queue();
         let accepted = || {
             let mut count = 0;

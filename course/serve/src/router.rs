@@ -46,7 +46,7 @@ pub(crate) const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"]
 /// Maelstrom's error code for a receiver that does not exist.
 const NODE_NOT_FOUND: i64 = 1;
 
-/// The way to one peer.
+/// The outgoing link to one peer.
 #[derive(Debug)]
 pub(crate) struct Link {
     pub(crate) queue: LineSender,
@@ -64,7 +64,7 @@ pub(crate) struct Router {
     pub(crate) request_types: Vec<String>,
     pub(crate) secret: Option<Secret>,
     pub(crate) overview: Mutex<Overview>,
-    /// It writes a file, so only threads that may block lock it.
+    /// The task board writes a file, so only threads that may block lock it.
     pub(crate) task_board: Mutex<TaskBoard>,
     pub(crate) language: Language,
     pub(crate) tracer: Option<Tracer>,
@@ -91,20 +91,20 @@ struct ClientQueue {
     wants_one_reply: bool,
 }
 
-/// What tells the page of `archipel lab up` whose request it is. See [`Event::Requested`].
+/// Identifies the sender of a request for the page of `archipel lab up`. See [`Event::Requested`].
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RequestOrigin {
     pub(crate) tag: Option<u64>,
     pub(crate) port: Option<u16>,
 }
 
-/// A connected client. Its name ends when it is dropped.
+/// A connected client. Dropping it unregisters its name.
 #[derive(Debug)]
 pub(crate) struct Client {
     name: String,
     is_socket: bool,
     pub(crate) router: Arc<Router>,
-    /// The bodies of the messages for it. The queue ends if the client is too slow, or the node stops.
+    /// The bodies of the messages for this client. The queue is closed if the client is too slow, or the node stops.
     pub(crate) bodies: LineReceiver,
 }
 
@@ -191,7 +191,7 @@ impl Router {
         numbered_line(message, self.message_count.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Queues a line of the disk for the program; false if the program has long stopped reading.
+    /// Queues a reply from the disk for the program; false if the program has long stopped reading.
     pub(crate) fn give_disk_reply(&self, mut line: Vec<u8>, request: &Message) -> bool {
         if let Some(tracer) = &self.tracer {
             line = tracer.bracket_disk_reply(line, request);
@@ -223,7 +223,7 @@ impl Router {
         }
     }
 
-    /// Routes a message of a peer. It is never sent on, and cannot pass for a reply of the disk.
+    /// Routes a message from a peer. The message is never forwarded, and cannot pose as a reply from the disk.
     pub(crate) fn route_from_peer(&self, peer: &str, id: MessageId, message: Message) {
         if message.dest == LAB {
             lock(&self.overview).record_report(peer, message.body);
@@ -261,7 +261,7 @@ impl Router {
         let mut status = json!({ "node": self.name, "peers": peers, "state": *lock(&self.shown) });
         if let violations @ [_, ..] = &overview.violations()[..] {
             status["violations"] = violations.into();
-            // Version 0.2.0 has this name.
+            // Version 0.2.0 calls this field `breaches`.
             status["breaches"] = violations.into();
         }
         status
@@ -281,7 +281,7 @@ impl Router {
         }
     }
 
-    /// The node that has this name, or the client of this name.
+    /// The node with this name or, for a client's name, the node that the client is connected to.
     fn node_of(&self, name: &str) -> Option<&String> {
         let node = if name.starts_with('c') { name.splitn(3, '-').nth(2)? } else { name };
         self.names.iter().find(|known| *known == node)
@@ -371,7 +371,8 @@ impl Router {
         let Some(client) = waiting else { return };
         let body = Bytes::from(message.body.to_string());
         let mut permit = self.response_memory.permit(0);
-        // The result of a request is sent in any case, because the request cannot be repeated.
+        // The result of a request is sent even if the memory budget is exhausted, because the request cannot be
+        // retried.
         let has_memory = permit.resize(body.len()) || client.wants_one_reply;
         let is_queued = has_memory && client.queue.offer(permit.attach_to(body), CLIENT_BYTES_MAX);
         if !is_queued || client.wants_one_reply {
@@ -462,7 +463,7 @@ impl Client {
             last_id = last_id.saturating_add(1);
             let body = json!({ "type": "leave", "user": user, "msg_id": last_id });
             let message = Message::new(&self.name, &self.router.name, body);
-            // Nobody would send it again, so it is queued even while requests are refused.
+            // Nobody would retry this `leave`, so it is queued even while requests are refused.
             self.give(&message, RequestOrigin::default(), usize::MAX);
         }
     }
@@ -478,7 +479,7 @@ fn numbered_line(message: &Message, id: MessageId) -> Vec<u8> {
     (message.to_line(id) + "\n").into_bytes()
 }
 
-/// No update of these values can be left half done.
+/// Ignores poisoning, because no update of these values can be left half done.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -520,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_can_neither_speak_for_the_disk_nor_have_messages_sent_on() {
+    fn a_peer_can_neither_impersonate_the_disk_nor_get_messages_forwarded() {
         let (router, program, peer) = router();
         for (src, dest) in [("disk", "n0"), ("n-1", "disk"), ("n-1", "n-1"), ("n9", "n0")] {
             router.route_from_peer("n-1", 1, Message::new(src, dest, json!({})));
@@ -531,7 +532,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_that_does_not_read_is_disconnected_without_a_gap() {
+    async fn a_client_that_does_not_read_is_disconnected_instead_of_skipping_messages() {
         let (router, ..) = router();
         let mut client = router.connect(false);
         let push =

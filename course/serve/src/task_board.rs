@@ -1,6 +1,7 @@
 //! [`TaskBoard`]: the tasks of a served queue, for `GET /tasks` and the page.
 //!
-//! The protocol of the lab `work-queue` has no request that lists tasks, so the board follows the program's replies.
+//! The protocol of the lab `work-queue` has no request that lists tasks, so the board is built from the program's
+//! replies.
 //!
 //! ```text
 //!   put_ok ─▶ waiting ── take_ok ─▶ leased ── complete_ok ─▶ done
@@ -22,11 +23,11 @@ use serde_json::{Value, json};
 
 /// The length of a lease, by the rules of the lab.
 const LEASE_MS: u64 = 5000;
-/// How often a task is delivered, by the same rules.
+/// The maximum number of deliveries of a task, by the rules of the lab.
 const DELIVERIES_MAX: usize = 3;
 /// Beyond this number, the task with the oldest event is forgotten.
 const TASKS_MAX: usize = 10_000;
-/// The most tasks in one list of the response.
+/// The maximum number of tasks in one list of the response.
 const LISTED_MAX: usize = 12;
 /// The longest name of a task or a worker that is shown, in bytes.
 const NAME_BYTES_MAX: usize = 256;
@@ -37,7 +38,7 @@ pub(crate) struct TaskBoard {
     path: PathBuf,
     /// The tasks, by the number of their last event.
     tasks: BTreeMap<u64, Task>,
-    /// That number, by the name of the task.
+    /// The number of each task's last event, keyed by task name.
     numbers: BTreeMap<String, u64>,
     event_count: u64,
 }
@@ -45,7 +46,7 @@ pub(crate) struct TaskBoard {
 #[derive(Debug, Default)]
 struct Task {
     name: String,
-    /// The workers of its last deliveries; null for one that has not sent its name.
+    /// The workers of the task's last deliveries; null for a worker that did not send its name.
     workers: Vec<Value>,
     leased_until_ms: u64,
     is_done: bool,
@@ -93,7 +94,7 @@ fn name_in(value: &Value) -> Option<&str> {
 }
 
 impl TaskBoard {
-    /// The board of the node with this data folder. Lines that a crash has cut are skipped.
+    /// The board of the node with this data folder. Lines that a crash has truncated are skipped.
     pub(crate) fn load(folder: &Path) -> Self {
         let mut board = Self { path: folder.join("tasks"), ..Self::default() };
         if let Ok(file) = File::open(&board.path) {
@@ -108,7 +109,7 @@ impl TaskBoard {
     pub(crate) fn record(&mut self, event: &Value) -> io::Result<()> {
         self.apply(event);
         let mut file = host_io::private_options().append(true).create(true).open(&self.path)?;
-        // The line break comes first, so that it also ends a line that a crash has cut.
+        // The line break comes first, so that it also terminates a line that a crash has truncated.
         file.write_all(format!("\n{event}").as_bytes())
     }
 
@@ -183,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_is_followed_through_an_expired_lease_and_a_crash() {
+    fn a_task_is_tracked_through_an_expired_lease_and_a_crash() {
         let folder = Folder::new("task-board");
         let mut board = TaskBoard::load(&folder);
         record(&mut board, "put_ok", "", 0);

@@ -85,7 +85,7 @@ struct Progress {
     turn: Turn,
     /// The `msg_id` and the cause of each recent request to the disk.
     disk_calls: VecDeque<(u64, MessageId)>,
-    /// The messages on which the program has written to its disk since it last showed its state.
+    /// The messages that caused the program to write to its disk since it last showed its state.
     writers: Vec<MessageId>,
     silent_ticks: u32,
 }
@@ -113,8 +113,8 @@ impl Tracer {
         })
     }
 
-    /// The write blocks on purpose. A sending is then on record before its arrival, a kill loses no report, and a
-    /// program that floods its peers is slowed down instead of filling a queue.
+    /// The write blocks on purpose. That way a send is recorded before the message arrives, a kill loses no report, and
+    /// a program that floods its peers is slowed down instead of filling a queue.
     pub(crate) fn report(&self, event: Event) {
         let mut stream = lock(&self.stream);
         let observation = Observation { at: host_io::wall_us(), process: self.process, event };
@@ -137,7 +137,7 @@ impl Tracer {
         [self.probe(turn), line, self.probe(Turn::Idle)].concat()
     }
 
-    /// The same for the disk's reply, which inherits the cause of its request.
+    /// Puts a reply from the disk between two probes. The reply inherits the cause of its request.
     pub(crate) fn bracket_disk_reply(&self, line: Vec<u8>, request: &Message) -> Vec<u8> {
         let progress = lock(&self.progress);
         match progress.disk_calls.iter().rfind(|(msg_id, _)| request.body["msg_id"] == *msg_id) {
@@ -209,7 +209,7 @@ pub(crate) fn without_probes(lines: &[u8]) -> Option<&[u8]> {
 }
 
 /// The first id of a traced node's messages. It is random, so that ids differ between nodes and between starts, and
-/// twice an id is still exact in JavaScript.
+/// small enough that JavaScript can represent twice an id exactly.
 pub(crate) fn first_message_id() -> MessageId {
     (1 << 32) + (host_io::random_u64() >> 14)
 }

@@ -1,4 +1,4 @@
-//! A client that stays. Each text frame is the body of one message, in both directions.
+//! A client with a persistent WebSocket connection. Each text frame is the body of one message, in both directions.
 
 use std::{sync::Arc, time::Duration};
 
@@ -30,9 +30,10 @@ use crate::{
 
 /// The longest message of a client, in bytes.
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
-/// Heartbeats: a user of the chat gets so many pings in one client timeout, which by default is one in five seconds.
+/// Heartbeats: the number of pings that a chat user gets per client timeout. By default that is one ping every five
+/// seconds.
 const PINGS_PER_TIMEOUT: u32 = 6;
-/// After so many pings without any frame in return, the client counts as dead. Pings are counted instead of seconds,
+/// After this many pings without any frame in return, the client counts as dead. Pings are counted instead of seconds,
 /// so a node that was paused does not drop its clients.
 const UNANSWERED_PINGS_MAX: u32 = 2;
 

@@ -14,7 +14,7 @@ use kernel::Budget;
 
 use super::{Inbox, Task};
 
-/// Some systems refuse to poll for years.
+/// Some systems reject a poll timeout of several years.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
 
 thread_local! {
@@ -94,14 +94,14 @@ pub fn budget() -> Option<Budget> {
     with_current(|context| context.budget.clone())
 }
 
-/// Continues on tokio's threads.
+/// Moves the calling task from the event loop to tokio's threads.
 pub async fn leave() {
     let ask = || with_current(|context| context.running.is_leaving = true);
     poll_fn(|_| ask().map_or(Poll::Ready(()), |()| Poll::Pending)).await;
 }
 
 /// Waits until `deadline`. On a loop this registers no timer, so a timeout that does not expire costs almost nothing.
-/// It must be polled whenever its task is.
+/// The future must be polled whenever its task is polled.
 pub fn sleep_until(deadline: Instant) -> impl Future<Output = ()> {
     let mut timer = None;
     poll_fn(move |task| {
@@ -146,7 +146,7 @@ pub(super) async fn pause() {
     poll_fn(|_| if mem::take(&mut is_first) { Poll::Pending } else { Poll::Ready(()) }).await;
 }
 
-/// Runs a task on the caller's loop, or returns it if there is none.
+/// Spawns a task on the caller's loop, or returns the task if the caller is not on a loop.
 pub fn try_spawn(task: Task) -> Option<Task> {
     let mut task = Some(task);
     with_current(|context| context.spawned.extend(task.take()));

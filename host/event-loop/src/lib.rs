@@ -6,9 +6,9 @@
 //!         ▲                                             │
 //!         └───── leave, or a write that would block ────┘
 //! ```
-//! A connection has one task, which moves between the two together with its [`Socket`]. The loop knows no protocol: it
-//! only decides when a task runs. The node sends no heartbeats meanwhile, so a task on a loop spends the [`budget`] of
-//! the thread's turn, and calls [`leave`] before anything that may take long.
+//! A connection has one task, which moves between a loop and tokio's threads together with its [`Socket`]. The loop is
+//! protocol-agnostic: it only decides when a task runs. The node sends no heartbeats while a task runs, so a task on a
+//! loop spends the [`budget`] of the thread's turn, and calls [`leave`] before anything that may take long.
 
 mod context;
 mod scheduler;
@@ -40,7 +40,7 @@ pub use socket::{READ_BYTES_MAX, Socket};
 /// A future that can move between threads.
 pub type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// The socket of a task on a loop, and the way back for the task.
+/// The socket of a task on a loop, and the channel through which the task is handed back.
 type Connection = (Socket, oneshot::Sender<Task>);
 
 /// The handle of an event loop.
@@ -98,8 +98,8 @@ impl EventLoop {
         self
     }
 
-    /// Runs the task of a connection until it ends: in the calling task, and whenever it asks for that, on the loop
-    /// that `choose` returns then.
+    /// Runs a connection's task to completion. It runs in the calling task and, whenever it asks to enter a loop, on
+    /// the loop that `choose` returns at that time.
     ///
     /// # Errors
     /// If the system cannot move the socket.
@@ -123,7 +123,7 @@ impl EventLoop {
         }
     }
 
-    /// Passes a task to the loop. It comes back when it leaves, unless it ends there.
+    /// Hands a task over to the loop. The receiver yields the task when it leaves the loop, unless it finishes there.
     fn adopt(&self, socket: &Socket, task: Task) -> oneshot::Receiver<Task> {
         let (sender, returned) = oneshot::channel();
         match &mut *self.inbox() {

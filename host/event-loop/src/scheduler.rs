@@ -1,8 +1,8 @@
 //! [`Scheduler`]: decides which task of an event loop runs next.
 //!
-//! In each turn the woken tasks run first, then those whose sockets are readable, in the order of their arrival.
-//! Responses run out unless requests are read, so every connection gets its turn. What the budget has no room for waits
-//! for the next turn.
+//! In each turn the woken tasks run first, then the tasks with readable sockets, in order of arrival. No connection
+//! starves, because there are no new responses to wake tasks unless requests are read. Work that exceeds the budget
+//! waits for the next turn.
 
 use std::{
     collections::VecDeque,
@@ -22,13 +22,13 @@ use super::{
     context::{self, Readiness, RunningTask},
 };
 
-/// The least time between two searches for expired deadlines, since each one looks at all tasks.
+/// The minimum time between two scans for expired deadlines, because each scan visits all tasks.
 const TIMER_RESOLUTION: Duration = Duration::from_millis(5);
 
 /// Under load no turn may ever be quiet, so a task waits at most this long for one.
 const QUIET_WAIT_MAX: Duration = Duration::from_millis(1);
 
-/// What a poll of a task costs of the budget.
+/// The budget cost of polling a task once.
 const POLL_COST: u64 = 4;
 
 /// The tasks of a loop.
@@ -36,7 +36,7 @@ pub(super) struct Scheduler {
     event_loop: EventLoop,
     reactor: Reactor,
     runtime: runtime::Handle,
-    /// By number. Numbers are used again, which at worst polls a task needlessly.
+    /// Indexed by task number. Numbers are reused, which at worst causes a spurious poll.
     tasks: Vec<Option<ScheduledTask>>,
     free_numbers: Vec<usize>,
     readable: VecDeque<usize>,
@@ -165,7 +165,7 @@ impl Scheduler {
             is_quiet = false;
             self.poll(number);
         }
-        // These tasks send what the others have collected, so they run whatever is left of the budget.
+        // These tasks send what the other tasks have collected, so they run regardless of the remaining budget.
         while let Some(number) = context::with(|context| context.yielded.pop()) {
             self.poll(number);
         }

@@ -31,16 +31,16 @@ use crate::{
 /// How many bytes an event loop reads from a socket at a time.
 pub const READ_BYTES_MAX: usize = 64 << 10;
 
-/// So many bytes may be written whatever is left of the budget.
+/// Writes up to this size are allowed regardless of the remaining budget.
 const SMALL_WRITE_BYTES: usize = 16 << 10;
 
-/// What a system call costs of the budget.
+/// The budget cost of a system call.
 const SYSTEM_CALL_COST: u64 = 16;
 
-/// Decoding requests costs 1 for each so many bytes: about 2 for each argument, if they are short.
+/// Decoding this many bytes of requests costs one unit of budget: about 2 units per short argument.
 const REQUEST_BYTES_PER_UNIT: usize = 8;
 
-/// How often a socket with unread bytes is checked for its end.
+/// How often a socket with unread bytes is checked for having been closed.
 const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A connection with or without TLS. Only its own task uses it, which may read and write at the same time.
@@ -58,7 +58,7 @@ enum State {
     Tokio(Stream),
     Entering(TcpStream),
     Loop(net::TcpStream),
-    /// Moving it has failed, and its task is not polled again.
+    /// Moving the socket between threads has failed, and its task is not polled again.
     Lost,
 }
 
@@ -95,8 +95,8 @@ impl Socket {
         })
     }
 
-    /// Writes some of `bytes` and returns their number. If they are many, or if the client reads slowly, the task
-    /// leaves the event loop. Cancel safe.
+    /// Writes some of `bytes` and returns the number written. If the write is large, or if the client reads slowly, the
+    /// task leaves the event loop. Cancel safe.
     pub fn write(&self, bytes: &[u8]) -> impl Future<Output = io::Result<usize>> {
         poll_fn(move |task| match &mut *self.state() {
             State::Loop(stream) => context::with(|context| write_now(context, stream, bytes)),
@@ -107,7 +107,8 @@ impl Socket {
         })
     }
 
-    /// Writes the bytes from `sent` on, and flushes them: TLS could keep the end of a long reply. Cancel safe.
+    /// Writes the bytes from `sent` on, and flushes them, because TLS could otherwise buffer the end of a long reply.
+    /// Cancel safe.
     ///
     /// # Errors
     /// If the connection has failed.
@@ -187,7 +188,7 @@ impl Socket {
         matches!(*self.state(), State::Entering(_))
     }
 
-    /// Otherwise each request would also wake one of tokio's threads.
+    /// Deregisters the socket from tokio, or each request would also wake one of tokio's threads.
     pub(super) fn detach_from_tokio(&self) -> io::Result<()> {
         self.change(|state| match state {
             State::Entering(stream) => stream.into_std().map(State::Loop),
@@ -255,7 +256,7 @@ fn read_now(
         }
         result => result?.0,
     };
-    // A short read has emptied the socket, which saves the call that would say so.
+    // A short read means that the socket is drained, which saves the system call that would report this.
     if (1..READ_BYTES_MAX).contains(&count) && running.readiness == Readiness::Readable {
         running.readiness = Readiness::Drained;
     }

@@ -44,7 +44,7 @@ async fn connect<T: Send + 'static, F: Future<Output = T> + Send>(
 }
 
 #[tokio::test]
-async fn a_task_that_moves_back_and_forth_reads_every_byte_and_the_end() {
+async fn a_task_that_moves_back_and_forth_reads_every_byte_and_the_end_of_the_stream() {
     let (event_loop, _running) = start();
     let (mut client, received) = connect(&event_loop, async |socket| {
         let mut received = BytesMut::new();

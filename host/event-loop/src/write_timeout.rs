@@ -1,7 +1,7 @@
 //! [`WriteTimeout`]: ends the connection of a client that reads nothing, where the system does not.
 //!
-//! Linux does it itself, and more exactly: it sees each byte that the client accepts, while a blocked write continues
-//! only when a third of the send buffer is free.
+//! Linux closes such a connection itself, and more precisely: the kernel sees each byte that the client accepts,
+//! whereas a blocked write resumes only when a third of the send buffer is free.
 
 use std::{
     io::{self, ErrorKind, IoSlice},
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_timer_ends_when_the_client_reads() {
+    async fn the_write_timer_is_cleared_when_the_client_reads() {
         let (mut client, mut server) = connect(Duration::from_secs(3600));
         let mut received = [0; 100];
         let (written, read) =

@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// What macOS, Windows and KDE add to folders, archives and volumes, in small letters.
+/// What macOS, Windows and KDE add to folders, archives and volumes, in lower case.
 const NAMES: [&str; 15] = [
     ".ds_store",
     ".appledouble",
@@ -29,7 +29,7 @@ const NAMES: [&str; 15] = [
     ".directory",
 ];
 
-/// The beginnings and endings of other names.
+/// The prefixes and suffixes of other clutter names.
 const PATTERNS: [(&str, &str); 13] = [
     // Attributes of a file from macOS, and from Windows in WSL.
     ("._", ""),
@@ -49,7 +49,7 @@ const PATTERNS: [(&str, &str); 13] = [
     (".trash-", ""),
 ];
 
-/// The endings of copies that people, editors and `patch` make.
+/// The suffixes of backup copies that people, editors and `patch` make.
 const COPIES: [&str; 4] = [".bak", ".orig", ".rej", ".save"];
 
 /// True for the name of a file that a file manager or an editor has created without being asked. A folder with only
@@ -104,7 +104,7 @@ mod tests {
     use super::{fs, is_clutter, read_dir};
 
     #[test]
-    fn only_content_is_listed_and_what_people_have_made_is_no_clutter() {
+    fn only_content_is_listed_and_files_made_by_people_are_not_clutter() {
         let clutter =
             ".DS_Store ._a.md Thumbs.db Desktop.ini __MACOSX .#a.md #a.md# a.md~ .a.md.swp";
         let others = ".git a.md.bak a.md";

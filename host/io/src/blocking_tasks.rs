@@ -9,8 +9,8 @@ use crate::{
     transport::BlockingTask,
 };
 
-/// Runs blocking tasks on a thread of their own. It is started with the first task: none is needed where all addresses
-/// are numeric and all peers are known.
+/// Runs blocking tasks on a dedicated thread. The thread starts with the first task, because it is not needed if all
+/// addresses are numeric and all peers are known.
 pub(crate) struct BlockingTasks<N: Node> {
     shared: Arc<Shared<N>>,
     work: Arc<Mailbox<BlockingTask>>,

@@ -1,8 +1,8 @@
 //! [`BusyPoll`]: while events follow each other closely, the consensus thread polls for a moment before it sleeps.
 //!
-//! Waking a sleeping thread takes longer than serving a read, above all in a virtual machine. Polling costs processor
-//! time instead. So it begins only after several short waits, yields to every other thread, and pauses when one of them
-//! has kept the processor. An idle node never polls.
+//! Waking a sleeping thread takes longer than serving a read, especially in a virtual machine. Busy polling costs CPU
+//! time instead. So polling begins only after several short waits, yields to all other threads, and pauses when another
+//! thread has kept the CPU. An idle node never polls.
 
 use std::{io, thread, time::Duration};
 
@@ -14,14 +14,14 @@ use crate::clock::Clock;
 /// How long the thread polls: a round trip to a near client, or a flush of a fast disk.
 const POLL_TIME: Duration = Duration::from_micros(300);
 
-/// After this many waits in a row within that time, the next one is probably short too.
+/// After this many consecutive waits within `POLL_TIME`, the next wait is probably short too.
 const SHORT_WAITS_MIN: u32 = 8;
 
-/// If polling takes this long, other threads need the processor. A thread that has yielded to them gets it back later
-/// than one that is woken.
+/// If polling takes this long, other threads need the CPU. A thread that has yielded gets the CPU back later than a
+/// thread that is woken from sleep.
 const CONTENDED_TIME: Duration = Duration::from_millis(2);
 
-/// How long the thread does not poll after that.
+/// How long polling is suspended after contention is detected.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Decides from the last waits whether polling is worthwhile.

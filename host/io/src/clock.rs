@@ -23,12 +23,12 @@ impl Clock {
         Instant(u64::try_from(elapsed).expect("no process runs for 584 years"))
     }
 
-    /// When it was zero, in nanoseconds since 1970 by the wall clock.
+    /// The wall-clock time at which this clock was zero, in nanoseconds since 1970.
     pub(crate) fn started_ns(self) -> u64 {
         wall_us().checked_mul(1000).map_or(u64::MAX, |ns| ns.saturating_sub(self.now().0))
     }
 
-    /// [`Clock::started_ns`], unless `known_ns` is still right.
+    /// Returns [`Clock::started_ns`], or `None` if `known_ns` is still accurate.
     pub(crate) fn changed_start_ns(self, known_ns: Option<u64>) -> Option<u64> {
         let start_ns = self.started_ns();
         let has_changed = known_ns.is_none_or(|ns| ns.abs_diff(start_ns) > READING_ERROR_NS);

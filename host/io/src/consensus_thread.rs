@@ -79,7 +79,7 @@ pub(crate) struct LoopState<N: Node> {
     gate: DurabilityGate<(NodeId, N::Message)>,
     /// Number of the last write that was sent to the log.
     last_persist: PersistNumber,
-    /// Installed generations. Each has the write that must be durable before older generations are deleted.
+    /// Installed generations, each with the write that must be durable before older generations are deleted.
     installed: Vec<(PersistNumber, Generation)>,
     /// When to publish the status, if it has changed.
     publish_at: Option<Instant>,
@@ -91,7 +91,7 @@ pub(crate) struct LoopState<N: Node> {
     /// Requests that wait until the node serves, each with the time at which it is refused.
     deferred: VecDeque<(Instant, Ticket, N::Request)>,
     end: Option<End>,
-    /// When a node stops whose disk has failed, and its error.
+    /// If the node's disk has failed: the time at which the node stops, and the error.
     delayed_stop: Option<(Instant, FatalError)>,
 }
 
@@ -152,7 +152,7 @@ impl<N: Hosted> ConsensusThread<N> {
             let turn = Turn::begin(self.shared.clock);
             let now = turn.start;
             self.report_wall_clock(now);
-            // Its requests are among the arrivals.
+            // Poll the task first, so that its requests are among the arrivals taken below.
             self.poll_task(&turn, Some(&events));
             self.shared.inbox.take(&mut arrivals);
             for event in events.iter().filter(|event| event.token() != WAKER) {
@@ -165,8 +165,8 @@ impl<N: Hosted> ConsensusThread<N> {
             self.handle_requests(&turn, &mut arrivals);
             self.copy_recording(&mut arrivals);
             self.report_unreachable(now);
-            // A timer that ran out during the poll may be one for the silence of other nodes, whose messages may have
-            // arrived since. It waits for another poll. Work that the node has just scheduled need not.
+            // A timer that expired during the poll may be a timeout for silent nodes, whose messages may have arrived
+            // since. So it fires only after another poll. Work that the node has just scheduled need not wait.
             let has_run_out = earlier_deadline.is_some_and(|at| loop_start < at && at <= now);
             let due_by = if has_run_out { loop_start } else { now };
             let is_due = self.node_deadline().is_some_and(|deadline| deadline <= due_by);
@@ -356,11 +356,11 @@ impl<N: Hosted> ConsensusThread<N> {
         }
     }
 
-    /// Copies the recording for those who have asked. Another thread encodes it.
+    /// Copies the recording for each requester. Another thread encodes the copy.
     fn copy_recording(&self, arrivals: &mut Arrivals<N>) {
         for copy_to in arrivals.recording_requests.drain(..) {
             if let Some(recorder) = &self.recorder {
-                // Whoever has asked may have given up.
+                // The requester may have stopped waiting.
                 let _ = copy_to.send(recorder.copy());
             }
         }
@@ -457,7 +457,8 @@ impl<N: Hosted> ConsensusThread<N> {
         self.state.publish_at = Some(now);
     }
 
-    /// Permission to flush wakes the applier only if it waits for that. Otherwise it arrives with the next entries.
+    /// Permission to flush wakes the applier only if the applier is waiting for it. Otherwise the permission is sent
+    /// with the next entries.
     fn send_to_applier(&mut self, budget: &Budget) {
         let work = &mut self.state.applier_work;
         self.shared.applier.perform_short(work, budget);

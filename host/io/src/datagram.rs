@@ -42,7 +42,7 @@ impl DatagramSocket {
     /// Binds a socket; port 0 picks a free one.
     ///
     /// # Errors
-    /// An error of the system, most often that the port is in use.
+    /// An OS error, most often that the port is in use.
     pub fn bind(endpoint: Endpoint) -> io::Result<Self> {
         let socket = UdpSocket::bind(address(endpoint).into())?;
         let port = socket.local_addr()?.port();

@@ -43,7 +43,7 @@ impl StoredDisks {
     /// Reads the files in the data folder `root`.
     pub(crate) fn read(root: &Path, identity: &FolderIdentity) -> Result<Self, StartError> {
         let read_peers = |name| read_file(root.join(name), PEERS_HEADER, parse_peer);
-        // A folder without the file is of an earlier version, so its disk is not new.
+        // A folder without this file was created by an earlier version, so its disk is not new.
         let own = (identity.node, FounderDisk { id: identity.disk, created_ms: 0 });
         let founders = read_file(root.join(FOUNDERS), FOUNDERS_HEADER, parse_founder)?
             .unwrap_or_else(|| identity.is_founder().then_some(own).into_iter().collect());

@@ -1,6 +1,7 @@
 //! What differs between the file systems of Linux and macOS.
 //!
-//! Flushes do not: on macOS, Rust's `sync_data` and `sync_all` use `F_FULLFSYNC`, which also empties the drive's cache.
+//! Flushes need no special handling: on macOS, Rust's `sync_data` and `sync_all` use `F_FULLFSYNC`, which also empties
+//! the drive's cache.
 
 pub use std::os::unix::fs::FileExt;
 use std::{
@@ -52,7 +53,7 @@ pub(crate) fn disk_bytes(path: &Path) -> io::Result<u64> {
 /// Extends a file without content to `bytes_len`, and allocates its space without writing it.
 pub(crate) fn preallocate(file: &File, bytes_len: u64) -> io::Result<()> {
     if cfg!(target_os = "macos") {
-        // `F_PREALLOCATE` adds the whole length to what the file already has.
+        // `F_PREALLOCATE` allocates the whole length in addition to the file's existing space.
         file.set_len(0)?;
     }
     Ok(fallocate(file, FallocateFlags::empty(), 0, bytes_len)?)

@@ -235,7 +235,7 @@ impl Folder {
         let file = read_identity_file(&root)?.filter(|file| file.is_complete);
         let file = file.ok_or_else(|| StartError::NoNode { folder: root.clone() })?;
         check_identity(&root, &file.identity, config)?;
-        // A copy of a folder may lack the file `lock`. No node runs in it then.
+        // A copy of a folder may lack the file `lock`, in which case no node is running in it.
         let path = root.join(if root.join(LOCK).exists() { LOCK } else { IDENTITY });
         let lock = File::open(&path).map_err(|error| StartError::cannot_read(path, error))?;
         wait_for_lock(&root, || lock.try_lock_shared())?;
@@ -511,7 +511,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_file_manager_leaves_is_no_data() {
+    fn files_left_by_a_file_manager_do_not_count_as_data() {
         let path = scratch("folder-clutter");
         fs::create_dir(path.join("log")).unwrap();
         for name in [".DS_Store", "Thumbs.db", "log/.DS_Store", "log/._0000000000000001.log"] {

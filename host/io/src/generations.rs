@@ -64,8 +64,8 @@ impl Generations {
         lock(&self.databases).clear();
     }
 
-    /// Retires all generations before `current`, which the log names durably. Each file is deleted with its last
-    /// reader.
+    /// Retires all generations before `current`, which the log has durably recorded. Each file is deleted when its last
+    /// reader is dropped.
     pub(crate) fn retire_before(&self, current: Generation) {
         let mut databases = lock(&self.databases);
         let newer = databases.split_off(&current);

@@ -25,9 +25,9 @@ pub struct FolderIdentity {
     pub node: NodeId,
     /// The folder's own id.
     pub disk: DiskId,
-    /// Its name for people.
+    /// The node's human-readable name.
     pub name: String,
-    /// Name of the system that the node runs; empty in folders from before there were several.
+    /// Name of the system that the node runs; empty in folders that predate support for several systems.
     pub system: String,
     /// The last incarnation that has begun.
     pub incarnation: Incarnation,
@@ -50,7 +50,7 @@ pub(crate) struct IdentityFile {
 }
 
 const HEADER: &str = "archipel identity 2";
-/// First line of files from before there were several systems.
+/// The first line of files that predate support for several systems.
 const HEADER_WITHOUT_SYSTEM: &str = "archipel identity 1";
 
 impl IdentityFile {

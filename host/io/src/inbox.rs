@@ -18,7 +18,7 @@ pub(crate) enum Event {
     Durable(PersistNumber),
     /// Entries were applied or tables flushed.
     Applied { index: Index, durable: Index, next_deadline: Option<ClusterTime> },
-    /// The status of the log's disk has changed. Includes a text for people.
+    /// The status of the log's disk has changed. Includes a human-readable description.
     Storage(LogDiskStatus, String),
     /// Entries were read back from the log, or that failed.
     Fetched { id: FetchId, outcome: FetchOutcome },
@@ -26,7 +26,7 @@ pub(crate) enum Event {
     Queried { id: QueryId, result: Bytes },
     /// A snapshot was received completely.
     SnapshotReady { meta: SnapshotMeta, generation: Generation },
-    /// A snapshot was sent or given up.
+    /// A snapshot transfer has completed or was abandoned.
     SnapshotSent { to: NodeId, delivered: Option<Index> },
     /// The tables now contain the snapshot.
     SnapshotInstalled { index: Index },
@@ -47,9 +47,9 @@ pub(crate) enum Event {
 pub(crate) struct Arrivals<N: Node> {
     pub(crate) events: Vec<Event>,
     pub(crate) requests: Vec<(Ticket, N::Request)>,
-    /// Those who wait for a copy of the recording.
+    /// The pending requests for a copy of the recording.
     pub(crate) recording_requests: Vec<oneshot::Sender<RecordingCopy<N>>>,
-    /// The last progress of the applier that can wait until the thread wakes up for another reason.
+    /// The applier's latest non-urgent progress report, which can wait until the thread wakes up for another reason.
     quiet_progress: Option<Event>,
 }
 
@@ -74,8 +74,8 @@ impl<N: Node> Arrivals<N> {
         self.events.is_empty() && self.requests.is_empty() && self.recording_requests.is_empty()
     }
 
-    /// Appends an event. Progress reports replace a directly preceding one of the same kind, and what was reported
-    /// quietly.
+    /// Appends an event. A progress report replaces an immediately preceding report of the same kind, and a report of
+    /// the applier also clears `quiet_progress`.
     fn add(&mut self, event: Event) {
         if matches!(event, Event::Applied { .. }) {
             self.quiet_progress = None;
@@ -144,8 +144,8 @@ impl<N: Node> Inbox<N> {
         }
     }
 
-    /// Records that the consensus thread is awake, so that nothing it does itself wakes it. True if its task was
-    /// woken since the last call.
+    /// Records that the consensus thread is awake, so that its own actions trigger no wake-ups. Returns true if its
+    /// task was woken since the last call.
     pub(crate) fn awake(&self) -> bool {
         let mut state = lock(&self.state);
         state.is_sleeping = false;
@@ -162,7 +162,8 @@ impl<N: Node> Inbox<N> {
         self.update(false, |arrivals| arrivals.requests.push((ticket, request)))
     }
 
-    /// Returns requests that the consensus thread has taken, and leaves for its next turn. They stay before newer ones.
+    /// Puts back requests that the consensus thread has taken but defers to its next turn. They stay ahead of newer
+    /// requests.
     pub(crate) fn put_back(&self, mut requests: Vec<(Ticket, N::Request)>) {
         let waiting = &mut lock(&self.state).arrivals.requests;
         requests.append(waiting);
@@ -203,8 +204,8 @@ impl<N: Node> Inbox<N> {
         into.events.extend(into.quiet_progress.take());
     }
 
-    /// Records that the consensus thread is about to sleep. Returns false if something has arrived, so that it must
-    /// not.
+    /// Records that the consensus thread is about to sleep. Returns false if something has arrived, in which case the
+    /// thread must not sleep.
     pub(crate) fn try_sleep(&self) -> bool {
         let mut state = lock(&self.state);
         state.is_sleeping = state.arrivals.is_empty() && !state.is_task_woken;
@@ -224,7 +225,8 @@ impl<N: Node> Inbox<N> {
     }
 }
 
-/// The error that best explains why a node stopped: the first one, but corrupt data before errors that follow from it.
+/// The error that best explains why a node stopped: the first error, except that data corruption takes precedence over
+/// the errors that it causes.
 pub(crate) fn most_severe(
     first: Option<FatalError>,
     second: Option<FatalError>,

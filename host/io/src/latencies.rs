@@ -44,7 +44,7 @@ impl LatencyCounts {
         Self(self.0.iter().zip(earlier).map(|(count, earlier)| count - earlier).collect())
     }
 
-    /// The duration in microseconds that so many of a hundred requests did not exceed; `None` without requests.
+    /// The duration in microseconds that `percent` percent of the requests did not exceed; `None` without requests.
     #[must_use]
     pub fn percentile_us(&self, percent: u64) -> Option<u64> {
         let rank = (self.0.iter().sum::<u64>() * percent).div_ceil(100).max(1);
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn percentiles_are_those_of_the_requests_since_the_last_look() {
+    fn percentiles_cover_only_the_requests_since_the_last_sample() {
         let latencies = Latencies::default();
         assert_eq!(latencies.counts().percentile_us(50), None);
         latencies.add(Duration::from_secs(9));

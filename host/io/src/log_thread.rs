@@ -37,7 +37,7 @@ pub(crate) enum LogWork {
     Fetch { id: FetchId, first: Index, last: Index, bytes_max: u64 },
     /// The segment thread has finished an operation, or it has failed.
     Segment { operation: DiskOperation, outcome: SegmentOutcome },
-    /// The segment thread has paused after it found no space, and takes operations again.
+    /// The segment thread has ended its pause after running out of space, and accepts operations again.
     RetrySegment,
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct LogState {
     postponed_batch: Option<Vec<DiskOperation>>,
     /// The new content of the file `founders`.
     unwritten_founders: Option<String>,
-    /// There is no space for that file.
+    /// There is no space for the file `founders`.
     lacks_founders: bool,
     free_space: FreeSpace,
     is_full: bool,
@@ -75,7 +75,7 @@ pub(crate) struct LogState {
 /// The free space on file systems that allocate on every write.
 #[derive(Debug, Default)]
 struct FreeSpace {
-    /// The rest is reserved for terms and votes.
+    /// True if the remaining space is reserved for terms and votes.
     is_low: bool,
     /// Bytes written since the last check.
     bytes_since_check: u64,
@@ -254,7 +254,7 @@ impl<N: Node> LogThread<N> {
         }
     }
 
-    /// If every write needs new space, the node must stop accepting entries while there is still some for terms and
+    /// If every write needs new space, the node must stop accepting entries while there is still space for terms and
     /// votes.
     fn check_free_space(&mut self) {
         let LogState { free_space: space, .. } = &mut self.state;

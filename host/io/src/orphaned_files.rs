@@ -49,7 +49,7 @@ mod tests {
     use std::fs;
 
     #[test]
-    fn only_what_a_node_has_left_is_found() {
+    fn only_files_left_by_a_node_are_found() {
         let folder = scratch("leftovers");
         assert_eq!(
             find_orphaned_files(&folder.join("nothing")).unwrap(),

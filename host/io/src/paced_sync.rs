@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn portions_follow_the_fastest_flush_that_had_data() {
+    fn the_portion_size_is_derived_from_the_fastest_non_empty_flush() {
         let mut sync = PacedSync::default();
         assert_eq!(write_portion(&mut sync, 10_000), PORTION_BYTES_MIN);
         sync.record_flush(Duration::ZERO);

@@ -43,10 +43,10 @@ pub fn private_options() -> OpenOptions {
     options
 }
 
-/// Removes the access of others from a folder and everything in it. Earlier versions allowed them to read it.
+/// Revokes other users' access to a folder and everything in it. Earlier versions left the folder readable by them.
 ///
 /// # Errors
-/// The first error of the system, most often that a file belongs to another user. The other files are private anyway.
+/// The first OS error, most often that a file belongs to another user. The other files are still made private.
 pub fn make_private(path: &Path) -> io::Result<()> {
     let metadata = fs::symlink_metadata(path)?;
     // A symbolic link leads out of the folder, so its target is not changed.
@@ -61,7 +61,7 @@ pub fn make_private(path: &Path) -> io::Result<()> {
     if metadata.is_dir() {
         for entry in fs::read_dir(path)? {
             let entry = entry?;
-            // This folder belongs to the file system, whose root the data folder then is.
+            // `lost+found` belongs to the file system, and exists if the data folder is the file system's root.
             if entry.file_name() != LOST_AND_FOUND {
                 let inner = make_private(&entry.path());
                 result = result.and(inner);
@@ -89,7 +89,7 @@ mod tests {
     /// Only on Linux can one thread become another user.
     #[test]
     #[cfg(target_os = "linux")]
-    fn a_folder_of_another_user_does_not_leave_the_rest_readable() {
+    fn a_subfolder_owned_by_another_user_does_not_stop_the_rest_from_becoming_private() {
         const NOBODY: u32 = 65_534;
         let root = scratch("private-mixed");
         fs::set_permissions(&root, Permissions::from_mode(0o755)).unwrap();

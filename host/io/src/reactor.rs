@@ -64,7 +64,7 @@ pub struct Reactor {
 }
 
 impl Reactor {
-    /// Reports when the socket becomes readable, also if it already is.
+    /// Registers a socket for readiness events. An event is reported even if the socket is already readable.
     ///
     /// # Errors
     /// An error of the system.
@@ -76,14 +76,15 @@ impl Reactor {
         )
     }
 
-    /// Ends the reports for a socket.
+    /// Stops readiness events for a socket.
     pub fn deregister(&self, socket: RawFd) {
-        // A socket that is not registered has no reports to end.
+        // It does no harm if the socket is not registered.
         let _ = self.registry.deregister(&mut SourceFd(&socket));
     }
 
-    /// Waits for a socket, the waker or the timeout, and adds the sockets to `ready`. The node may send no heartbeats
-    /// until the next call, so all work spends the returned budget. What does not fit waits or goes to another thread.
+    /// Waits for a socket, the waker or the timeout, and adds the ready sockets to `ready`. The node may be unable to
+    /// send heartbeats until the next call, so all work must be charged to the returned budget. Work that exceeds the
+    /// budget waits or moves to another thread.
     pub async fn next_turn(
         &self,
         timeout: Option<Duration>,

@@ -102,8 +102,8 @@ pub struct InitialTables {
 }
 
 impl InitialTables {
-    /// The tables, to write a few more rows. Each call may flush, and only calls do, so write only a few rows between
-    /// them.
+    /// Returns the tables for writing a few more rows. Flushes happen only in this method, so write only a few rows
+    /// between calls.
     ///
     /// # Errors
     /// A [`FatalError`] if the flush fails.
@@ -297,7 +297,8 @@ fn read_segment(layout: &Layout, segment: SegmentNumber) -> Result<Bytes, StartE
     Ok(Bytes::from(bytes))
 }
 
-/// Checks that the log knows the node's last incarnation. Otherwise its end is missing, even if it looks intact.
+/// Checks that the log contains the node's last incarnation. Otherwise the end of the log is missing, even if it looks
+/// intact.
 fn check_incarnation(folder: &Folder, recovered: &Recovered) -> Result<(), StartError> {
     let last_incarnation = folder.identity().incarnation;
     if recovered.incarnation > last_incarnation {
@@ -383,7 +384,7 @@ fn log_error(error: RecoveryError, layout: &Layout) -> StartError {
     }
 }
 
-/// Converts an error of the tables to an error of the start.
+/// Converts an error from the tables into a startup error.
 fn tables_error(error: FatalError, layout: &Layout) -> StartError {
     let path = layout.tables();
     match error {

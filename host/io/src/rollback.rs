@@ -67,7 +67,7 @@ impl RollbackDetector {
         self.is_old_copy
     }
 
-    /// Records the incarnation in a handshake, or returns the refusal for a node that has gone back in time.
+    /// Records the incarnation in a handshake, or returns the refusal for a node whose incarnation has decreased.
     pub(crate) fn check_peer(
         &mut self,
         node: NodeId,
@@ -111,7 +111,7 @@ impl RollbackDetector {
         Some(with_checksum(text))
     }
 
-    /// True once after this node has learned that its folder is an old copy.
+    /// Returns true exactly once after this node has learned that its folder is an old copy.
     pub(crate) const fn take_unwritten_mark(&mut self) -> bool {
         std::mem::replace(&mut self.has_unwritten_mark, false)
     }
@@ -139,7 +139,8 @@ pub(crate) fn mark_old_copy(layout: &Layout, notices: &NoticeSink) {
     }
 }
 
-/// The end of the refusal of an earlier incarnation. Earlier versions send the same text, so it must not change.
+/// The end of the message that refuses an earlier incarnation. Earlier versions send the same text, so it must not
+/// change.
 fn earlier_incarnation(node: NodeId) -> String {
     format!("it is from an earlier incarnation of node {node}.")
 }

@@ -1,5 +1,5 @@
-//! Short work for the applier is done by the thread that has it, which saves waking another one for each batch. Work
-//! that is long, or may wait for a disk, goes to the applier's thread, and so does everything after it.
+//! Short applier work runs inline on the thread that produces it, which saves one thread wake-up per batch. Work that
+//! is long, or may wait for a disk, goes to the applier's thread, and so does everything after it.
 
 use std::{
     fmt,
@@ -81,7 +81,7 @@ where
     }
 }
 
-/// Since when the log's disk has not responded to a call.
+/// Tracks when the pending call to the log's disk began.
 #[derive(Debug, Default)]
 pub(crate) struct DiskCall {
     /// Nanoseconds on the host's clock; 0 if there is no call.

@@ -167,7 +167,7 @@ impl<N: Node> SnapshotThread<N> {
             digest: meta.digest,
         });
         if result.is_err() {
-            // If there was no space for it, the partial file must not keep any.
+            // If the snapshot did not fit on the disk, its partial file must not keep occupying space.
             database.file().retire();
         }
         result?;

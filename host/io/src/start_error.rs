@@ -40,7 +40,7 @@ pub fn listen_advice(error: &io::Error) -> &'static str {
     }
 }
 
-/// Why a host was not started. Nothing has been sent in the name of the node.
+/// Why a host was not started. No message has been sent on the node's behalf.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum StartError {

@@ -22,15 +22,16 @@ use crate::{
 /// start.
 #[derive(Debug)]
 pub struct StoppedNode {
-    /// The tables after all entries of the log that would win an election among these nodes.
+    /// The tables after applying all entries of the most up-to-date log: the log that would win an election among these
+    /// nodes.
     pub view: ReadView,
-    /// The node with that log.
+    /// The node with the most up-to-date log.
     pub node: NodeId,
     /// The configuration at the end of the log.
     pub membership: Membership,
-    /// Which of the nodes could elect that node: those whose logs are intact, whose folders are not old copies, and
-    /// whose disks belong to the configuration. If they are a majority, the log contains every entry that was ever
-    /// committed (§5.4.3).
+    /// The nodes that could vote for `node`: those whose logs are intact, whose folders are not old copies, and whose
+    /// disks belong to the configuration. If they are a majority, the log contains every entry that was ever committed
+    /// (§5.4.3).
     pub electors: BTreeSet<NodeId>,
     _folders: Vec<Folder>,
 }

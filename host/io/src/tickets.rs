@@ -44,7 +44,7 @@ impl Waiter {
 #[derive(Debug)]
 pub(crate) struct Tickets {
     next: AtomicU64,
-    /// Each waiter, and since when it waits.
+    /// Each waiter, and the time at which it began to wait.
     shards: Vec<Mutex<HashMap<Ticket, (Waiter, Instant)>>>,
     metrics: Arc<Metrics>,
     traces: Option<Traces>,

@@ -24,7 +24,7 @@ pub struct Times {
     pub within_us: Vec<(u64, u64)>,
     /// Number of durations.
     pub count: u64,
-    /// Their sum in microseconds.
+    /// The sum of all durations in microseconds.
     pub sum_us: u64,
 }
 

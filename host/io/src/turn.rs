@@ -40,8 +40,8 @@ impl Turn {
         Self { start: clock.now(), budget }
     }
 
-    /// Counts the first requests, as many as belong into this turn, and returns their number. It is at least one if
-    /// there are any.
+    /// Charges the budget for as many leading requests as fit into this turn, and returns their number. At least one
+    /// request is admitted, if there are any.
     pub(crate) fn admit<N: Node>(&self, requests: &[(Ticket, N::Request)]) -> usize {
         let mut count = 0;
         let mut work = 0;

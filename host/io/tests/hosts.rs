@@ -1,4 +1,4 @@
-//! Complete hosts with a minimal node: acknowledged writes survive every kind of end.
+//! Complete hosts with a minimal node: acknowledged writes survive any shutdown or crash.
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
 mod damaged;
@@ -189,7 +189,7 @@ fn three_nodes_agree_and_a_restarted_one_catches_up() {
 }
 
 #[test]
-fn a_joiner_is_equal_after_a_snapshot() {
+fn a_joining_node_matches_the_leader_after_a_snapshot() {
     let runtime = runtime();
     let root = Folder::new("snapshot");
     let leader = start_single(&root.join("node1"));
@@ -199,7 +199,7 @@ fn a_joiner_is_equal_after_a_snapshot() {
     let mut joiner_config = HostConfig::new(root.join("node2"), NodeId(2), start_mode);
     joiner_config.notices = NoticeSink::new(|_| {});
     let joiner = start_host(joiner_config.clone());
-    // The leader does not know the joining node until that one connects.
+    // The leader does not know the joining node until the joining node connects.
     let member = Member { peer_address: leader.peer_address().to_string(), ..Member::default() };
     let membership = Membership::of_voters(BTreeMap::from([(NodeId(1), member)]));
     runtime.block_on(joiner.handle().request(Request::Meet(membership))).unwrap();

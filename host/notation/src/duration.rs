@@ -1,16 +1,19 @@
 //! Durations as people write them: `500ms`, `2.5s`, `2sec`, `1h30m`, `1 day`.
 //!
-//! The arithmetic uses integers. They are exact, and keep the parser of floats out of the modules for browsers.
+//! The arithmetic uses integers. They are exact, and keep the float parser out of the modules that are built for
+//! browsers.
 
 use std::time::Duration;
 
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// A number stops taking digits at this size, so that its product with a week in nanoseconds fits into 128 bits.
+/// The significand stops accumulating digits at this value, so that multiplying it by a week in nanoseconds fits into
+/// 128 bits.
 const SIGNIFICAND_MAX: u128 = 10_u128.pow(22);
 
-/// Adds up numbers with units, each to the nearest nanosecond. A number alone counts in `bare_unit`; without one it
-/// must be `0`. A sum that is too large becomes [`Duration::MAX`], so that the caller can name its own limit.
+/// Adds up numbers with units, each rounded to the nearest nanosecond. A number without a unit is in `bare_unit`; if
+/// that is `None`, the number must be `0`. A sum that is too large becomes [`Duration::MAX`], so that the caller can
+/// report its own limit.
 #[must_use]
 pub fn parse(text: &str, bare_unit: Option<Duration>) -> Option<Duration> {
     let ns = match text.trim() {
@@ -117,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_alone_needs_a_default_unit() {
+    fn a_number_without_a_unit_needs_a_default_unit() {
         for (text, ms) in [("7", 7_000), ("0.5", 500), ("1e2", 100_000)] {
             assert_eq!(parse(text, Some(Duration::from_secs(1))), Some(Duration::from_millis(ms)));
             assert_eq!(parse(text, None), None);

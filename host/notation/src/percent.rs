@@ -28,7 +28,7 @@ pub fn decode(encoded: &str) -> Option<Cow<'_, str>> {
         return Some(Cow::Borrowed(encoded));
     }
     let decoded = percent_decode_str(encoded).decode_utf8().ok()?;
-    // A valid escape loses two bytes, and an invalid one stays as it is.
+    // Decoding shortens each valid escape by two bytes, and leaves an invalid escape unchanged.
     (decoded.len() + 2 * escapes == encoded.len()).then_some(decoded)
 }
 

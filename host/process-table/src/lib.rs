@@ -1,7 +1,7 @@
 //! The process table: the running processes of this machine, from `/proc` on Linux and from `ps` on macOS.
 //!
-//! The functions here choose the source. [`proc_fs`] and [`ps`] have what only one of them offers. Zombies are never
-//! listed. On Windows, and on Linux without `/proc`, no process is found.
+//! The functions here choose the source. [`proc_fs`] and [`ps`] provide the features that only one source offers.
+//! Zombies are never listed. On Windows, and on Linux without `/proc`, no process is found.
 
 pub mod proc_fs;
 pub mod ps;
@@ -13,13 +13,13 @@ use std::time::Duration;
 pub struct RunningProcess {
     /// Its process id.
     pub id: u32,
-    /// That of its parent.
+    /// The id of the parent process.
     pub parent: u32,
     /// Its process group.
     pub group: u32,
     /// What it is doing.
     pub state: ProcessState,
-    /// When it started, in any format. This tells it from a later process with the same id.
+    /// The start time, in an unspecified format. It distinguishes this process from a later process with the same id.
     pub started: String,
     /// The processor time that it has used.
     pub cpu_time: Duration,
@@ -42,7 +42,8 @@ pub enum ProcessState {
 }
 
 impl ProcessState {
-    /// `None` if the process has ended. One whose first thread has ended before the others looks like a zombie.
+    /// `None` if the process has ended. A process whose main thread has ended before its other threads looks like a
+    /// zombie.
     fn parse(letters: &str, threads: u64) -> Option<Self> {
         match letters.chars().next()? {
             'Z' | 'X' if threads <= 1 => None,

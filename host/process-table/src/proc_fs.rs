@@ -12,7 +12,7 @@ pub fn exists() -> bool {
     Path::new("/proc/self/stat").exists()
 }
 
-/// The ids of all processes, also of zombies.
+/// The ids of all processes, including zombies.
 pub fn ids() -> impl Iterator<Item = u32> {
     numbered_entries("/proc".to_owned())
 }
@@ -22,8 +22,8 @@ pub fn all() -> Vec<RunningProcess> {
     ids().filter_map(find).collect()
 }
 
-/// The processes that are not older than the oldest of these. Ids grow until they wrap around, so most need not be
-/// read.
+/// The processes that started no earlier than the oldest of `processes`. Ids increase until they wrap around, so most
+/// processes need not be read.
 pub fn started_since(processes: &[u32]) -> Vec<RunningProcess> {
     let ids: Vec<u32> = ids().collect();
     let load = read("loadavg").unwrap_or_default();
@@ -71,7 +71,7 @@ pub fn resident_bytes(process: impl Display) -> Option<u64> {
     size_bytes(&format!("{process}/status"), "VmRSS")
 }
 
-/// The most memory of a process that was resident.
+/// The peak resident memory of a process.
 pub fn peak_bytes(process: impl Display) -> Option<u64> {
     size_bytes(&format!("{process}/status"), "VmHWM")
 }

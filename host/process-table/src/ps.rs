@@ -22,7 +22,7 @@ pub fn find(id: u32) -> Option<RunningProcess> {
 /// The members of these process groups, each with its resident memory in bytes.
 pub fn in_groups(groups: &[u32]) -> Vec<(RunningProcess, u64)> {
     let ids = groups.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
-    // On macOS, -g selects process groups. Other systems list more.
+    // On macOS, -g selects process groups. Other systems list additional processes.
     let mut members = list(&["-x", "-g", &ids]);
     members.retain(|(process, _)| groups.contains(&process.group));
     members
@@ -44,7 +44,7 @@ fn run(selection: &[&str], columns: &[&str]) -> Option<(u32, String)> {
     let mut ps = Command::new("/bin/ps");
     ps.args(selection).args(columns.iter().flat_map(|column| ["-o", column]));
     ps.env("LC_ALL", "C").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    // Ctrl-C must not end it halfway through the list.
+    // Ctrl-C must not kill `ps` halfway through its list.
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(&mut ps, 0);
     let ps = ps.spawn().ok()?;

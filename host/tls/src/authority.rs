@@ -15,7 +15,7 @@ const NAME: &str = "archipel authority";
 /// How long the authority's own certificate is valid.
 const AUTHORITY_DAYS: u32 = 3650;
 const DAY_S: u64 = 24 * 60 * 60;
-/// The first time that a certificate cannot contain, in seconds since 1970.
+/// The earliest time that is too late for a certificate to represent, in seconds since 1970.
 const YEAR_10000_S: u64 = 253_402_300_800;
 /// New certificates are backdated by this much, because other clocks may be behind.
 const CLOCK_SKEW_MAX_S: u64 = 60 * 60;
@@ -44,7 +44,7 @@ impl Authority {
     /// Creates an authority, and its own certificate and key, which the caller must store.
     ///
     /// # Errors
-    /// An error of the library, above all that the system provides no random bytes.
+    /// An error from the library, most likely that the system provides no random bytes.
     pub fn generate() -> Result<(Self, IssuedCertificate), String> {
         let key = KeyPair::generate().map_err(describe)?;
         let certificate = authority_parameters()?.self_signed(&key).map_err(describe)?;

@@ -4,7 +4,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use rustls::{pki_types::UnixTime, time_provider::TimeProvider};
 
-/// A wall clock for rustls, whose own one panics before 1970. With this one, no certificate is valid yet.
+/// A wall clock for rustls, whose default clock panics if the time is before 1970. With this clock, such a time only
+/// means that no certificate is valid yet.
 #[derive(Debug)]
 pub(crate) struct Clock(pub(crate) fn() -> SystemTime);
 

@@ -61,7 +61,7 @@ fn describe_certificate_error(reason: &CertificateError) -> String {
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
             "its certificate is not valid yet; check the clocks".to_owned()
         }
-        // Two authorities with the same name have different keys.
+        // A bad signature can come from another authority with the same name but a different key.
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
             "its certificate was issued by an authority that is not trusted here".to_owned()
         }

@@ -27,13 +27,13 @@ use framework::{
 /// The bytes to read at a time.
 const READ_BYTES: usize = 16 << 10;
 
-/// The most bytes that are buffered from a client while it waits for a job. The rest waits in the network.
+/// The maximum number of bytes that are buffered from a client while it waits for a job. The rest waits in the network.
 const BUFFERED_BYTES_MAX: usize = 64 << 10;
 
-/// The most requests of a connection that are in flight at once.
+/// The maximum number of requests in flight per connection.
 const IN_FLIGHT_MAX: usize = 512;
 
-/// The most bytes of jobs of a connection that are in flight at once.
+/// The maximum total size of the jobs in flight per connection, in bytes.
 const IN_FLIGHT_BYTES_MAX: usize = 1 << 20;
 
 /// Requests and replies up to this size need no memory permit, in bytes.
@@ -152,8 +152,8 @@ impl Client {
         }
     }
 
-    /// Waits for the memory of an incomplete request, or else discards its body. Half of the request's time is left for
-    /// the rest to arrive, so that the client gets the error.
+    /// Waits for a memory permit for an incomplete request, and discards the body if none is granted. The wait takes at
+    /// most half of the request's time limit, so that the rest of the request can arrive and the client gets the error.
     async fn reserve_request_memory(&mut self) {
         let bytes = self.decoder.received.len();
         if self.request_memory.resize(bytes) {
@@ -219,7 +219,7 @@ impl Client {
         Reply::OutOfMemory
     }
 
-    /// Waits for the memory of a job with `length` bytes, and then reads the job.
+    /// Waits for a memory permit for a job of `length` bytes, and then reads the job.
     async fn peek_with_memory(&mut self, peek: Request, mut length: usize) -> Reply {
         loop {
             self.reply_memory.wait_to_repeat(length).await;
@@ -337,7 +337,7 @@ impl Client {
         totals.workers -= u64::from(self.is_worker);
         totals.change(&self.used_tube, |stats| stats.using -= 1);
         drop(totals);
-        // An event loop may wait for the lock, so it is not held for all tubes.
+        // Take the lock separately for each tube, because an event loop may be waiting for it.
         for tube in &self.watched_tubes {
             self.server.stats.totals().change(tube, |stats| stats.watching -= 1);
         }

@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 use queue::protocol::CommandName;
 
-/// How many names are copied under one lock, for which an event loop may wait.
+/// How many names are copied per acquisition of the lock, which an event loop may be waiting for.
 const NAMES_PER_LOCK: usize = 1024;
 
 /// The numbers of clients that use, watch and wait for a tube.
@@ -20,7 +20,7 @@ pub(super) struct TubeStats {
     pub(super) waiting: u64,
 }
 
-/// The numbers of all clients of this node.
+/// The counters for all clients of this node.
 #[derive(Debug, Default)]
 pub(super) struct Totals {
     pub(super) connections: u64,
@@ -42,7 +42,7 @@ impl ConnectionStats {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A copy of all numbers except those of the tubes.
+    /// A copy of all counters except the per-tube counters.
     pub(super) fn without_tubes(&self) -> Totals {
         let totals = self.totals();
         Totals { commands: totals.commands.clone(), tubes: BTreeMap::new(), ..*totals }
@@ -63,7 +63,7 @@ impl ConnectionStats {
         }
     }
 
-    /// The numbers of one tube, if a client of this node uses or watches it.
+    /// The counters of one tube, if a client of this node uses or watches it.
     pub(super) fn tube_stats(&self, tube: &[u8]) -> Option<TubeStats> {
         self.totals().tubes.get(tube).copied()
     }
@@ -75,7 +75,7 @@ impl Totals {
         *self.commands.entry(command).or_default() += 1;
     }
 
-    /// Changes the numbers of a tube, and removes it when no client uses or watches it any more.
+    /// Updates the counters of a tube, and removes the tube once no client uses or watches it.
     pub(super) fn change(&mut self, tube: &Bytes, change: impl FnOnce(&mut TubeStats)) {
         let stats = self.tubes.entry(tube.clone()).or_default();
         change(stats);

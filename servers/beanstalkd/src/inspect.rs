@@ -132,7 +132,7 @@ async fn peek(view: ReadView, query: Query) -> Result<Reply, Reply> {
     Ok(Reply::Found(details.id.0, details.payload))
 }
 
-/// Finds a job. Completed and expired tasks are no jobs any more.
+/// Finds a job. Completed and expired tasks no longer count as jobs.
 async fn find(view: ReadView, query: Query) -> Result<Box<TaskDetails>, Reply> {
     match run_query(view, query).await? {
         Response::Found(details) if !details.task.state.is_final() => Ok(details),

@@ -7,7 +7,7 @@
 //! ```
 //! Every node accepts every command and forwards it to the leader. A job is reserved for a connection: when the
 //! connection closes, the job is ready again. An empty tube exists only at the nodes whose clients use or watch it, and
-//! the numbers of commands and clients are those of one node.
+//! commands and clients are counted per node.
 
 mod client;
 mod connection_stats;
@@ -45,12 +45,12 @@ const DEFAULT_TUBE: &[u8] = b"default";
 /// Sent to a client above the connection limit. Of the protocol's errors, only this one asks the client to try again.
 const OUT_OF_MEMORY: &[u8] = b"OUT_OF_MEMORY\r\n";
 
-/// The longest body of a job, in bytes, which is that of any task.
+/// The maximum size of a job's body, in bytes. The same limit applies to every task.
 const JOB_BYTES_MAX: u32 = 1 << 20;
 const _: () = assert!(JOB_BYTES_MAX as usize == queue::PAYLOAD_BYTES_MAX);
 
-/// Serves beanstalkd clients on `listener` until `stop` becomes true or its sender is dropped. The server must be that
-/// of a work queue's node.
+/// Serves beanstalkd clients on `listener` until `stop` becomes true or its sender is dropped. The server must belong
+/// to a work queue node.
 pub async fn serve(
     listener: TcpListener,
     node_server: Arc<QueueServer>,
@@ -79,9 +79,10 @@ pub async fn serve(
 struct Server {
     node_server: Arc<QueueServer>,
     service: Arc<QueueService>,
-    /// The protocol cannot ask for the outcome of a command, so the node repeats it with one of these keys.
+    /// The protocol cannot ask for the outcome of a command, so the node retries commands with an idempotency key from
+    /// this pool.
     sessions: SessionPool,
-    /// Serve clients that only put, reserve and finish jobs.
+    /// The event loops that serve clients that only put, reserve and finish jobs.
     event_loops: Vec<EventLoop>,
     stats: ConnectionStats,
     started: Instant,
@@ -115,7 +116,7 @@ impl Server {
         let index = (client.connection_id.connection - 1) % self.event_loops.len() as u64;
         let event_loop =
             &self.event_loops[usize::try_from(index).expect("there are few event loops")];
-        // The client outlives its task, which is lost if the socket cannot move.
+        // The client must outlive its task, because the task is lost if its socket cannot be moved between threads.
         let client = Arc::new(Mutex::new(client));
         let (stop_client, client_stopped) = watch::channel(false);
         {

@@ -1,5 +1,5 @@
-//! Decides where the task of a client runs. On an event loop a request wakes no thread but that of the log. The node
-//! sends no heartbeats meanwhile, so only short requests are served there.
+//! Decides where a client's task runs. On an event loop, a request wakes only the log thread. The node sends no
+//! heartbeats while the task runs, so only short requests are served there.
 
 use event_loop::Socket;
 use queue::protocol::Request;
@@ -9,10 +9,10 @@ use super::client::{Client, SMALL_BYTES_MAX};
 /// After this many short requests in a row, the task moves to an event loop.
 const REQUESTS_BEFORE_LOOP: u64 = 8;
 
-/// The most tubes, jobs and requests in flight that a client has on a loop. A request may look at all of them.
+/// The maximum number of tubes, jobs and in-flight requests of a client on a loop. A request may scan all of them.
 const LOOP_ITEMS_MAX: usize = 32;
 
-/// What a request costs of the budget of a turn, besides its bytes.
+/// The fixed cost of a request in a turn's budget, in addition to the cost of its bytes.
 const REQUEST_COST: u64 = 32;
 
 impl Client {
@@ -29,7 +29,7 @@ impl Client {
         event_loop::leave().await;
     }
 
-    /// Leaves the loop if the client has sent or holds too much for it.
+    /// Leaves the event loop if the client has sent or holds too much to be served there.
     pub(super) async fn leave_loop_if_loaded(&mut self) {
         let items = self.watched_tubes.len() + self.reserved_jobs.len() + self.in_flight.len();
         if items > LOOP_ITEMS_MAX || self.decoder.received.len() > SMALL_BYTES_MAX {

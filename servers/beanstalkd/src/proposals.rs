@@ -1,9 +1,9 @@
 //! Pipelined commands. Those that change one job (put, delete, release, bury, touch and kick-job) go through the log
 //! and can be in flight together. Those that only concern the connection (use, watch, ignore) are answered at once.
 //!
-//! Commands are submitted in the order in which they were received, so the log has them in that order, except those
-//! that are repeated because the leader changed. Two commands for the same job are never in flight together, so that
-//! the second cannot overtake the first.
+//! Commands are submitted in the order in which they were received, so they appear in the log in that order, unless
+//! they are retried after a leader change. Two commands for the same job are never in flight together, so that the
+//! second cannot overtake the first.
 
 use std::{pin::Pin, time::Duration};
 
@@ -23,7 +23,7 @@ type ResponseFuture = Pin<Box<dyn Future<Output = Result<Response, RequestFailur
 
 /// A command that was submitted to the log.
 pub(super) struct SubmittedCommand {
-    /// The idempotency key that makes it safe to repeat the command.
+    /// The idempotency key that makes it safe to retry the command.
     pub(super) key: Option<PooledSession>,
     /// When to stop trying. Commands that were submitted together have the same deadline.
     pub(super) deadline: Instant,
@@ -32,7 +32,7 @@ pub(super) struct SubmittedCommand {
 
 /// A request without a reply yet.
 pub(super) enum Pending {
-    /// The reply is known, and waits for those before it.
+    /// The reply is ready, and waits for earlier replies.
     Ready(Reply),
     /// The command is in flight.
     InFlight(Box<Proposal>),
@@ -69,7 +69,7 @@ impl JobCommand {
 }
 
 impl Client {
-    /// Starts a request. Returns it if it must run alone, after all others have finished.
+    /// Starts a request. Hands the request back if it must run alone, after all others have finished.
     pub(super) async fn start_request(&mut self, request: Request) -> Option<Request> {
         self.server.stats.totals().count(request.command_name());
         let claim = LeaseOwner::Connection(self.connection_id);
@@ -163,7 +163,7 @@ impl Client {
         self.in_flight.iter().any(is_same)
     }
 
-    /// Replies to a request that needs no log entry. Returns all others.
+    /// Replies to a request that needs no log entry. Any other request is handed back.
     fn reply_locally(&mut self, request: Request) -> Option<Request> {
         let reply = match request {
             Request::Use(tube) => {
@@ -263,7 +263,7 @@ impl Client {
         }
     }
 
-    /// Submits a command that takes effect once, however often it is repeated.
+    /// Submits a command that takes effect once, however often it is retried.
     pub(super) fn submit_once(&self, command: &Command) -> SubmittedCommand {
         // A cluster of one node loses responses only together with its connections, so it needs no session.
         let has_others = self.server.service.has_others();
@@ -291,18 +291,20 @@ impl Client {
             Ok(response) => return Ok(response),
             Err(error) => error,
         };
-        // While earlier commands get responses, this one has time as well.
+        // Each response to an earlier command extends this command's deadline.
         let deadline =
             deadline.max(self.last_response_at + self.server.node_server.limits.request_timeout);
         let time_left = deadline.saturating_duration_since(Instant::now());
         let session = key.as_ref().map(PooledSession::session);
         let budget = RetryBudget::from(time_left).idempotent(session.is_some());
-        // Until all nodes are upgraded, a key of the pool can be refused. A deletion then does without.
+        // Until all nodes are upgraded, an idempotency key from the pool can be refused. A deletion is then retried
+        // without a key.
         if (budget.covers(&error) || error.is_key_refused()) && !time_left.is_zero() {
-            // The first retry is immediate: if a leader dies with many commands, their pauses would add up.
+            // The first retry is immediate: if a leader dies with many commands in flight, their backoff delays would
+            // add up.
             match self.server.service.execute(command, session, budget).await {
                 Ok(response) => return Ok(response),
-                // An attempt whose outcome is unknown may still take effect, whatever the later ones end with.
+                // An attempt whose outcome is unknown may still take effect, whatever the result of later attempts.
                 Err(_) if error.is_unknown() => {}
                 Err(later) => error = later,
             }

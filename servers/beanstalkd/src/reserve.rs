@@ -17,18 +17,18 @@ use queue_service::{
 use service::{RETRY_PAUSE, RetryBudget};
 use system_access::queue::Consumer;
 
-/// A client that waits is told `DEADLINE_SOON` this long before the time to run of one of its jobs ends.
+/// A waiting client gets `DEADLINE_SOON` this long before the time-to-run (TTR) of one of its jobs expires.
 const SAFETY_MARGIN: Duration = Duration::from_secs(1);
 
-/// If a client half-closes its connection this soon after `reserve`, a job that was ready may not have reached it yet.
-/// Later no job is taken for it: the client may have died instead, and the job would lose an attempt.
+/// If a client half-closes its connection this soon after `reserve`, a ready job may not have reached it yet. After
+/// this window no job is taken for the client, because it may have died instead, and the job would lose an attempt.
 const HALF_CLOSE_WINDOW: Duration = Duration::from_secs(1);
 
 /// Why a client stops waiting for a job.
 enum WakeReason {
     Job(TimedDelivery),
     Timeout,
-    /// The time to run of a job that it has reserved is nearly over.
+    /// The time-to-run (TTR) of a job that the client has reserved is about to expire.
     DeadlineSoon,
     /// A take had an unknown outcome, so the client may hold a job that it has not been sent.
     UncertainTake,
@@ -41,7 +41,7 @@ enum WakeReason {
 impl Client {
     /// Reserves a job from a watched tube. `None` if the client disconnects while it waits.
     pub(super) async fn reserve(&mut self, wait_s: Option<u32>, socket: &Socket) -> Option<Reply> {
-        // The service takes an invalid filter for a bug, and stops the node.
+        // The service treats an invalid filter as a bug, and stops the node.
         if self.watched_tubes.len() > queue::QUEUES_MAX {
             return Some(Reply::OutOfMemory);
         }
@@ -105,7 +105,8 @@ impl Client {
         }
     }
 
-    /// Finds a job that is reserved for this client but was never sent to it, because a leader died with the response.
+    /// Finds a job that is reserved for this client but was never sent to it, because the response was lost when a
+    /// leader died.
     async fn find_unreported_job(&mut self) -> Option<Reply> {
         let is_known = |task: TaskId| self.reserved_jobs.contains_key(&task.0);
         let (task, payload, time_left) = self.unreported_jobs.find(is_known).await?;
@@ -188,8 +189,8 @@ impl Client {
         let command = Command::TakeTask { task: TaskId(job), lease_ms: None, holder };
         // If the response is lost, the job is found later among those that the connection has reserved.
         let result = self.retry_until_deadline(&command, self.submit(&command, None)).await;
-        // As in beanstalkd, a client is a worker only if it gets a job this way. Without a response it may have got
-        // one.
+        // As in beanstalkd, `reserve-job` makes a client a worker only if it gets the job. If the response was lost, it
+        // may have got the job.
         if !matches!(result, Ok(Response::Failed(_))) {
             self.mark_worker();
         }
@@ -216,7 +217,8 @@ impl Client {
         LeaseOptions { lease_ms: None, holder: Some(self.connection_id) }
     }
 
-    /// True if the time to run of a reserved job is nearly over. Forgets jobs that the client no longer has.
+    /// True if the time-to-run (TTR) of a reserved job is about to expire. Forgets jobs that the client no longer
+    /// holds.
     async fn is_deadline_soon(&mut self) -> bool {
         let soon = Instant::now() + SAFETY_MARGIN;
         if self.reserved_jobs.values().all(|deadline| *deadline > soon) {

@@ -1,7 +1,7 @@
 //! Requests that are compressed with gzip (RFC 1952). Responses are never compressed, which gRPC leaves to the server.
 //!
-//! A message has one or more members of gzip, each of which ends with its length.
-//! The limits of size apply to a message both before and after decompression.
+//! A message consists of one or more gzip members, each of which ends with its length. The size limits apply to a
+//! message both before and after decompression.
 
 use std::{
     io::Read,
@@ -23,10 +23,10 @@ use super::{
 /// The header that names the compression of a call's messages.
 pub(super) const ENCODING_HEADER: &str = "grpc-encoding";
 
-/// The most bytes of a short message, before and after decompression.
+/// The maximum size of a short message in bytes, before and after decompression.
 const SHORT_BYTES_MAX: (usize, usize) = (4 << 10, 64 << 10);
 
-/// How the messages of a call are compressed. Each of them has a flag that says whether it is.
+/// How the messages of a call are compressed. Each message has a flag that says whether it is compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Encoding {
     Identity,
@@ -89,7 +89,7 @@ pub(super) fn claimed_length(message: &[u8]) -> usize {
     message.last_chunk().map_or(0, |length| u32::from_le_bytes(*length) as usize)
 }
 
-/// Decompresses a message to at most `bytes_max`. It has its prefix before and after.
+/// Decompresses a message to at most `bytes_max`. Both the input and the output include the gRPC prefix.
 pub(super) fn decompress(message: &[u8], bytes_max: usize) -> Result<Bytes, Status> {
     let mut output = vec![0; PREFIX_BYTES];
     // One more byte shows that the message is too long.
@@ -110,7 +110,7 @@ pub(super) fn decompress(message: &[u8], bytes_max: usize) -> Result<Bytes, Stat
 
 struct DecompressedStream {
     body: Body,
-    /// What has arrived of the next messages.
+    /// The bytes of the next messages that have arrived so far.
     received: BytesMut,
     encoding: Encoding,
     message_bytes_max: usize,
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_or_damaged_member_never_gives_other_data() {
+    fn a_truncated_or_damaged_gzip_member_never_decodes_to_different_data() {
         for position in 0..MEMBER.len() {
             assert_eq!(decompress_members(&MEMBER[..position], 6000), Err(Code::Internal));
             for bit in 0..8 {

@@ -25,7 +25,7 @@ pub(super) fn range(request: RangeRequest) -> Result<Range, Status> {
     }
     Ok(Range {
         keys: KeyRange::from_etcd(request.key, request.range_end),
-        // A limit above the largest number of keys is none.
+        // A limit above the largest possible number of keys means no limit.
         limit: u32::try_from(request.limit).unwrap_or(0),
         revision: revision_or_zero(request.revision),
         order: match order {
@@ -125,7 +125,7 @@ fn comparison(request: Compare) -> Result<Comparison, Status> {
     Ok(Comparison { keys: KeyRange::from_etcd(request.key, request.range_end), relation, target })
 }
 
-/// A negative bound still is one: it is below every revision.
+/// A negative bound is still a bound: it is below every revision.
 fn bounds(least: i64, greatest: i64) -> RevisionBounds {
     let bound = |revision: i64| match revision {
         0 => 0,

@@ -20,13 +20,13 @@ use tonic::Status;
 
 use super::{EtcdService, convert, errors, lease, streaming::Responses};
 
-/// The time to live of the lease of a candidate that names none, in seconds.
+/// The time to live, in seconds, of the lease that is granted to a candidate that specifies no lease.
 const LEASE_SECONDS: i64 = 60;
 
 /// How often that lease is renewed while its candidate waits. Each renewal is a log entry.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(LEASE_SECONDS.unsigned_abs() / 3);
 
-/// The pause before a request of a waiting client is repeated.
+/// The pause before a waiting client's request is retried.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A candidate or an observer. It keeps waiting, and keeps its place in line, while the cluster has no leader.
@@ -150,7 +150,7 @@ impl ElectionClient for EtcdService {
 }
 
 impl WaitingClient {
-    /// Repeats a request until it succeeds, or fails for another reason than a missing leader.
+    /// Retries a request until it succeeds, or fails for a reason other than a missing leader.
     async fn retry<Fut>(&self, attempt: impl Fn() -> Fut) -> Result<Response, Status>
     where
         Fut: Future<Output = Result<Response, Status>>,
@@ -170,7 +170,7 @@ impl ElectionClient for WaitingClient {
     async fn write(&self, command: Command) -> Result<Response, Status> {
         match command {
             Command::KeepAlive { .. } => self.retry(|| self.0.write(command.clone())).await,
-            // The store counts registrations and withdrawals, so they must not be repeated.
+            // The store counts registrations and withdrawals, so they must not be retried.
             _ => self.0.write(command).await,
         }
     }

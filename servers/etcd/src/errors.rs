@@ -70,8 +70,8 @@ pub(super) fn auth_not_enabled() -> Status {
     Status::failed_precondition("etcdserver: authentication is not enabled")
 }
 
-/// The user does not exist, has no password, or has another one. etcd has a separate text for users without a password,
-/// which would reveal that they exist.
+/// The user does not exist or has no password, or the password is wrong. etcd has a separate text for users without a
+/// password, which would reveal that they exist.
 pub(super) fn authentication_failed() -> Status {
     Status::invalid_argument("etcdserver: authentication failed, invalid user ID or password")
 }
@@ -93,7 +93,7 @@ fn no_space() -> Status {
 /// The revision has been compacted.
 pub(super) const COMPACTED: &str = "etcdserver: mvcc: required revision has been compacted";
 
-/// This node is fenced or is no member. Clients retry after this code, and so reach another endpoint.
+/// This node is fenced or is not a member. Clients retry on this code, and so reach another endpoint.
 pub(super) fn member_excluded() -> Status {
     Status::unavailable("etcdserver: this node is fenced or is not a member; use another endpoint")
 }
@@ -197,7 +197,7 @@ pub(super) fn fatal_error(error: &FatalError) -> Status {
     Status::data_loss("etcdserver: corrupt cluster")
 }
 
-/// There is a bug.
+/// An internal error, which indicates a bug.
 pub(super) fn internal_error(message: &str) -> Status {
     tracing::error!("Bug in the store or the etcd server: {message}.");
     Status::internal(format!("etcdserver: {message}"))

@@ -49,7 +49,8 @@ impl EtcdService {
                 tokio::select! {
                     () = responses.closed() => return,
                     _ = etcd.node_server.node.stopped() => return,
-                    // Other clients learn of an exclusion from the status.
+                    // Clients that do not require a leader learn of the node's exclusion from the health status
+                    // instead.
                     error = etcd.wait_for_outage(), if etcd.requires_leader => {
                         let _ = responses.send(Err(error)).await;
                         return;

@@ -1,4 +1,4 @@
-//! Imports a snapshot of etcd as the first tables of a cluster: keys with their revisions, leases, users and roles.
+//! Imports an etcd snapshot as the initial tables of a cluster: keys with their revisions, leases, users and roles.
 //!
 //! Members are not imported, since they belong to another cluster. Authentication is off until somebody enables it,
 //! since the key for tokens is generated then.
@@ -37,7 +37,7 @@ pub struct EtcdSnapshot {
     on_read: Box<dyn Fn(usize)>,
 }
 
-/// The contents of a snapshot, in numbers.
+/// Summary counts for a snapshot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SnapshotSummary {
     /// The revision of the store.
@@ -104,8 +104,8 @@ impl EtcdSnapshot {
         Self::from_file(&name, file, Box::new(drop))
     }
 
-    /// Like [`EtcdSnapshot::open`], for a file that is open at its start. Calls `on_read` with the number of bytes of
-    /// each read, now and later.
+    /// Like [`EtcdSnapshot::open`], for an open file that is positioned at its start. Calls `on_read` with the size in
+    /// bytes of each read, including reads after this call returns.
     ///
     /// # Errors
     /// A sentence that says what is wrong with the file, which it calls `name`.
@@ -252,8 +252,8 @@ impl EtcdSnapshot {
     }
 }
 
-/// Decodes a change. Its key has the revision, an underscore, the sub-revision, and a last byte only if it is a
-/// deletion.
+/// Decodes a change. Its key consists of the revision, an underscore, the sub-revision and, for a deletion, one more
+/// byte.
 fn exported_change(revision_key: &[u8], value: &[u8]) -> Result<ExportedChange, FatalError> {
     let revision = decode_u64(revision_key)?;
     let rest = revision_key.get(9..).unwrap_or_default();

@@ -77,7 +77,8 @@ impl EtcdService {
         let Ok(revision) = u64::try_from(revision) else {
             return Err(Status::out_of_range(errors::COMPACTED));
         };
-        // Without a caller, the store would take the command for one of the member itself.
+        // Check the permission here, because the store would treat a command without a caller as coming from the member
+        // itself.
         let view = self.read_view(false).await?;
         self.check_permission(&view, Query::CheckRoot)?;
         let command = compaction::command(&self.node_server.node, &view, revision);

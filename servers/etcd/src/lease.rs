@@ -23,13 +23,13 @@ use tonic::{Code, Status, Streaming};
 
 use super::{Deadline, EtcdService, errors, streaming::Responses, unexpected_response};
 
-/// The most responses that wait for a client.
+/// The maximum number of responses queued for a client.
 const RESPONSES_WAITING_MAX: usize = 16;
 
 /// How long the renewals of a client with many leases are collected for a batch.
 const BATCH_WINDOW: Duration = Duration::from_millis(100);
 
-/// For how many request timeouts a batch of renewals is retried.
+/// How long a batch of renewals is retried, as a multiple of the request timeout.
 const RETRIED_TIMEOUTS: u32 = 3;
 
 impl EtcdService {
@@ -131,7 +131,7 @@ impl EtcdService {
         mut requests: Streaming<LeaseKeepAliveRequest>,
         responses: &mpsc::Sender<Result<LeaseKeepAliveResponse, Status>>,
     ) {
-        // The rate limit has counted the first request with the stream.
+        // The first request was already counted against the rate limit when the stream was opened.
         let mut is_first = true;
         let mut is_batching = false;
         let mut leases = Vec::new();
@@ -161,8 +161,8 @@ impl EtcdService {
         }
     }
 
-    /// Collects the leases of all requests that have arrived, at least one. If the client renews many, it waits for
-    /// more for a moment, unless the client is above its rate limit. True if the stream has ended.
+    /// Collects the leases of all requests that have arrived, at least one. If the client renews many leases, waits
+    /// briefly for more requests, unless the client is above its rate limit. Returns true if the stream has ended.
     async fn collect_requests(
         &self,
         requests: &mut Streaming<LeaseKeepAliveRequest>,
@@ -191,8 +191,8 @@ impl EtcdService {
         Ok(false)
     }
 
-    /// Renews leases. While the log is stalled, the responses have the time that is left without the renewal. Leases
-    /// that get no response then stay in `leases`, so that they do not hold up the others of the stream.
+    /// Renews leases. While the log is stalled, the responses report the time that remains without the renewal. Leases
+    /// that get no response then stay in `leases`, so that they do not hold up the stream's other leases.
     async fn respond_to_renewals(
         &self,
         leases: &mut Vec<LeaseId>,
@@ -231,7 +231,7 @@ impl EtcdService {
             let budget =
                 RetryBudget::from(RETRIED_TIMEOUTS * self.node_server.limits.request_timeout);
             let command = Command::KeepAliveMany { leases: leases.to_vec() };
-            // The batch need not be dropped at the deadline of its stream, so it waits for a leader in the node.
+            // The batch need not be dropped at its stream's deadline, so the node may hold it until there is a leader.
             let etcd = Self { deadline: Deadline::default(), ..self.clone() };
             match etcd.execute_with(command, None, budget.idempotent(true)).await {
                 Ok(KvResponse::KeptAlive { revision, seconds }) => {
@@ -243,11 +243,11 @@ impl EtcdService {
                 }
                 Ok(response) => return Err(unexpected_response(&response)),
                 Err(status) if is_permission_error(&status) => {}
-                // One by one they would take longer than they live.
+                // Do not fall back to single renewals: they would take longer than the leases last.
                 Err(status) => return Err(status),
             }
         }
-        // If the caller may not renew all of them, the separate renewals show which one is refused.
+        // If the caller may not renew all leases, separate renewals show which lease is refused.
         let mut renewed = Vec::with_capacity(leases.len());
         for lease in leases {
             renewed.push(self.keep_alive(*lease).await?);

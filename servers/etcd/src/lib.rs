@@ -71,8 +71,8 @@ pub(crate) const CLUSTER_VERSION: &str = "3.5.0";
 /// The largest request, in bytes.
 pub(crate) const REQUEST_BYTES_MAX: usize = 1_572_864;
 
-/// The largest message that is received, in bytes. etcd has another error for messages between this limit and that for
-/// requests.
+/// The largest message that is received, in bytes. etcd returns a different error for messages between the request
+/// limit and this limit.
 pub(crate) const MESSAGE_BYTES_MAX: usize = REQUEST_BYTES_MAX + (512 << 10);
 
 /// The services of one node. Cheap to clone.
@@ -83,20 +83,21 @@ pub struct EtcdService {
     reads: SharedReads,
     renewals: Arc<kv_service::Renewals>,
     elections: kv_service::Elections,
-    /// Notifies again and again while this node cannot keep its streams up to date.
+    /// Sends repeated notifications while this node cannot keep its streams up to date.
     outages: Sender<require_leader::Outage>,
     /// The token of the request, which identifies the user.
     token: Option<Token>,
     /// The connected client. Its certificate identifies the user of requests without a token.
     client: Arc<ClientInfo>,
-    /// The request shall fail if there is no leader.
+    /// True if the request must fail when there is no leader.
     requires_leader: bool,
-    /// The client follows the time to live in the response to a renewal, so that may be less than the lease's length.
+    /// True if the client honours the time to live in a renewal response, which may then be less than the lease's full
+    /// length.
     accepts_time_left: bool,
     /// When the client gives up on the request.
     deadline: Deadline,
-    /// The session of the request, if it has an idempotency key: repeated, it takes effect once. gRPC clients have
-    /// none.
+    /// The session of the request, if it has an idempotency key. With a session, a retried request takes effect once.
+    /// gRPC clients have no sessions.
     session: Option<Session>,
 }
 
@@ -137,7 +138,7 @@ impl EtcdService {
         self.execute_with(command, None, self.node_server.retry_budget()).await
     }
 
-    /// Like [`EtcdService::execute`], with its own budget. In a session, a repeated request takes effect once.
+    /// Like [`EtcdService::execute`], with an explicit retry budget. In a session, a retried request takes effect once.
     async fn execute_with(
         &self,
         command: Command,
@@ -177,7 +178,7 @@ impl EtcdService {
         let view = if serializable {
             local_view(&self.node_server.node).await
         } else if host_io::current_trace_context().is_some() {
-            // A shared read belongs to no trace.
+            // A traced request reads on its own, because a shared read belongs to no trace.
             self.node_server.read().await
         } else {
             self.reads.read_with_others().await
@@ -185,7 +186,7 @@ impl EtcdService {
         view.map_err(errors::read_error)
     }
 
-    /// Runs a query on behalf of the caller. One that may take long runs on a blocking thread.
+    /// Runs a query on behalf of the caller. A potentially slow query runs on a blocking thread.
     async fn run_query(&self, query: Query, serializable: bool) -> Result<KvResponse, Status> {
         let view = self.read_view(serializable).await?;
         let is_single_key = matches!(&query, Query::Range(range) if range.is_single_key());

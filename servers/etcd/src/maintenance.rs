@@ -33,7 +33,7 @@ const DEFRAGMENT_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often to check whether something has finished.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The most chunks of a snapshot that wait for a slow client.
+/// The maximum number of snapshot chunks queued for a slow client.
 const CHUNKS_WAITING_MAX: usize = 8;
 
 impl EtcdService {
@@ -105,7 +105,7 @@ impl EtcdService {
             sleep(POLL_INTERVAL).await;
         }
         let rewrites_before = node.rewrite_tables();
-        // The tables are only flushed if there is a new entry. This command makes one, and changes nothing.
+        // The tables are only flushed if there is a new entry. This command adds an entry without changing anything.
         self.execute(Command::TimeLeft { lease: LeaseId::NONE, with_keys: false }).await?;
         while node.tables_rewritten() == rewrites_before {
             check_deadline()?;
@@ -183,8 +183,8 @@ impl EtcdService {
         Err(Status::invalid_argument("etcdserver: invalid downgrade target version"))
     }
 
-    /// Raises or disarms an alarm on behalf of the caller. Without a caller, the store would take the command for one
-    /// of the member itself.
+    /// Raises or disarms an alarm on behalf of the caller. The store would treat a command without a caller as coming
+    /// from the member itself.
     async fn change_alarm(&self, command: Command) -> Result<(u64, Vec<Alarm>), Status> {
         self.check_permission(&self.read_view(false).await?, Query::CheckRoot)?;
         alarms_of(self.execute(command).await?)

@@ -168,7 +168,7 @@ mod tests {
     use super::{METHODS, Method};
 
     #[test]
-    fn the_table_has_the_methods_of_the_proto_files() {
+    fn the_table_lists_the_methods_of_the_proto_files() {
         let mut declared = BTreeSet::new();
         for file in folder_listing::read_dir("messages/proto").unwrap() {
             let text = fs::read_to_string(file.unwrap().path()).unwrap();
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_path_is_refused_with_the_part_that_is_unknown() {
+    fn the_error_for_an_unknown_path_names_the_unknown_part() {
         let error = |path| Method::find(path).err().unwrap().message().to_owned();
         assert_eq!(error("/etcdserverpb.KV/Get"), "unknown method Get for service etcdserverpb.KV");
         assert_eq!(error("/other.KV/Range"), "unknown service other.KV");

@@ -45,8 +45,8 @@ fn server(node_server: &NodeServer, page: &mut MetricsPage) {
     );
 }
 
-/// The size of the database: that of the tables' file, but at least that of all keys and values. The latest of these
-/// are not in the file yet, and tools subtract the two sizes to decide whether to defragment.
+/// The size of the database: the size of the tables' file, but at least the total size of all keys and values. The
+/// latest writes are not in the file yet, and tools subtract the two sizes to decide whether to defragment.
 pub(super) fn database_bytes(metrics: &host_io::HostMetrics) -> u64 {
     metrics.tables_file_bytes.max(metrics.tables_used_bytes)
 }

@@ -35,7 +35,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) enum Outage {
     /// There has been no leader for too long.
     NoLeader,
-    /// The node is fenced, or is no member of its cluster.
+    /// The node is fenced, or is not a member of its cluster.
     Excluded,
 }
 
@@ -80,8 +80,8 @@ impl EtcdService {
         if self.requires_leader && !self.has_leader() { Err(no_leader()) } else { Ok(()) }
     }
 
-    /// Holds a write with a deadline back while there is no leader. The node would keep it for the next one, and could
-    /// not drop it when the deadline passes.
+    /// Holds back a write with a deadline while there is no leader. The node would queue the write for the next leader,
+    /// and could not drop it when the deadline passes.
     pub(super) async fn wait_for_leader(&self) -> Result<(), Status> {
         if !self.deadline.is_set() {
             return Ok(());

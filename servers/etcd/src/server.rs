@@ -29,8 +29,9 @@ use framework::{
     trace_context::{self, from_headers},
 };
 
-/// The part of a connection's flow-control window that requests which wait for memory cannot occupy, in bytes. It also
-/// limits how many small messages may wait, and a client renews all its leases at once when it reconnects.
+/// The part of a connection's flow-control window, in bytes, that cannot be occupied by requests waiting for memory. It
+/// also limits how many small messages may wait, which matters because a client renews all its leases at once when it
+/// reconnects.
 const CONNECTION_BYTES_MIN: u32 = 8 << 20;
 
 /// The response to a call that has not failed so far.
@@ -43,7 +44,7 @@ enum GrpcResponse {
 pub(crate) async fn serve(stream: Stream, etcd: EtcdService, stop: watch::Receiver<bool>) {
     let node_server = Arc::clone(&etcd.node_server);
     let (pipe, hypers_end) = http2::pipe();
-    // A task of its own, so that direct calls do not poll it. It ends with the pipe.
+    // Hyper runs in its own task, so that direct calls do not poll it. The task ends when the pipe closes.
     tokio::spawn(serve_with_hyper(hypers_end, etcd.clone(), stop));
     http2::serve(stream, pipe, etcd, &node_server.traffic.bytes, node_server.limits.client_timeout)
         .await;
@@ -58,7 +59,7 @@ async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch
     let service = service_fn(move |request: Request<Incoming>| {
         let etcd = etcd.clone();
         let responses = responses.clone();
-        // Boxed, because hyper moves the future several times, and it has many kilobytes.
+        // Boxed, because hyper moves the future several times, and it is many kilobytes in size.
         Box::pin(async move {
             let response = etcd.respond_http2(request).await;
             Ok::<_, Infallible>(responses.watch(response, Body::new))
@@ -167,7 +168,7 @@ impl EtcdService {
         call.track_outcome(outcome).map_or_else(Status::into_http, unary::into_response)
     }
 
-    /// Responds to a request that is no gRPC, as over HTTP/1.1.
+    /// Responds to a non-gRPC request in the same way as over HTTP/1.1.
     async fn respond_http(self, request: Request<Incoming>) -> Response<Body> {
         if self.serves_path(request.uri().path()) {
             return self.respond_json(request).await;

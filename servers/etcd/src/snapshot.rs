@@ -24,7 +24,7 @@ use tonic::Status;
 
 use super::{auth, errors};
 
-/// The most chunks that wait to be written to a file.
+/// The maximum number of chunks queued for writing to a file.
 const CHUNKS_WAITING_MAX: usize = 8;
 
 /// The bytes of the file in one message, as in etcd.
@@ -191,7 +191,8 @@ fn write_buckets<S: Sink>(
     writer.bucket(b"cluster")?;
     writer.bucket(b"key")?;
     export::each_change(view, |change| {
-        // The first pass sends nothing, so it would hold the view to its end.
+        // The first pass sends nothing, so without this check it would hold the view until it finishes, even after a
+        // disconnect.
         if chunks.is_closed() {
             return Err(SnapshotError::Disconnected);
         }
@@ -214,7 +215,7 @@ fn write_buckets<S: Sink>(
     let applied = view.meta().applied.index.0;
     writer.pair(b"consistent_index", &applied.to_be_bytes())?;
     if let Some(compacted) = ::kv::events::compact_revision(view)? {
-        // The file has none of the compacted revisions, so the compaction is finished as well.
+        // The file contains none of the compacted revisions, so the compaction is also marked as finished.
         let revision_key = protobuf::revision_key(compacted, 0, false);
         writer.pair(b"finishedCompactRev", &revision_key)?;
         writer.pair(b"scheduledCompactRev", &revision_key)?;

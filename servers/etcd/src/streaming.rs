@@ -14,7 +14,7 @@ use tonic_prost::ProstCodec;
 /// The largest message in a stream of requests, in bytes: a range of keys, with some space for the other fields.
 pub(crate) const REQUEST_BYTES_MAX: usize = 64 << 10;
 
-/// A stream of responses. An error is the last one.
+/// A stream of responses. An error ends the stream.
 pub(crate) type Responses<M> = Pin<Box<dyn Stream<Item = Result<M, Status>> + Send>>;
 
 /// The messages of a body without compression.

@@ -1,4 +1,4 @@
-//! Unary gRPC calls, which are most of them. Tonic's own implementation is made for streams: it allocates buffers for
+//! Unary gRPC calls, which make up most calls. Tonic's own implementation is made for streams: it allocates buffers for
 //! both directions of each call.
 //!
 //! ```text
@@ -34,7 +34,7 @@ const SMALL_BYTES_MAX: usize = 1 << 10;
 pub(super) type RequestBody = (Bytes, MemoryPermit);
 
 /// Responds to a call with the result of `handle`. If there is no memory for the response, a call that `is_read` waits
-/// for it and is executed again. A write has been executed by then, so its response is sent in any case.
+/// for memory and is executed again. A write has already taken effect, so its response is sent regardless.
 pub(super) async fn respond<Req, Resp, Fut>(
     node_server: &NodeServer,
     bytes: Bytes,
@@ -126,9 +126,9 @@ pub(super) async fn receive_body(
     decompress((if all.is_empty() { first } else { all.freeze() }, permit)).await
 }
 
-/// Decompresses a message if it is compressed. Unless it is short and there is memory for it, it waits for the memory
-/// of the length that it claims, and is decompressed on a blocking thread. If it is longer, that is repeated with the
-/// memory of the largest message.
+/// Decompresses a message if it is compressed. A short message is decompressed inline if memory is available. Otherwise
+/// this waits for enough memory for the message's claimed length, and decompresses on a blocking thread. If the message
+/// is longer than claimed, it retries with enough memory for the largest message.
 async fn decompress((bytes, mut permit): RequestBody) -> Result<RequestBody, Status> {
     if !is_complete(&bytes) || bytes[0] == 0 {
         return Ok((bytes, permit));

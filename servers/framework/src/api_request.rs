@@ -206,7 +206,7 @@ impl Query {
         T::from_object(self.to_object(T::fields())).map_err(invalid_parameter)
     }
 
-    /// The parameters as the JSON that their schemas describe. One that cannot be converted stays a text.
+    /// The parameters as the JSON that their schemas describe. A parameter that cannot be converted stays a string.
     fn to_object(&self, fields: &[Field]) -> Map<String, Value> {
         let entry = |field: &Field| {
             let text = self.get(&field.name)?;

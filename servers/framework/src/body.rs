@@ -16,7 +16,7 @@ use crate::{error::ApiError, memory::MemoryPool};
 
 /// Size limit of a value, payload or result in any system, in bytes.
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
-/// Size limit of the name that belongs to it.
+/// Size limit of the name under which a value is stored.
 pub const NAME_BYTES_MAX: usize = 4 << 10;
 /// Size limit of a body: a name and a value in which every byte is a JSON escape of six bytes.
 pub const BODY_BYTES_MAX: usize = 6 * (NAME_BYTES_MAX + VALUE_BYTES_MAX) + 4096;

@@ -185,11 +185,13 @@ pub(crate) async fn serve_http1<F>(
         let bytes_read = bytes_read.load(Ordering::Relaxed);
         let is_pipelined = read_at_last_request.swap(bytes_read, Ordering::Relaxed) == bytes_read;
         Box::pin(async move {
-            // Otherwise the runtime would serve about a thousand of them before it polls other sockets and timers.
+            // Yield between pipelined requests, or the runtime would serve about a thousand of them before it polls
+            // other sockets and timers.
             if is_pipelined {
                 yield_now().await;
             }
-            // A request that has arrived together with the end must not even begin. The connection is dropped below.
+            // A request that arrived together with the end of the stream must not even start. The connection is dropped
+            // below.
             if poll_fn(|context| Poll::Ready(is_abandoned(context))).await {
                 return pending().await;
             }

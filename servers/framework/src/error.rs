@@ -35,7 +35,7 @@ pub struct ApiError {
 }
 
 impl ApiError {
-    /// An error with a status, a code for programs and a sentence for people.
+    /// An error with a status, a machine-readable code and a human-readable message.
     pub fn new(
         status: StatusCode,
         code: &'static str,
@@ -93,7 +93,7 @@ impl ApiError {
         self
     }
 
-    /// Sets further fields for programs.
+    /// Sets additional machine-readable fields.
     pub fn with(mut self, set: impl FnOnce(&mut ErrorBody)) -> Self {
         set(self.details.get_or_insert_default());
         self
@@ -121,12 +121,12 @@ impl ApiError {
         self.status
     }
 
-    /// The code for programs.
+    /// The machine-readable error code.
     pub const fn code(&self) -> &'static str {
         self.code
     }
 
-    /// The sentence for people, for other protocols than HTTP.
+    /// The human-readable message, for protocols other than HTTP.
     pub fn message(&self) -> &str {
         &self.message
     }

@@ -10,7 +10,7 @@ pub enum Exclusion {
 }
 
 impl Exclusion {
-    /// The role of such a node in its status.
+    /// The role that an excluded node reports in its status.
     #[must_use]
     pub const fn role(self) -> &'static str {
         match self {

@@ -25,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) struct Exposure {
     clients: Option<String>,
     pub(crate) peers: Option<String>,
-    /// True while clients need no login either.
+    /// True while clients need no login.
     is_open: AtomicBool,
 }
 
@@ -62,7 +62,8 @@ pub async fn watch(server: Arc<CommonServer>) {
 }
 
 async fn admits_anybody(server: &CommonServer, was_open: bool) -> Result<bool, ApiError> {
-    // A node that starts or joins may not have the users yet, so a majority confirms a new warning.
+    // A node that is starting or joining may not have received the users yet, so a new warning is first confirmed with
+    // a majority.
     Ok(server.is_open()
         && access::has_root_access(server, None).await?
         && (was_open || !server.requires_login().await?))

@@ -1,4 +1,4 @@
-//! Errors for the fields of a JSON body. They name the field, but never repeat its value.
+//! Errors for the fields of a JSON body. They name the field, but never echo its value.
 
 use api::Field;
 
@@ -14,7 +14,7 @@ pub fn invalid(field: &Field) -> ApiError {
     bad_field(&field.name, &field.expected())
 }
 
-/// The same with another code.
+/// Like `invalid`, but with the given error code.
 pub fn invalid_as(field: &Field, code: &'static str) -> ApiError {
     ApiError::bad_request(code, invalid(field).message().to_owned())
 }

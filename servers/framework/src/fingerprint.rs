@@ -1,12 +1,12 @@
 //! Idempotency fingerprints: hashes that identify the content of a request.
 //!
-//! A client repeats a request with the same idempotency key, so that it takes effect only once. If it used the key for
-//! another request by mistake, it would get a response for something that was never done. The fingerprint detects that,
-//! and the request is refused with 422, as in the IETF draft for the Idempotency-Key header. It depends only on what
-//! the client sent, so all nodes and versions compute the same value for a repeated request.
+//! A client retries a request with the same idempotency key, so that it takes effect only once. If the client used the
+//! key for another request by mistake, it would get a response for something that was never done. The fingerprint
+//! detects that, and the request is refused with 422, as in the IETF draft for the Idempotency-Key header. The
+//! fingerprint depends only on what the client sent, so all nodes and versions compute the same value for a retry.
 //!
-//! Fingerprints are stored in the log and the tables next to the responses. They are no password hashes, so requests
-//! that contain a password must not have one.
+//! Fingerprints are stored in the log and the tables next to the responses. They are not password hashes, so requests
+//! that contain a password must not be fingerprinted.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::{api_request::ApiRequest, node_server::NodeServer};
 
-/// Parameters that only affect when and how a request is answered. They may differ when it is repeated.
+/// Parameters that only affect when and how a request is answered. They may differ between retries.
 const RESPONSE_PARAMETERS: [&str; 4] = ["ack", "consistency", "forward", "wait"];
 
 /// Adds the fingerprint to a session once all members of the cluster support it.

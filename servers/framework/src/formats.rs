@@ -27,13 +27,14 @@ const PROOFS: FormatVersion = FormatVersion(2);
 /// Time between two checks while there is no leader or while other members run an earlier version.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Number of quicker checks before that. Together they take as long as one interval.
+/// The number of quick checks before the regular interval applies. Together they take as long as one interval.
 const QUICK_CHECKS: u32 = 20;
 
 /// How much later one member may notice a new format than another.
 const NOTICE_DELAY_MAX: Duration = Duration::from_secs(1);
 
-/// In a cluster younger than this, no member runs an earlier version, even if not all have announced theirs yet.
+/// In a cluster younger than this, no member runs an earlier version, even if some members have not announced their
+/// format yet.
 const NEW_CLUSTER_AGE: Duration = Duration::from_secs(60);
 
 /// The format that the cluster may write, as far as this node knows. It only increases, so the real value may already
@@ -41,13 +42,13 @@ const NEW_CLUSTER_AGE: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct Formats {
     written: AtomicU16,
-    /// From when on `written` counts as the cluster's format even if it is the first one. Not set until this process
-    /// has read it.
+    /// The time from which `written` counts as the cluster's format even if it is the oldest format. Not set until this
+    /// process has read the format.
     known_at: OnceLock<Instant>,
     /// True if every member supports proofs.
     supports_proofs: AtomicBool,
-    /// Since when that has been so, in cluster time. Set only if this process has seen members of an earlier version
-    /// before.
+    /// The cluster time since which every member supports proofs. Set only if this process has seen members of an
+    /// earlier version before.
     proofs_since: OnceLock<ClusterTime>,
 }
 
@@ -67,8 +68,8 @@ impl ClusterFormat {
 }
 
 impl CommonServer {
-    /// False from the start of this node until it has learned the cluster's format. [`Self::written_format`] is the
-    /// first one meanwhile.
+    /// False from the start of this node until it has learned the cluster's format. Until then,
+    /// [`Self::written_format`] returns the oldest format.
     #[must_use]
     pub fn knows_format(&self) -> bool {
         self.formats.is_known()
@@ -94,8 +95,7 @@ impl CommonServer {
 
 impl Formats {
     /// Announces the formats that `node` can read. Then checks regularly until the cluster writes the latest format of
-    /// this build.
-    /// The nodes of a system without a leader agree on no format, so each uses the latest one.
+    /// this build. The nodes of a leaderless system do not negotiate a format, so each uses the latest format.
     pub(crate) fn follow(node: NodeKind) -> Arc<Self> {
         let NodeKind::Replica(node) = node else {
             return Arc::new(Self {
@@ -156,8 +156,8 @@ impl Formats {
         self.proofs_since.get().copied()
     }
 
-    /// Announces the latest format of this build unless the log already contains that. Returns the format that the
-    /// cluster writes.
+    /// Announces the latest format of this build, unless the log already contains that announcement. Returns the format
+    /// that the cluster writes.
     async fn announce(
         &self,
         node: &NodeHandle,

@@ -1,8 +1,8 @@
 //! [`WatchedStream`]: notices that an HTTP/1.1 client has closed its sending side while its request is handled.
 //!
-//! TCP does not show whether such a client still reads, as `nc -N` does, or has disconnected. Most requests get their
-//! response anyway. But a client that has disconnected must not take a task or a lock, or keep a stream open for ever,
-//! so these requests end with the sending side. Hyper can only make this choice for a whole connection.
+//! TCP does not show whether a half-closed client is still reading, as `nc -N` does, or has disconnected. Most requests
+//! get their response anyway. But a disconnected client must not take a task or a lock, or keep a stream open forever,
+//! so such requests are cancelled on half-close. Hyper can only make this choice for a whole connection.
 
 use std::{
     io::{self, IoSlice},

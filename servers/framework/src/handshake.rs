@@ -19,7 +19,7 @@ use crate::{
 
 /// The same refusal is logged again only after this time, so that a client that keeps trying does not fill the log.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
-/// Number of refusals that are remembered for that.
+/// The number of recent refusals that are remembered to suppress duplicate log lines.
 const LOGGED_MAX: usize = 1024;
 
 /// An accepted connection of a client.
@@ -88,7 +88,7 @@ impl CommonServer {
     /// Counts and logs a refused client.
     fn record_refusal(&self, address: IpAddr, error: &io::Error) {
         self.traffic.refused_connections.fetch_add(1, Ordering::Relaxed);
-        // If TLS did not fail, the client has just disconnected.
+        // If the error is not a TLS failure, the client has simply disconnected.
         let Some(reason) = tls::describe_error(error) else {
             return;
         };

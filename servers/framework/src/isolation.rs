@@ -1,8 +1,8 @@
 //! [`Isolation`]: why a running node is out of contact with its cluster.
 //!
-//! What must never happen: an isolated node names a leader, or gives a definite error that rests on its own list of
-//! members. What must keep working: it still reports its status and that list, marked with the reason, because
-//! operators need both most when a cluster has no majority.
+//! An isolated node must never name a leader, or return a definite error that is based on its own member list. It must
+//! still report its status and that list, marked with the reason for the isolation, because operators need both most
+//! when a cluster has no majority.
 
 use std::sync::PoisonError;
 
@@ -15,7 +15,7 @@ pub enum Isolation {
     Fenced,
     /// A majority has confirmed that it is no longer a member.
     Removed,
-    /// It was started to join a cluster, but has stored the id of another one.
+    /// The node was started to join one cluster, but has stored the id of a different cluster.
     WrongCluster,
     /// It is partitioned from the leader, or there is no leader.
     NoLeader,
@@ -33,7 +33,7 @@ impl Isolation {
         }
     }
 
-    /// The isolation that a value of that field stands for.
+    /// Parses a value of the field `isolation`.
     #[must_use]
     pub fn of_name(name: &str) -> Option<Self> {
         let all = [Self::Fenced, Self::Removed, Self::WrongCluster, Self::NoLeader];
@@ -55,8 +55,8 @@ impl Isolation {
 }
 
 impl CommonServer {
-    /// Why the node is out of contact with its cluster; `None` while it has a leader. A node of a system without a
-    /// leader is isolated only if it is fenced: see also [`Exclusion`](crate::Exclusion).
+    /// Why the node is out of contact with its cluster; `None` while it has a leader. A node of a leaderless system is
+    /// isolated only if it is fenced: see also [`Exclusion`](crate::Exclusion).
     #[must_use]
     pub fn isolation(&self) -> Option<Isolation> {
         if self.node.bootstrap().is_fenced {

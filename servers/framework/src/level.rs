@@ -31,7 +31,7 @@ pub enum ReadConsistency {
     Eventual,
 }
 
-/// How far a write must have got before it is acknowledged.
+/// How widely a write must be replicated before it is acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum WriteConcern {
     /// It is on the disks of a majority.
@@ -98,7 +98,7 @@ impl fmt::Display for ReadConsistency {
         match self {
             Self::Strong => formatter.write_str("strong"),
             Self::Session => formatter.write_str("session"),
-            // So many milliseconds could not be parsed again, so the age was given in seconds.
+            // A millisecond count this large could not be parsed back, so the age must have been given in seconds.
             Self::Bounded(age) if age.as_millis() > u128::from(u32::MAX) => {
                 write!(formatter, "bounded={}s", age.as_secs())
             }

@@ -91,7 +91,7 @@ mod tests {
     use super::{OTHER_OPEN_FILES, raise_open_files, raise_open_files_limit};
 
     #[test]
-    fn the_number_of_clients_is_not_raised() {
+    fn the_number_of_clients_never_exceeds_the_requested_number() {
         let clients = [0, 1, 12, 17].map(raise_open_files);
         let needed = OTHER_OPEN_FILES + 17;
         let has_room = raise_open_files_limit(needed).is_none_or(|limit| limit >= needed);

@@ -6,9 +6,9 @@
 //!   second reserve     an eighth more   messages up to 64 KiB
 //!   oversize slot      no limit         one message at a time
 //! ```
-//! A message takes the first of these that has room, or waits for all of them at once, in the order of arrival. The
-//! reserves keep small messages from waiting behind large ones. The slot admits a message above the budget, and
-//! prevents a deadlock of requests that have each arrived in part and together fill the budget.
+//! A message uses the first of these parts that has room, or else waits for all of them at once, in order of arrival.
+//! The reserves keep small messages from waiting behind large ones. The oversize slot admits a message that exceeds the
+//! budget, and prevents a deadlock among partially received requests that together fill the budget.
 
 use std::{future::pending, sync::Arc};
 
@@ -27,7 +27,7 @@ pub struct MemoryPool {
     /// The shared part, then the reserves.
     parts: [Part; 3],
     oversize_slot: Arc<Semaphore>,
-    /// A slot for each request that waits before all of it has arrived.
+    /// One slot for each partially received request that waits for memory.
     waiting_slots: Semaphore,
     unread_bytes_max: u32,
 }
@@ -60,8 +60,8 @@ impl MemoryPool {
         })
     }
 
-    /// The most bytes that all waiting requests leave unread. The window of an HTTP/2 connection must be larger, or
-    /// they could block the requests for whose memory they wait.
+    /// The maximum number of bytes that all waiting requests leave unread. The window of an HTTP/2 connection must be
+    /// larger, or the waiting requests could block the requests whose memory they are waiting for.
     #[must_use]
     pub const fn unread_bytes_max(&self) -> u32 {
         self.unread_bytes_max
@@ -89,19 +89,19 @@ pub struct MemoryPermit {
 }
 
 impl MemoryPermit {
-    /// Notes the size that the message will have, so that the beginning of a large one does not use a reserve.
+    /// Records the final size of the message, so that the first bytes of a large message do not use a reserve.
     pub const fn announce(&mut self, bytes: usize) {
         self.announced_bytes = bytes;
     }
 
-    /// Changes the size to `bytes` and returns unused memory. Returns false and changes nothing if there is not enough
-    /// memory.
+    /// Changes the size to `bytes`, and releases unused memory. Returns false and changes nothing if there is not
+    /// enough memory.
     pub fn resize(&mut self, bytes: usize) -> bool {
         self.shrink(bytes);
         self.grow(bytes)
     }
 
-    /// Returns the memory above `bytes`, and the oversize slot if the share suffices.
+    /// Releases the memory above `bytes`, and also the oversize slot if the share is large enough.
     pub fn shrink(&mut self, bytes: usize) {
         if bytes <= self.small_bytes_max {
             self.share = None;
@@ -137,12 +137,13 @@ impl MemoryPermit {
     /// Increases the size to at least `bytes`, and waits for the memory if necessary. The caller limits the time.
     pub async fn wait_to_grow(&mut self, bytes: usize) {
         if !self.grow(bytes) {
-            // Boxed, because few requests wait, and all would have to carry this future.
+            // Boxed, because few requests wait, but an inline future would enlarge every request's future.
             Box::pin(self.wait(bytes)).await;
         }
     }
 
-    /// Like [`MemoryPermit::wait_to_grow`], for a request that is still arriving. False if too many of those wait.
+    /// Like [`MemoryPermit::wait_to_grow`], for a request that is still arriving. Returns false if too many such
+    /// requests are waiting.
     pub async fn wait_to_receive(&mut self, bytes: usize) -> bool {
         if self.grow(bytes) {
             return true;
@@ -155,11 +156,11 @@ impl MemoryPermit {
         true
     }
 
-    /// Waits for the memory to repeat a read whose response had `bytes`. That response must be dropped first, or the
-    /// waiting reads would use the memory that they wait for. The next one may be somewhat larger.
+    /// Waits for enough memory to retry a read whose response was `bytes` long. That response must be dropped first, or
+    /// waiting reads would hold the memory that they are waiting for. The next response may be somewhat larger.
     pub async fn wait_to_repeat(&mut self, bytes: usize) {
         self.resize(0);
-        // The margin must not exclude a part that the response fits into.
+        // Cap the margin, so that the response still qualifies for every part of the pool that it fits into.
         let limits = self.pool.parts.iter().map(|part| part.message_bytes_max);
         let wanted = limits.filter(|limit| *limit >= bytes).fold(bytes + bytes / 16, usize::min);
         self.wait_to_grow(wanted).await;
@@ -195,7 +196,8 @@ impl MemoryPermit {
         }
     }
 
-    /// What a message of `bytes` has to take from a part; `None` if it is too large for that part.
+    /// The additional memory that a message of `bytes` needs from a part of the pool; `None` if it is too large for
+    /// that part.
     fn missing_in(&self, part: usize, bytes: usize) -> Option<(Arc<Semaphore>, u32)> {
         let Part { free_bytes, message_bytes_max } = &self.pool.parts[part];
         if bytes.max(self.announced_bytes) > *message_bytes_max {
@@ -253,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_permit_takes_and_returns_what_its_message_needs() {
+    fn a_permit_acquires_and_releases_the_memory_that_its_message_needs() {
         let pool = pool();
         let used = || BUDGET - pool.parts[0].free_bytes.available_permits();
         let mut permit = pool.permit(10);
@@ -300,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_waiting_message_is_overtaken_only_by_those_with_a_reserve() {
+    fn a_waiting_message_is_overtaken_only_by_messages_that_fit_into_a_reserve() {
         let pool = pool();
         let half = holding(&pool, BUDGET / 2);
         let _slot = holding(&pool, BUDGET);
@@ -313,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_that_fill_the_budget_with_their_beginnings_finish_one_after_the_other() {
+    fn partially_received_requests_that_fill_the_budget_finish_one_after_the_other() {
         let pool = pool();
         let [mut first, mut second, mut third, mut fourth] =
             [(); 4].map(|()| holding(&pool, BUDGET / 4));

@@ -35,7 +35,8 @@ impl MethodMetrics {
         self.0.get_or_init(|| methods.map(|method| (method, Arc::default())).collect());
     }
 
-    /// Counts a started call. Returns the metrics to count its end; `None` if the method is unknown.
+    /// Counts a started call. Returns the method's metrics, for recording the end of the call; `None` if the method is
+    /// unknown.
     pub fn begin(&self, method: &str) -> Option<Arc<MethodCalls>> {
         let calls = self.0.get()?.get(method)?;
         calls.started.fetch_add(1, Ordering::Relaxed);

@@ -49,11 +49,11 @@ use crate::{
     trace_context::{self, from_headers},
 };
 
-/// Number of connections reserved for HTTP clients if another protocol uses all others.
+/// The number of connections reserved for HTTP clients, in case another protocol uses all regular slots.
 const RESERVED_CONNECTIONS: usize = 16;
 
 /// The server of a node that replicates a log. Only [`CommonServer::of_replica`] creates one, so code that takes it
-/// cannot run on a node without a leader.
+/// cannot run on a leaderless node.
 #[derive(Clone, Debug)]
 pub struct NodeServer {
     /// The node.
@@ -69,14 +69,14 @@ impl Deref for NodeServer {
     }
 }
 
-/// Serves a node of either kind over HTTP with JSON.
+/// Serves a replica or a leaderless node over HTTP with JSON.
 #[derive(Debug)]
 pub struct CommonServer {
     /// The node.
     pub node: NodeKind,
     /// The node's cluster.
     pub cluster: ClusterId,
-    /// The node's name, also before it is a member.
+    /// The node's name, which is known even before the node is a member.
     pub name: String,
     /// The routes and metrics of its system.
     pub(crate) api: &'static HttpApi,
@@ -107,7 +107,8 @@ pub struct CommonServer {
     pub response_memory: Arc<MemoryPool>,
     /// A slot for each connection, whatever its protocol.
     pub(crate) connection_slots: Arc<Semaphore>,
-    /// Slots for HTTP clients while another protocol uses all others, because health checks must always get a response.
+    /// Slots for HTTP clients while another protocol uses all regular slots, because health checks must always get a
+    /// response.
     pub(crate) reserved_slots: Arc<Semaphore>,
     pub(crate) rate_limiters: RateLimiters,
     /// The `host:port` at which clients reach the port of the system's other protocol, if it was set.
@@ -126,7 +127,7 @@ pub struct CommonServer {
     pub(crate) pages: Vec<PageFolder>,
     /// Replays recordings for the page that shows them.
     pub(crate) replay_service: Option<Arc<dyn ReplayService>>,
-    /// False until it is certain that authentication is on, if that is required.
+    /// If authentication is required, false until it is known to be enabled.
     is_open: AtomicBool,
     /// The isolation to report while the node has no leader.
     pub(crate) leaderless_cause: Mutex<Isolation>,
@@ -137,13 +138,13 @@ pub struct CommonServer {
 pub struct Traffic {
     /// Number of open connections.
     pub connections: AtomicU64,
-    /// Those of them on the port of another protocol.
+    /// The number of open connections on the port of another protocol.
     pub other_connections: AtomicU64,
     /// Number of connections refused because of a limit or an invalid certificate.
     pub refused_connections: AtomicU64,
     /// Responses by class of status: 2xx and 3xx, 4xx, 5xx.
     pub responses: [AtomicU64; 3],
-    /// Commands of another protocol, of which the node gets many as one request.
+    /// Commands of another protocol that reach the node in batches, with one request per batch.
     pub batched_commands: AtomicU64,
     /// Calls by method, for protocols that have methods.
     pub calls: MethodMetrics,
@@ -202,7 +203,7 @@ impl CommonServer {
         }
     }
 
-    /// This server with the handle of its node's log. `None` for a node without a leader.
+    /// This server with the handle of its node's log. `None` for a leaderless node.
     #[must_use]
     pub fn of_replica(self: &Arc<Self>) -> Option<NodeServer> {
         Some(NodeServer { node: self.node.replica()?.clone(), common: Arc::clone(self) })
@@ -214,7 +215,7 @@ impl CommonServer {
         self.request_memory.permit(small)
     }
 
-    /// The same for the memory of a response.
+    /// A permit for the memory of a response. Responses of up to `small` bytes need none.
     #[must_use]
     pub fn response_memory_permit(&self, small: usize) -> MemoryPermit {
         self.response_memory.permit(small)
@@ -226,13 +227,13 @@ impl CommonServer {
         Self { credentials, ..self }
     }
 
-    /// Lets those who know the password with this hash register the name `root`.
+    /// Sets the hash of the password that is needed to register the name `root`.
     #[must_use]
     pub fn with_root_password(self, root_password_hash: Option<Bytes>) -> Self {
         Self { root_password_hash, ..self }
     }
 
-    /// Lets only `root` administer a chat or a shop, also before that user exists.
+    /// Lets only `root` administer a chat or a shop, even before that user exists.
     #[must_use]
     pub fn with_required_root(self, is_root_required: bool) -> Self {
         Self { is_root_required, ..self }
@@ -244,7 +245,7 @@ impl CommonServer {
         Self { exposure: Exposure::new(clients, peers), ..self }
     }
 
-    /// Sets the node's data folder, which has the time of the last backup and the ids of the cluster's disks.
+    /// Sets the node's data folder, which stores the time of the last backup and the ids of the cluster's disks.
     #[must_use]
     pub fn with_data_folder(self, folder: &Path) -> Self {
         Self { last_backup: LastBackup::open(folder), data_folder: Some(folder.to_owned()), ..self }
@@ -316,8 +317,8 @@ impl CommonServer {
         self.is_open.store(true, Ordering::Release);
     }
 
-    /// The format that the cluster may write, as far as this node knows. Data in a new format may be written only after
-    /// this has reached it.
+    /// The format that the cluster may write, as far as this node knows. Data in a new format may be written only once
+    /// this method returns at least that format.
     #[must_use]
     pub fn written_format(&self) -> FormatVersion {
         self.formats.written()
@@ -388,7 +389,7 @@ impl CommonServer {
         request.session()?;
         let time_limit = self.limits.response_timeout + route.action.wait_time(&request)?;
         let result = self.execute(&request, Instant::now() + time_limit).await;
-        // Errors get the warning too, because they are what makes a client repeat its request.
+        // Errors get the warning too, because errors are what make a client retry.
         match request.ignored_key_warning() {
             Some(warning) => {
                 Ok(result.unwrap_or_else(ApiError::into_api_response).header(WARNING, warning))
@@ -397,8 +398,8 @@ impl CommonServer {
         }
     }
 
-    /// Executes a request, and reserves memory for a large response until the client has received it. If there is none,
-    /// a read waits for it and is repeated, but the result of a write must be sent in any case.
+    /// Executes a request, and reserves memory for a large response until the client has received it. If no memory is
+    /// available, a read waits for memory and is retried, but the result of a write must be sent regardless.
     async fn execute(
         self: &Arc<Self>,
         request: &ApiRequest,

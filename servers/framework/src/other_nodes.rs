@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// Sends `GET path` to all other members, with the login of `request`. Returns the name of each with its JSON, or
 /// `None` if it does not respond with status 200.
 ///
-/// The connection has this node's certificate, so the caller must remove what its client may not see.
+/// The connection authenticates with this node's certificate, so the caller must remove what its client may not see.
 pub async fn get(
     server: &NodeServer,
     request: &ApiRequest,

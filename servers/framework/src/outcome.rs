@@ -19,7 +19,7 @@ pub fn write_error(error: RequestError) -> ApiError {
     }
 }
 
-/// The error for a read, which can always be repeated.
+/// The error for a read, which can always be retried.
 pub fn read_error(error: RequestError) -> ApiError {
     match error {
         RequestError::Refused(refusal) => refusal_error(&refusal),

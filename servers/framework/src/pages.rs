@@ -69,7 +69,7 @@ pub(crate) fn find(folders: &[PageFolder], head: &Parts) -> Option<ApiResponse> 
     }
     let path = head.uri.path();
     if path == "/" && accepts_html(&head.headers) {
-        // Other programs get the list of routes at this path.
+        // Clients other than browsers get the list of routes at this path.
         let folder = folders.iter().find(|folder| folder.path == CLUSTER_PATH)?;
         return Some(redirect(StatusCode::TEMPORARY_REDIRECT, folder.path));
     }

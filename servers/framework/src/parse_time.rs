@@ -9,7 +9,7 @@ const DAY_MS: u64 = 86_400_000;
 /// Times further away than this are probably mistakes.
 const DISTANCE_MAX_MS: u64 = 10 * 366 * DAY_MS;
 
-/// The same limit for plain numbers, which programs write: a hundred years.
+/// The maximum distance for plain numeric timestamps, which programs write: a hundred years.
 const NUMBER_DISTANCE_MAX_MS: u64 = 10 * DISTANCE_MAX_MS;
 
 /// Smaller numbers are seconds since 1970, as `date +%s` prints them; larger ones are milliseconds.
@@ -115,7 +115,7 @@ fn split_numbers<const COUNT: usize>(text: &str, separator: char) -> Option<[i64
     parts.try_into().ok()
 }
 
-/// The start of a day in seconds since 1970, if the calendar has that day.
+/// The start of a day in seconds since 1970, if that date exists.
 fn midnight_s(year: i64, month: i64, day: i64) -> Option<i64> {
     let day = Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?);
     Some(day.ok()?.duration_since(date(1970, 1, 1)).as_secs())
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fraction_of_a_second_counts() {
+    fn fractions_of_a_second_are_not_ignored() {
         for (fraction, ms) in
             [("990", 990), ("5", 500), ("007000 ", 7), ("0001", 1), ("999999999", 1000), ("", 0)]
         {

@@ -8,7 +8,7 @@ pub use system::{cpu_time, machine_bytes, peak_bytes, resident_bytes};
 /// The processor time that this process has used.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CpuTime {
-    /// In its own code.
+    /// The time spent in user mode.
     pub user: Duration,
     /// In the kernel.
     pub system: Duration,

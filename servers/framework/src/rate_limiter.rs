@@ -9,7 +9,7 @@ use std::{
 
 use tokio::time::{Instant, sleep};
 
-/// How much may arrive at once after a pause: the requests of one second.
+/// The burst that is allowed after a pause: one second's worth of requests.
 const BURST: Duration = Duration::from_secs(1);
 
 /// The rate limiters of all connected addresses.

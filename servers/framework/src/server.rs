@@ -42,7 +42,7 @@ const DRAINED_BYTES_MAX: u64 = 64 << 10;
 pub fn listen(address: &str) -> io::Result<TcpListener> {
     let address: SocketAddr = address.parse().map_err(io::Error::other)?;
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    // On Windows, this option would let two servers have the same port.
+    // On Windows, this option would let two servers bind the same port.
     socket.set_reuseaddr(cfg!(unix))?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
@@ -143,7 +143,7 @@ fn connection_slot(server: &CommonServer) -> Option<OwnedSemaphorePermit> {
     Arc::clone(&server.connection_slots).try_acquire_owned().ok()
 }
 
-/// A reserved slot, if clients of another protocol use the others.
+/// A reserved slot, if clients of another protocol occupy the regular slots.
 fn reserved_slot(server: &CommonServer) -> Option<OwnedSemaphorePermit> {
     let has_others = server.traffic.other_connections.load(Ordering::Relaxed) > 0;
     has_others.then(|| Arc::clone(&server.reserved_slots).try_acquire_owned().ok()).flatten()

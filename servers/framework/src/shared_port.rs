@@ -18,7 +18,7 @@ use crate::{
     system::BoxFuture,
 };
 
-/// The body of its responses, which may be a stream.
+/// The body of a response of the other protocol, which may be a stream.
 pub type StreamedBody = UnsyncBoxBody<Bytes, io::Error>;
 
 /// Another protocol on the same port. It handles all HTTP/2 connections and some paths of HTTP/1.1.

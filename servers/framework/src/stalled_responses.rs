@@ -22,7 +22,7 @@ const CHUNK_BYTES: usize = 64 << 10;
 /// Responses up to this size are not watched.
 const SMALL_BYTES_MAX: u64 = 1 << 10;
 
-/// Responses that their client has stopped reading, each with the time since then.
+/// Responses that their client has stopped reading, each with the time at which it stalled.
 #[derive(Clone, Debug, Default)]
 pub struct StalledResponses(Arc<Mutex<State>>);
 

@@ -46,7 +46,7 @@ pub struct StandaloneServer {
 }
 
 impl StandaloneServer {
-    /// A server whose `handler` changes nothing for a `GET`, because any page can link to it.
+    /// Creates a server. `handler` must not change anything for a `GET`, because any page can link to the server.
     #[must_use]
     pub fn new(limits: Limits, origins: Origins, handler: Handler) -> Self {
         let request_memory = MemoryPool::new(limits.bodies_bytes_max);

@@ -20,8 +20,8 @@ use crate::{
 pub struct HttpApi {
     /// The system's name. It is stored in data folders, so it must never be reused for another system.
     pub system: &'static str,
-    /// True if a leader replicates the system's log. Then its nodes have routes for members and leadership. A system
-    /// without a leader has its own routes for these, and for the status.
+    /// True if a leader replicates the system's log. Its nodes then serve the routes for members and leadership. A
+    /// leaderless system provides its own routes for these, and for the status.
     pub has_leader: bool,
     /// Its routes. Those that need its state come from [`bind`](crate::route::bind()).
     pub routes: Vec<Route>,
@@ -44,7 +44,7 @@ impl Debug for HttpApi {
 pub type WriteMetrics =
     Box<dyn Fn(NodeServer, &mut MetricsPage) -> BoxFuture<'_, ()> + Send + Sync>;
 
-/// Gives `write` the state of its system, as long as that exists.
+/// Passes the system's state to `write`, as long as that state exists.
 pub fn bind_metrics<S: SystemService>(
     write: for<'a> fn(&'a SystemServer<S>, &'a mut MetricsPage) -> BoxFuture<'a, ()>,
     system: &Weak<S>,
@@ -65,7 +65,7 @@ pub fn bind_metrics<S: SystemService>(
 pub struct SystemServer<S, F = NodeServer> {
     /// The system's state for clients of this node.
     pub system: Arc<S>,
-    /// What all systems have.
+    /// The part of the server that is common to all systems.
     pub server: F,
 }
 

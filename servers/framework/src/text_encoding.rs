@@ -51,7 +51,7 @@ pub fn decode_lines(bytes: Vec<u8>) -> Result<String, LineError> {
     Ok(lines(&text).collect::<Vec<_>>().join("\n"))
 }
 
-/// The lines of a text without their ends: `\n` or `\r\n`, or `\r` if the text has no other line end.
+/// The lines of a text without their line endings: `\n` or `\r\n`, or `\r` if the text uses no other line ending.
 pub fn lines(text: &str) -> impl Iterator<Item = &str> {
     let end = if text.contains('\n') { '\n' } else { '\r' };
     text.split_terminator(end).map(|line| line.strip_suffix('\r').unwrap_or(line))

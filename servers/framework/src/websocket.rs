@@ -69,7 +69,7 @@ pub fn is_requested(headers: &HeaderMap) -> bool {
     has_token(headers, &UPGRADE, "websocket")
 }
 
-/// True if the header is a comma-separated list in which one item begins with `token`, in any case.
+/// True if the header is a comma-separated list in which one item begins with `token`, ignoring case.
 #[must_use]
 pub fn has_token(headers: &HeaderMap, name: &HeaderName, token: &str) -> bool {
     let texts = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
@@ -120,8 +120,8 @@ pub fn accept(
         .upgrading(upgrade))
 }
 
-/// Ends a connection after its last message: sends this close frame, or replies to the client's if there is none. Then
-/// waits until the client has closed the connection too.
+/// Ends a connection after its last message: sends this close frame or, if `frame` is `None`, replies to the client's
+/// close frame. Then waits until the client has closed the connection too.
 pub async fn close(socket: &mut WebSocket, frame: Option<CloseFrame>) {
     let handshake = async {
         let sent = match frame {

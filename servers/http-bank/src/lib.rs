@@ -33,7 +33,7 @@ use framework::{
 };
 use table::Action;
 
-// The API has the limits of the system.
+// The API's limits must match the system's limits.
 const _: () = assert!(api::bank::CENTS_MAX == bank::CENTS_MAX);
 const _: () = assert!(api::bank::IDEMPOTENCY_KEY_BYTES_MAX == IDEMPOTENCY_KEY_BYTES_MAX);
 

@@ -58,8 +58,8 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
 /// Placeholder in the page for the nonce of its content security policy. Only scripts with the nonce are run.
 const NONCE: &str = "%NONCE%";
 
-/// The longest message of a client, in bytes: a chat message of which every letter is a JSON escape, and its other
-/// fields.
+/// The maximum size of a client's message, in bytes: enough for a chat message in which every character is a JSON
+/// escape, plus its other fields.
 const MESSAGE_BYTES_MAX: usize = 32 << 10;
 
 /// How many requests an HTTP/2 connection may have in flight.

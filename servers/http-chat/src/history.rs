@@ -1,4 +1,4 @@
-//! `GET /rooms`, and the members and the history of a room. Clients who say who they are also see their private rooms.
+//! `GET /rooms`, and the members and the history of a room. Authenticated clients also see their private rooms.
 
 use api::chat::{Messages, MessagesQuery, RoomMembers, RoomMembersQuery, Rooms, RoomsQuery};
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use crate::json::{message_json, room_summary};
 
 use crate::websocket::user_json;
 
-/// The most members, unless the client sets a limit.
+/// The default limit on the number of members in a response.
 const MEMBERS: usize = 100;
 
 /// The nickname of a client that sends a password or a token; empty for others.

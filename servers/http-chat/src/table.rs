@@ -1,5 +1,5 @@
-//! The chat's HTTP routes, besides those that every node has. They serve public rooms, and those of the
-//! nickname whose password or token a request has.
+//! The chat's HTTP routes, besides those common to all nodes. They serve public rooms, and the rooms of the nickname
+//! that a request authenticates as, by password or token.
 
 use api::chat::{Messages, MessagesQuery, RoomMembers, RoomMembersQuery, Rooms, RoomsQuery};
 use framework::{

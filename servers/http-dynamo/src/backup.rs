@@ -18,7 +18,7 @@ use host_io::backup::{BackupHeader, Row};
 
 use super::service::LeaderlessStore;
 
-/// Begins a backup. If it may be stale, one replica of each key is enough.
+/// Begins a backup. If a stale backup is allowed, one replica of each key is enough.
 pub(super) async fn begin(
     store: Arc<LeaderlessStore>,
     is_stale: bool,
@@ -45,7 +45,7 @@ struct QuorumSource {
 }
 
 impl QuorumSource {
-    /// Reads a page from all replicas that respond, so that it also has writes that fewer than a majority stored.
+    /// Reads a page from all replicas that respond, so that the page also includes writes that only a minority stored.
     async fn read_page(&self, from: Cursor) -> Result<Page, ApiError> {
         let status = self.store.node.status();
         let partition = from.partition();

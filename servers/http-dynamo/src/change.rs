@@ -119,7 +119,7 @@ mod tests {
     use super::{KINDS, parse};
 
     #[test]
-    fn each_kind_has_its_own_changes() {
+    fn each_kind_of_value_accepts_its_own_kind_of_change() {
         let cart = json!({ "fields": {
             "apples": { "counter": { "add": 2 } },
             "note": { "register": { "delete": true }, "set": { "insert": ["ring twice"] } },
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_is_refused() {
+    fn malformed_changes_are_refused() {
         for wrong in [
             json!({}),
             json!({ "value": 1 }),
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn maps_are_not_nested_without_end() {
+    fn the_nesting_depth_of_maps_is_limited() {
         let mut change = json!({ "fields": { "a": { "counter": { "add": 1 } } } });
         for _ in 0..100 {
             change = json!({ "fields": { "a": { "map": change } } });

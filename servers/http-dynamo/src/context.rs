@@ -1,10 +1,10 @@
-//! The context of a response: the updates that the client has seen, as a text that it passes back.
+//! The causal context of a response: the updates that the client has seen, as a string that the client passes back.
 //!
 //! ```text
 //! base64url of: checksum u32 of the key and the rest | version vector, and the running totals of counters
 //! ```
-//! The checksum refuses the context of another key. With that, a write would claim to have seen updates that do not
-//! exist, and later ones would be lost.
+//! The checksum rejects a context that belongs to another key. With such a context, a write would claim to have seen
+//! updates that do not exist, and later updates would be lost.
 
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use kernel::{Wire, checksum::crc32c_of};
 /// The header with the context.
 pub(super) const CONTEXT_HEADER: HeaderName = HeaderName::from_static("x-context");
 
-/// A longer context is only in the body of a response. Many clients and proxies refuse long headers.
+/// A longer context is sent only in the response body, because many clients and proxies refuse long headers.
 pub(super) const HEADER_BYTES_MAX: usize = 8 << 10;
 
 const CHECKSUM_BYTES: usize = 4;

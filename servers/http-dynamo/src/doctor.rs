@@ -1,5 +1,5 @@
-//! Problems of a cluster without a leader: missing nodes, cut links, a network partition, a node that waits for others,
-//! a node that was removed or runs on an old copy of its folder.
+//! Problems of a leaderless cluster: missing nodes, cut links, a network partition, a node that waits for others, a
+//! node that was removed or runs on an old copy of its folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ type Names = BTreeSet<String>;
 /// The sender and the receiver of messages, by their names.
 type Link = (String, String);
 
-/// Why the node itself says that it is excluded.
+/// The reason for exclusion that the node itself reports.
 fn exclusion(report: &StoreStatus) -> Option<Exclusion> {
     Exclusion::of_role(&report.role)
 }
@@ -77,7 +77,7 @@ fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     Some(finding.with(severity))
 }
 
-/// Nodes that say that they are excluded, and those whose old copies others have noticed.
+/// Findings for nodes that report their own exclusion, and for nodes that others have detected running on an old copy.
 fn excluded_nodes(reports: &[&StoreStatus], is_unavailable: bool) -> Vec<Finding> {
     let members = reports.iter().flat_map(|report| &report.members);
     let responds = |member: &RingMember| reports.iter().any(|report| report.node.id == member.id);
@@ -115,7 +115,7 @@ fn starting_node(report: &StoreStatus, reference: &NodeReport) -> Finding {
     )
 }
 
-/// The links that lose messages between two nodes that both still get signs of life of each other.
+/// The links that lose messages, although neither of their two nodes considers the other silent.
 fn cut_links(serving: &[&StoreStatus]) -> BTreeSet<Link> {
     let contact = |from: &StoreStatus, to: &StoreStatus| {
         let member = from.members.iter().find(|member| member.id == to.node.id);
@@ -192,7 +192,7 @@ mod tests {
 
     use super::{STARTING_ROLE, check_cluster};
 
-    /// The report of one of five nodes, which suspects these.
+    /// The report of one of five nodes, which suspects the nodes in `suspected`.
     fn node(id: u8, suspected: &[u8]) -> NodeReport {
         let member = |id: u8| {
             let name = format!("n{id}");
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_is_reported_once_and_beside_a_node_that_is_down() {
+    fn a_partition_is_reported_once_and_in_addition_to_a_node_that_is_down() {
         let reports = [
             node(1, &[2, 3, 4, 5]),
             node(2, &[1, 5]),
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_starting_node_is_not_taken_for_one_that_needs_a_leader() {
+    fn a_starting_node_is_not_mistaken_for_a_node_that_needs_a_leader() {
         let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 5 { &[] } else { &[5] }));
         reports[4].json["role"] = STARTING_ROLE.into();
         assert_eq!(problems(&reports), ["n5 has started, but does not serve requests yet."]);

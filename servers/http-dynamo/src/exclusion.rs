@@ -1,4 +1,4 @@
-//! Why a node that runs serves no clients, and will not: it was removed, or started from an old copy of its folder.
+//! Why a running node has stopped serving clients for good: it was removed, or started from an old copy of its folder.
 
 use std::{fs, path::Path};
 
@@ -28,8 +28,8 @@ pub(super) fn is_refused_as_old(node: NodeId, links: &[LinkStatus]) -> bool {
     links.iter().any(|link| matches!(&link.state, LinkState::Refused(it) if it.contains(&text)))
 }
 
-/// True if the operator has accepted the folder as it is. That holds for one start, or each later copy of the folder
-/// would be accepted too.
+/// True if the operator has accepted the folder as it is. The acceptance is valid for one start only, or every later
+/// copy of the folder would be accepted too.
 pub(super) fn take_acceptance(folder: &Path) -> bool {
     fs::remove_file(folder.join(ACCEPT_FILE)).is_ok()
 }

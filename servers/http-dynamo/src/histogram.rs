@@ -9,7 +9,7 @@ use framework::MetricsPage;
 pub(super) struct Histogram {
     /// The inclusive upper bounds of the buckets, ascending.
     bounds: &'static [u64],
-    /// The count of each bucket, and last that of the numbers above all bounds.
+    /// The count of each bucket, followed by the count of values above all bounds.
     counts: Vec<AtomicU64>,
     sum: AtomicU64,
 }

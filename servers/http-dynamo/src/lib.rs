@@ -16,8 +16,8 @@
 //! DELETE /members/{name} ?lost=                   200 a node leaves
 //! PUT    /bucket/{name}  {lastWriteWins}          200 concurrent writes there leave no siblings
 //! ```
-//! A response names the nodes that took part and how old their versions were. Its `context` says which updates the
-//! client has seen. The next write passes it back, and then replaces these updates and no others: concurrent values
+//! A response names the nodes that took part, and says how old their versions were. Its `context` says which updates
+//! the client has seen. The next write passes the context back, and replaces exactly these updates: concurrent values
 //! remain as siblings.
 
 pub mod backup;

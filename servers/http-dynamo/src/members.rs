@@ -1,6 +1,7 @@
 //! `/members` and `/bucket`: nodes join, leave and are replaced, and buckets get their settings.
 //!
-//! Any node decides, and gossip spreads the decision. Keys move after the response: `GET /ring` shows how far they are.
+//! Any node can make the decision, and gossip spreads it. Keys move after the response is sent; `GET /ring` shows the
+//! progress.
 
 use api::dynamo::{Bucket, BucketChange, JoiningMember, LeaveQuery, StoreMember, StoreMembers};
 use bytes::Bytes;

@@ -49,7 +49,7 @@ impl ObjectMetrics {
     }
 }
 
-/// Writes what this node does for clients and for nodes that it cannot reach.
+/// Writes metrics about this node's work for clients and on behalf of unreachable nodes.
 pub(super) async fn write(store: &LeaderlessStore, page: &mut MetricsPage) {
     let status = store.node.status();
     let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);

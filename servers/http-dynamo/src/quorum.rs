@@ -3,7 +3,7 @@
 use dynamo::{Quorum, Status};
 use framework::{api_request::Query, error::ApiError};
 
-/// The numbers of a request.
+/// The quorums of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Quorums {
     /// R, for a read.
@@ -13,8 +13,8 @@ pub(super) struct Quorums {
 }
 
 impl Quorums {
-    /// The numbers that the client has chosen. By default, R and W are both a majority of N, so that a read meets the
-    /// last write.
+    /// The quorums that the client has chosen. By default, R and W are both a majority of N, so that a read quorum
+    /// overlaps the last write's quorum.
     pub(super) fn of(query: &Query, status: &Status) -> Result<Self, ApiError> {
         let replicas = status.replicas.min(status.members.len()).max(1);
         let replicas = u8::try_from(replicas).unwrap_or(u8::MAX);

@@ -4,12 +4,13 @@
 //!   N = 3    128 bits of a hash, as in clusters that are older than this choice
 //!   others   64 bits of a hash, 56 bits of MARK, 8 bits of N
 //! ```
-//! Nodes with different N would disagree about the replicas of a key, and their quorums would not overlap. The id rules
-//! that out: each data folder stores it, a joining node receives it, and a node refuses peers with another one.
+//! Nodes with different N would disagree about the replicas of a key, and their quorums would not overlap. The cluster
+//! id rules that out: each data folder stores the id, a joining node receives it, and a node refuses peers with a
+//! different id.
 
 use kernel::ClusterId;
 
-/// N, unless another one was chosen.
+/// The default replication factor N.
 pub const REPLICAS_DEFAULT: u8 = 3;
 
 /// The highest N.
@@ -18,7 +19,7 @@ pub const REPLICAS_MAX: u8 = 7;
 /// The bytes before N in an id.
 const MARK: [u8; 7] = *b"replica";
 
-/// The id of a cluster that stores each key on `replicas` nodes, and otherwise would have the id `cluster`.
+/// Encodes the replication factor `replicas` into the cluster id `cluster`.
 #[must_use]
 pub fn with_replicas(cluster: ClusterId, replicas: u8) -> ClusterId {
     if replicas == REPLICAS_DEFAULT {

@@ -17,13 +17,13 @@ use super::{
 };
 use crate::DynamoServer;
 
-/// The nodes that took part in a request, and what they have.
+/// The nodes that took part in a request, and the data that they hold.
 struct Outcome {
     object: Option<Object>,
     nodes: Vec<RespondingNode>,
 }
 
-/// `GET /key/{key}` and the same for the other kinds.
+/// `GET /key/{key}`, and the corresponding routes for the other kinds of values.
 pub(super) async fn get(
     server: &DynamoServer,
     request: &ApiRequest,
@@ -55,7 +55,8 @@ pub(super) async fn change(
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
     let body = request.object();
-    // The context does not count: however long it is, the client must be able to replace what it has read.
+    // The context does not count towards the size limit: however long it is, the client must be able to replace what it
+    // has read.
     let context = body.as_ref().ok().and_then(|body| body.get("context")?.as_str());
     if request.body.len() > VALUE_BYTES_MAX + context.map_or(0, str::len) {
         let message = "The change is larger than 256 KiB. Divide the value among several keys.";
@@ -69,7 +70,7 @@ pub(super) async fn change(
     Ok(respond(&key, value.unwrap_or_default(), context, outcome.nodes))
 }
 
-/// `DELETE /key/{key}` and the same for the other kinds.
+/// `DELETE /key/{key}`, and the corresponding routes for the other kinds of values.
 pub(super) async fn delete(
     server: &DynamoServer,
     request: &ApiRequest,
@@ -77,9 +78,10 @@ pub(super) async fn delete(
 ) -> Result<ApiResponse, ApiError> {
     let Deletion { context } = request.parse_or(|_| context::invalid_context())?;
     let (key, seen, outcome) = make(server, request, context, kind, Change::Delete).await?;
-    // What the client has not seen remains.
+    // Updates that the client has not seen survive the deletion.
     let is_deleted = outcome.object.as_ref().is_none_or(Object::is_tombstone);
-    // The response does not show what remains, so its context must not cover that: the next write would replace it.
+    // The response does not show the surviving updates, so its context must not cover them, or the next write would
+    // replace them.
     let seen = if is_deleted { outcome.object.as_ref().map(Object::context) } else { seen };
     let may_read = may_read(server, request, &key).await;
     let context = if may_read { seen.map(|seen| context::encode(&key, &seen)) } else { None };
@@ -92,7 +94,8 @@ pub(super) async fn delete(
     Ok(with_context(ApiResponse::ok(&reply), reply.context))
 }
 
-/// True if the response to a change may show the key. Its context counts as a part of it, because it has sums.
+/// True if the response to a change may reveal the key's content. The context counts as content, because it contains
+/// sums.
 async fn may_read(server: &DynamoServer, request: &ApiRequest, key: &Key) -> bool {
     check_access(server, request, key, Access::Read).await.is_ok()
 }

@@ -1,4 +1,5 @@
-//! `GET /ring` and `GET /hashes`: which nodes store what, what moves when nodes come and go, and what this node has.
+//! `GET /ring` and `GET /hashes`: which nodes store what, what moves when nodes join and leave, and what this node
+//! stores.
 
 use api::dynamo::{PartitionHashes, RingMovement, RingPlan, RingQuery, RingState};
 use dynamo::{Key, Kind, MemberState, Movement, Partition, Query, QueryResult, Ring, Status};
@@ -36,7 +37,8 @@ pub(super) fn ring(server: &DynamoServer, request: &ApiRequest) -> Result<ApiRes
     Ok(ApiResponse::ok(&body))
 }
 
-/// The top of this node's Merkle tree. Replicas with the same hash of a partition have the same objects in it.
+/// The top of this node's Merkle tree. Replicas with the same hash for a partition store the same objects in that
+/// partition.
 pub(super) async fn hashes(server: &DynamoServer) -> Result<ApiResponse, ApiError> {
     let result = server.system.query(Query::Partitions).await?;
     let QueryResult::Hashes(own) = result else { panic!("partitions have hashes, not {result:?}") };
@@ -47,7 +49,7 @@ pub(super) async fn hashes(server: &DynamoServer) -> Result<ApiResponse, ApiErro
     Ok(ApiResponse::ok(&PartitionHashes { hashes }))
 }
 
-/// What would move if nodes joined or left as the request says; nothing if it does not ask.
+/// What would move if nodes joined or left as the request describes; `None` if the request asks for no such plan.
 fn plan(
     server: &DynamoServer,
     request: &ApiRequest,
@@ -60,7 +62,8 @@ fn plan(
     if count.is_none() && removed.is_empty() {
         return Ok(None);
     }
-    // A node draws its id when it first starts, and its positions follow from that. These ids are examples.
+    // A node picks a random id when it first starts, and its ring positions are derived from that id. So these ids are
+    // only examples.
     let is_unused = |node: &NodeId| !membership.contains(*node);
     let count = usize::try_from(count.unwrap_or_default()).expect("it was checked");
     let added: Vec<NodeId> = (1..).map(NodeId).filter(is_unused).take(count).collect();
@@ -93,7 +96,7 @@ fn describe_change(status: &Status, before: &Ring, after: &Ring, added: &[NodeId
     }
 }
 
-/// How far the keys are while the ring changes.
+/// The progress of moving keys while the ring changes.
 fn describe_movement(status: &Status, movement: &Movement) -> RingMovement {
     let RingPlan { moving, new_replicas, partitions } =
         describe_change(status, &movement.before, &movement.after, &[]);

@@ -18,7 +18,7 @@ use kernel::{FatalError, Refusal, Wire};
 use super::{exclusion::exclusion, metrics::ObjectMetrics, node::StoreNode};
 use crate::DynamoServer;
 
-/// What a client must consider after a change that has neither succeeded nor been refused.
+/// The warning for a client whose change has an unknown outcome.
 pub(super) const MAY_APPEAR_LATER: &str = "Some nodes may have made the change, and it can still become visible, even \
     after a read that does not show it. If you repeat it, an addition to a counter may count twice, and a write may \
     leave a sibling.";
@@ -44,7 +44,7 @@ impl LeaderlessStore {
         let is_change = matches!(request, Request::Change { .. });
         let response = self.node.request(request).await.map_err(|error| match error {
             RequestError::Unknown if is_change => unknown_outcome(),
-            // The reason says what to do. It is not always about members, as it is in the systems with a leader.
+            // The reason says what to do. Unlike in systems with a leader, it is not always about membership.
             RequestError::Refused(Refusal::InvalidChange(reason)) => {
                 ApiError::bad_request("bad_change", format!("Not done: {reason}."))
             }

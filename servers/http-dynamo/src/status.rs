@@ -51,14 +51,14 @@ pub(super) fn status(server: &DynamoServer) -> ApiResponse {
     })
 }
 
-/// The members by their names.
+/// The members, sorted by name.
 pub(super) fn sorted_members(status: &Status) -> Vec<&MemberStatus> {
     let mut members: Vec<_> = status.members.iter().collect();
     members.sort_by_key(|member| &member.name);
     members
 }
 
-/// The members in JSON, by their names.
+/// The members as JSON, sorted by name.
 pub(super) fn members(status: &Status) -> Vec<RingMember> {
     let member = |member: &MemberStatus| RingMember {
         id: member.node.to_string(),

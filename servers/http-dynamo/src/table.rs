@@ -65,7 +65,7 @@ impl route::Action<DynamoServer> for Action {
         matches!(self, Self::Hashes | Self::AddMember | Self::RemoveMember | Self::SetBucket)
     }
 
-    /// No node has seen all earlier requests, so none can tell whether one is repeated.
+    /// No node has seen all earlier requests, so no node can tell whether a request is a retry.
     fn has_session(&self) -> bool {
         false
     }

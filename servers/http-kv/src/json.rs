@@ -1,5 +1,5 @@
-//! Keys and values in JSON, whose strings must be valid UTF-8. Other bytes have a second field: `value` is then a
-//! readable approximation, and `valueBase64` has the exact bytes.
+//! Keys and values in JSON, whose strings must be valid UTF-8. Other bytes need a second field: `value` is then a
+//! readable approximation, and `valueBase64` holds the exact bytes.
 
 use api::kv::Pair;
 use api::{Field, base64_if_binary, text};

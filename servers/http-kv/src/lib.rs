@@ -14,7 +14,7 @@
 //! GET    /watch?key=&prefix=&after=&wait=          200 {events: [{type, key, value, revision}], after}
 //! ```
 //! Reads are linearizable on every node. With `?consistency=stale` a node reads its own tables at once. The header
-//! `X-Revision` has the revision that last wrote the pair.
+//! `X-Revision` gives the revision that last wrote the pair.
 
 mod debug;
 mod delete;
@@ -45,7 +45,7 @@ use system_access::kv::{
 
 use framework::{NodeServer, access, api_request::ApiRequest, error::ApiError, outcome, response};
 
-// The API has the limits of the system.
+// The API's limits must match the system's limits.
 const _: () = {
     assert!(api::kv::KEY_BYTES_MAX == KEY_BYTES_MAX && api::kv::VALUE_BYTES_MAX == VALUE_BYTES_MAX);
     assert!(api::kv::LEASE_SECONDS_MAX == kv::LEASE_SECONDS_MAX);
@@ -73,8 +73,8 @@ async fn respond(
     }
 }
 
-/// Executes a command that prepares the one that `request` asks for. It has no session, so a repeated request executes
-/// it again.
+/// Executes a preparatory command for `request`. The command runs without a session, so a retried request executes it
+/// again.
 async fn execute_without_session(
     server: &NodeServer,
     request: &ApiRequest,
@@ -127,8 +127,8 @@ fn parse_response(response: Bytes) -> Result<Response, DecodeError> {
     Response::from_bytes(response)
 }
 
-/// False if a remembered response refuses a command for lack of authentication or permission: then it was not sent to
-/// this caller.
+/// False if a stored response refuses a command for lack of authentication or permission. Such a response was not sent
+/// to this caller.
 fn is_executed(response: &Bytes) -> bool {
     !matches!(parse_response(response.clone()), Ok(Response::Failed(Failure::Auth(_))))
 }

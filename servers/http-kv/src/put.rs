@@ -70,7 +70,7 @@ async fn grant_lease(
     }
 }
 
-/// Like [`Command::Put`], but with this lease, or with the one that the pair has.
+/// Like [`Command::Put`], but attaches this lease, or keeps the pair's current lease.
 fn put_with_lease(
     key: &Bytes,
     value: &Bytes,

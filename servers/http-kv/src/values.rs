@@ -1,8 +1,8 @@
 //! `POST /values`, `GET /values/{key}`: immutable values, under keys that the store computes.
 //!
 //! The key is the SHA-256 of the value (content addressing). So a value that is sent twice is stored once, a client can
-//! verify what it receives, and a cached copy never expires. They are stored as ordinary pairs, under `values/` and the
-//! key.
+//! verify what it receives, and a cached copy never expires. Values are stored as ordinary pairs, under the prefix
+//! `values/` followed by the key.
 
 use api::kv::{PutValue, ValueKey};
 use bytes::Bytes;
@@ -34,7 +34,8 @@ pub(super) async fn put(
     }
 }
 
-/// Returns a value, byte for byte. If the pair was changed in another way, the value does not exist any more.
+/// Returns a value, byte for byte. If the underlying pair was changed through another route, the value counts as
+/// missing.
 pub(super) async fn get(
     server: &NodeServer,
     request: &ApiRequest,

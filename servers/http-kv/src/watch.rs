@@ -59,8 +59,8 @@ pub(super) async fn watch(
     }
 }
 
-/// Checks that the caller may watch these keys. Returns a read view in which this is so, `view` itself if possible, and
-/// the store's revision there.
+/// Checks that the caller may watch these keys. Returns a read view in which the permission holds, `view` itself if
+/// possible, and the store's revision in that view.
 pub(super) async fn check_permission(
     server: &NodeServer,
     request: &ApiRequest,

@@ -31,7 +31,7 @@ pub(super) async fn list(
     };
     let last = if more { tasks.last() } else { None };
     let next_after = last.map(|details| match details.task.state {
-        // Positions can be too large for exact JSON numbers, so they are texts.
+        // Positions can be too large for exact JSON numbers, so they are strings.
         State::Buried { position } => position.to_string(),
         _ => unreachable!("a dead letter is buried"),
     });

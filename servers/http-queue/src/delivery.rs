@@ -71,7 +71,7 @@ async fn settle(
     }
 }
 
-/// Returns a text as it is, and any other value as its JSON.
+/// Returns a string as it is, and any other value as its JSON.
 fn error_bytes(request: &ApiRequest, error: Option<&Value>) -> Bytes {
     match error {
         None | Some(Value::Null) => Bytes::new(),

@@ -10,8 +10,8 @@ use serde_json::Value;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// A payload or a result: JSON as it is, and anything else as a string. That includes JSON which clients could not
-/// parse, such as a very deep one.
+/// A payload or a result: JSON as it is, and anything else as a string. JSON that clients could not parse, such as very
+/// deeply nested JSON, also becomes a string.
 fn stored(bytes: &[u8]) -> RawJson {
     if serde_json::from_slice::<Value>(bytes).is_ok() {
         RawJson::of_stored(bytes)

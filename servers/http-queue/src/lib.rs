@@ -58,14 +58,14 @@ use service::{RequestFailure, RetryBudget};
 
 use framework::{access, api_request::ApiRequest, error::ApiError, outcome, response};
 
-// The API has the limits of the system.
+// The API's limits must match the system's limits.
 const _: () = {
     assert!(api::queue::NAME_BYTES_MAX == queue::NAME_BYTES_MAX);
     assert!(api::queue::TASKS_PER_ENTRY_MAX == queue::TASKS_PER_ENTRY_MAX as u64);
     assert!(api::queue::PAGE_TASKS_MAX == queue::PAGE_TASKS_MAX as u64);
 };
 
-/// The queue of requests that name none, and of beanstalkd clients that choose no tube.
+/// The default queue, for requests that name no queue and for beanstalkd clients that choose no tube.
 const DEFAULT_QUEUE: &str = "default";
 
 /// Checks the client's permissions and runs the action.

@@ -41,7 +41,7 @@ pub(super) async fn list(
             let texts: Vec<String> = names.iter().map(|name| text(name)).collect();
             let after = if more { texts.last().cloned() } else { None };
             let mut body = QueuePage { queues: texts, after, counts: None };
-            // Any other value means no: programs send `False` and `0`.
+            // Any other value counts as false, because programs send `False` and `0`.
             if wanted.counts == Some(Value::Bool(true)) {
                 let may_read = permissions::may_read(server, request).await?;
                 let names = names.into_iter().filter(may_read).collect();
@@ -53,7 +53,7 @@ pub(super) async fn list(
     }
 }
 
-/// A name behind which those with this prefix begin; `None` for an empty prefix.
+/// A name that sorts immediately before all names with this prefix; `None` for an empty prefix.
 fn last_before(prefix: &[u8]) -> Option<Bytes> {
     let (last, start) = prefix.split_last()?;
     let mut name = start.to_vec();
@@ -218,7 +218,7 @@ mod tests {
     use super::{NAME_BYTES_MAX, last_before};
 
     #[test]
-    fn names_with_a_prefix_begin_behind_a_name_that_is_before_all_of_them() {
+    fn the_cursor_for_a_prefix_sorts_before_all_names_with_that_prefix() {
         let longest = [&b"mai"[..], b"k", &[u8::MAX; NAME_BYTES_MAX - 4]].concat();
         let before = last_before(b"mail").unwrap();
         assert!(longest[..] < before[..] && before[..] < b"mail"[..]);

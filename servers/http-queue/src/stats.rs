@@ -28,7 +28,7 @@ pub(super) async fn stats(
     Ok(response::ApiResponse::ok(&counts_json(&counts)))
 }
 
-/// The course's four numbers, then all others.
+/// The four counts that the course defines, followed by all other counts.
 pub(super) fn counts_json(counts: &Counts) -> Stats {
     Stats {
         pending: counts.ready + counts.delayed,
@@ -46,8 +46,8 @@ pub(super) fn counts_json(counts: &Counts) -> Stats {
     }
 }
 
-/// The course's four numbers of a queue, from this node's replica; null if it cannot be read now, which does not affect
-/// the request's success.
+/// The four counts that the course defines for a queue, from this node's replica. Null if the replica cannot be read
+/// now, which does not affect the request's success.
 pub(super) async fn queue_summary(server: &QueueServer, queue: Bytes) -> Option<Summary> {
     let view = service(server).local_view().await.ok()?;
     let Ok(Response::Queue(stats)) = (Query::Queue { queue }).respond(&view) else { return None };

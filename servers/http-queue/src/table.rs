@@ -63,8 +63,8 @@ impl route::Action<QueueServer> for Action {
         }
     }
 
-    /// A session stores one response for a repeated request. Each take returns another task, and purging or retrying
-    /// all dead letters takes several commands, so these have none.
+    /// A session stores one response for a retried request. Each take returns a different task, and purging or retrying
+    /// all dead letters takes several commands, so these actions use no session.
     fn has_session(&self) -> bool {
         !matches!(self, Self::Dequeue | Self::Purge | Self::RetryAll)
     }
@@ -81,7 +81,8 @@ pub const ROUTES: &[Route<QueueServer>] = &[
     delete("/task/{id}", &Action::Delete, "Delete a task")
         .body::<DeleteTask>()
         .returns::<DeletedTask>(),
-    // `GET` takes tasks here, although it should not change anything. The course has it so, and browsers can send it.
+    // `GET` takes tasks here, although it should not change anything. The course defines it this way, and browsers can
+    // send it.
     new(RouteMethod::Get, "/dequeue", &Action::Dequeue, DEQUEUE_SUMMARY)
         .query::<DequeueQuery>()
         .responses(&[

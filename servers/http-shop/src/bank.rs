@@ -48,8 +48,8 @@ pub(super) async fn remove(server: &ShopServer) -> Result<ApiResponse, ApiError>
     Ok(ApiResponse::ok(&Empty {}))
 }
 
-/// `POST /verdicts`: the bank reports the result of a payment later than in its response. The proof in the payment's
-/// number shows that the sender has received the message about it, or may read the bank's payments.
+/// `POST /verdicts`: a callback with which the bank reports a payment's result after its initial response. The proof in
+/// the payment's number shows that the sender has received the payment message, or may read the bank's payments.
 pub(super) async fn payment_result(
     server: &ShopServer,
     request: &ApiRequest,
@@ -73,7 +73,7 @@ pub(super) fn order_body(request: &ApiRequest) -> Result<NewOrder, ApiError> {
                        \"animals\" and \"patienceMs\".";
         ApiError::bad_request("bad_field", message)
     })?;
-    // Only the bank judges the number, and a repeated order needs none.
+    // Only the bank validates the card number, and a retried order needs no card number.
     if object.get("cardNumber").is_none_or(Value::is_null) {
         object.insert("cardNumber".to_owned(), "".into());
     }

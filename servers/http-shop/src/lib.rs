@@ -14,7 +14,7 @@
 //! PUT    /bank      {at, posts}                200 the bank's address, and how messages reach it
 //! POST   /verdicts  {number, state}            200 the result of a payment, from the bank
 //! ```
-//! A basket's number becomes the order's number, and makes `POST /orders` idempotent: a repeated request returns the
+//! A basket's number becomes the order's number, and makes `POST /orders` idempotent: a retried request returns the
 //! same order.
 
 mod bank;
@@ -46,7 +46,7 @@ use framework::{
 };
 use table::Action;
 
-// The API has the limits of the system.
+// The API's limits must match the system's limits.
 const _: () = {
     assert!(api::shop::TEXT_BYTES_MAX == shop::TEXT_BYTES_MAX);
     assert!(api::shop::PRICE_MAX == shop::PRICE_MAX);
@@ -61,8 +61,8 @@ const ROOT: &str = "root";
 pub struct Shop {
     /// Sends payments to the bank.
     pub service: Arc<OutboxDispatcher>,
-    /// Returns the number that the payment of an order has at a bank in the same log. `None` if the shop sends its
-    /// payments to a bank of its own, with a number that it signs.
+    /// Returns the payment number of an order, for a bank that shares the shop's log. `None` if the shop sends its
+    /// payments to a separate bank, with a number that the shop signs.
     pub number_in_shared_log: Option<fn(OrderId) -> String>,
 }
 
@@ -90,7 +90,7 @@ impl SystemService for Shop {
             let customer = Bytes::from(ROOT);
             let secret = access::random_key();
             let data = Command::AddCustomer { customer, password_hash, secret }.to_bytes();
-            // The only refusal is that another node was faster.
+            // The command is refused only if another node has created the customer first.
             let response =
                 self.service.node.request(Request::Command { data, session: None }).await;
             response.map(drop).map_err(outcome::write_error)
@@ -98,7 +98,7 @@ impl SystemService for Shop {
     }
 }
 
-/// The customers, as a read view has them.
+/// The customers in a read view.
 struct Customers(ReadView);
 
 impl Customers {

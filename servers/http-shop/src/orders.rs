@@ -68,7 +68,7 @@ pub(super) async fn show(
     order_response(server, number, &own_order(&view, &name, number)?).await
 }
 
-/// `POST /orders/{number}`. A repeated request returns the same order, also from another device.
+/// `POST /orders/{number}`. A retried request returns the same order, even from another device.
 pub(super) async fn order(
     server: &ShopServer,
     request: &ApiRequest,
@@ -86,8 +86,8 @@ pub(super) async fn order(
     if order.state == OrderState::Basket {
         let bank_timeout_ms = body.patience_ms.map_or(BANK_TIMEOUT_MS, u64::from);
         let card = server.system.service.card_token(&view, &body.card_number).await?;
-        // Another device may still change the basket, so the command that orders it compares it again. While some
-        // members do not support that, only the comparison above is made.
+        // Another device may still change the basket, so the order command compares the basket again. Until all members
+        // support that, only the comparison above is made.
         let is_compared = server.written_format() >= EXPECTED_BASKET_SINCE;
         let expected = if is_compared { expected } else { ExpectedBasket::default() };
         let checkout = Checkout {
@@ -156,7 +156,7 @@ pub(super) async fn list(
     let secret = api_result(shop::secret(&view))?.unwrap_or_default();
     let to_json = |(number, order): &(OrderId, Order)| {
         let mut json = json::order_summary(*number, order);
-        // Who knows the number can report a result of the payment, so customers do not get it.
+        // Anyone who knows the payment number can report a result for the payment, so customers do not get it.
         if is_shopkeeper {
             json.payment = Some(Text(server.system.payment_number(&secret, *number)));
         }

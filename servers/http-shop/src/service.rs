@@ -85,8 +85,8 @@ impl OutboxDispatcher {
         }
     }
 
-    /// Sends the messages in the outbox that are not in flight, beginning with that of the order `next`. So each of
-    /// them has its turn, even if the bank gives no result for many others.
+    /// Sends the outbox messages that are not in flight, starting with the message of the order `next`. So no message
+    /// starves, even if the bank gives no result for many others.
     fn send_all(self: &Arc<Self>, view: &ReadView, next: &mut OrderId) -> Result<(), FatalError> {
         let Some(bank) = shop::bank(view)? else {
             return Ok(());

@@ -51,7 +51,8 @@ impl route::Action<ShopServer> for Action {
         matches!(self, Self::SetBank | Self::RemoveBank)
     }
 
-    /// Adding an animal twice would sell two, so that needs a session. All other requests can be repeated.
+    /// Adding an animal twice would put two on sale, so that request needs a session. All other requests are safe to
+    /// retry.
     fn has_session(&self) -> bool {
         *self == Self::AddAnimal
     }

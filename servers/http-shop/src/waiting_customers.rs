@@ -30,7 +30,7 @@ impl WaitingCustomers {
         self.by_order().is_empty()
     }
 
-    /// Wakes the requests for these orders, or all if it is unknown which have changed.
+    /// Wakes the requests that wait for these orders, or all requests if it is unknown which orders have changed.
     pub(super) fn wake(&self, changed: Option<&[OrderId]>) {
         let by_order = self.by_order();
         let wake = |sender: &watch::Sender<()>| sender.send_replace(());

@@ -91,7 +91,7 @@ fn remove_commands(key: &[u8], body: RemoveItem) -> Result<Vec<CommandArgs>, Api
     let (name, item) = match body.r#type.as_deref() {
         Some("list") => {
             let position = body.position.ok_or_else(|| bad_field("position", "a whole number"))?;
-            // Redis removes items of a list only by value, so the item first gets a value that no other has.
+            // Redis removes list items only by value, so the item is first set to a unique value.
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let marker = format!("\0removed at {}", now.as_nanos());
             return Ok(vec![

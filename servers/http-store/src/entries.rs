@@ -1,5 +1,5 @@
-//! `GET /entries` and `GET /entry`: keys of all types with their sizes, and parts of their values, for people who look
-//! into the store.
+//! `GET /entries` and `GET /entry`: keys of all types with their sizes, and parts of their values, for people who
+//! browse the store.
 
 use api::store::{ChangeQuery, Entries, EntriesQuery, Entry, EntryQuery, ValuePart};
 use api::{base64_if_binary, text};
@@ -26,7 +26,7 @@ const PAGE: u64 = 100;
 /// About how many keys are compared with the pattern for one page.
 const KEYS_SEARCHED_MAX: usize = 20_000;
 
-/// How many bytes are read for a page, at most. Of long items only the beginning is returned.
+/// The maximum number of bytes read for a page. Long items are truncated.
 const READ_BYTES_MAX: usize = 8 << 20;
 
 /// `GET /entries`: the keys that the caller may read, in the order of their hashes.
@@ -70,7 +70,7 @@ pub(super) async fn list(
         page.keys.truncate(limit);
     }
     let keys: Vec<Entry> = page.keys.iter().map(key_json).collect();
-    // Positions can be too large for exact JSON numbers, so they are texts.
+    // Positions can be too large for exact JSON numbers, so they are strings.
     let after = page.next.map(|next| next.to_string());
     let total = if counts_all { page.total } else { keys.len() as u64 };
     let databases = counts_all.then(|| databases.to_vec());
@@ -130,7 +130,7 @@ fn read_part(
         let mut reply = Reply::default();
         let conditions = ReadConditions { cluster_time: now, ..ReadConditions::default() };
         store::run_read_only_within(view, database, &[args], conditions, (&mut reply, limits))?;
-        // Long items leave room for few of them.
+        // If the items are long, fewer of them fit into the reply.
         if reply.bytes.starts_with(b"-OOM") && count > 1 {
             count = (count / 8).max(1);
             continue;

@@ -142,7 +142,7 @@ fn next_bytes<'r>(rest: &mut &'r [u8]) -> &'r [u8] {
     }
 }
 
-/// An item with this value. If it has more than `bytes_max`, the rest is missing, and a field has the whole length.
+/// An item with this value. A value longer than `bytes_max` is truncated, and `value_bytes` gives its full length.
 fn item(bytes: &[u8], bytes_max: usize) -> Item {
     let is_cut = bytes.len() > bytes_max;
     let shown = if is_cut { without_cut_character(&bytes[..bytes_max]) } else { bytes };

@@ -37,7 +37,7 @@ pub(super) async fn check(
         _ => Bytes::copy_from_slice(request.path_parameter.as_bytes()),
     };
     let name: &[u8] = match action {
-        // It lists only the keys that the caller may read.
+        // This action lists only the keys that the caller may read.
         Action::Entries => return Ok(Some(caller)),
         Action::WriteItem | Action::RemoveItem | Action::Expire => {
             let is_permitted = |CommandArgs(args): &CommandArgs| {

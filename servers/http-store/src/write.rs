@@ -109,7 +109,8 @@ fn write_concern(
     Ok(ack)
 }
 
-/// Executes commands on a key in one step, and waits as the client wants; nothing if it does not wait for the outcome.
+/// Executes commands on a key in one step, and waits as the client's write concern requires. Returns `None` if the
+/// client does not wait for the outcome.
 pub(super) async fn execute(
     server: &StoreServer,
     request: &ApiRequest,
@@ -175,7 +176,7 @@ pub(super) async fn execute(
     Ok(Some(result))
 }
 
-/// What the key must be for the write: absent, or last written by a certain log entry.
+/// The precondition of the write: the key must be absent, or last written by a given log entry.
 fn expected_revision(request: &ApiRequest) -> Result<Option<u64>, ApiError> {
     let revision = match request.query.get("expect") {
         None => return Ok(None),

@@ -45,7 +45,8 @@ impl Capabilities {
         enabled.collect::<Vec<_>>().join(" ")
     }
 
-    /// Applies a request, in which `-` before a name disables the capability; nothing if one of the names is unknown.
+    /// Applies a capability request, in which `-` before a name disables the capability. Returns `None` if any name is
+    /// unknown.
     pub(crate) fn with_request(mut self, names: &str) -> Option<Self> {
         for name in names.split_ascii_whitespace() {
             match name.strip_prefix('-') {

@@ -32,7 +32,7 @@ impl ChannelUsers {
         self.search(user).is_ok()
     }
 
-    /// Adds a user or changes their status. Returns the status before.
+    /// Adds a user or changes their status. Returns the previous status.
     pub(crate) fn insert(&mut self, user: &[u8], status: PresenceStatus) -> Option<PresenceStatus> {
         match self.search(user) {
             Ok(index) => Some(std::mem::replace(&mut self.0[index].1, status)),
@@ -43,7 +43,7 @@ impl ChannelUsers {
         }
     }
 
-    /// Removes a user. Returns the status before.
+    /// Removes a user. Returns the previous status.
     pub(crate) fn remove(&mut self, user: &[u8]) -> Option<PresenceStatus> {
         self.search(user).ok().map(|index| self.0.remove(index).1)
     }

@@ -263,7 +263,7 @@ impl Client {
         Ok(())
     }
 
-    /// `KICK` names one channel and its users, or as many channels as users.
+    /// `KICK` names either one channel and a list of users, or one channel per user.
     async fn handle_kick(&mut self, message: &Message, channels: &str) -> Result<(), ApiError> {
         let Some(nicks) = message.param(1) else {
             self.reply_missing_parameters(message);
@@ -326,7 +326,7 @@ impl Client {
         let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
         let is_operator =
             self.channels.get(&room).is_some_and(|channel| channel.operators.has(&self.chat.user));
-        // In an invite-only channel, the others are refused below, whoever they invite.
+        // In an invite-only channel, non-operators are refused below, whoever they invite.
         let may_invite = is_operator || !modes.has(Flag::InviteOnly);
         if may_invite && self.read_members(&room).await?.has(&user) {
             self.reply("443", &[&middle_parameter(nick), &target, "They are in that channel"]);
@@ -349,7 +349,8 @@ impl Client {
     }
 }
 
-/// The signs before a nickname: of an operator or a user with voice. Only some clients understand both at once.
+/// The prefix of a nickname that marks an operator or a voiced user. Only some clients understand both prefixes at
+/// once.
 pub(crate) const fn prefix(is_operator: bool, has_voice: bool, has_all: bool) -> &'static str {
     match (is_operator, has_voice) {
         (true, true) if has_all => "@+",

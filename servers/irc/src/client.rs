@@ -31,14 +31,14 @@ use crate::{
     registration::Registration,
 };
 
-/// How often it is checked whether a client needs a `PING`.
+/// How often to check whether a client needs a `PING`.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// A client that has been silent for this long gets a `PING`.
 const PING_AFTER: Duration = Duration::from_secs(60);
 /// A client that has been silent for this long is disconnected.
 const PING_TIMEOUT: Duration = Duration::from_secs(150);
-/// How often it is checked at most which messages a client has read. If its node fails, it gets the messages again that
-/// it has received since the last check.
+/// The minimum time between checks of which messages a client has read. If its node fails, the messages that the client
+/// received since the last check are delivered again.
 const READ_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The commands that send messages. They do not depend on the client's presence.
 const MESSAGE_COMMANDS: [&str; 3] = ["NOTICE", "PRIVMSG", "TAGMSG"];
@@ -46,7 +46,7 @@ const MESSAGE_COMMANDS: [&str; 3] = ["NOTICE", "PRIVMSG", "TAGMSG"];
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest name of a server, in bytes (RFC 2812, section 1.1).
 const SERVER_NAME_BYTES_MAX: usize = 63;
-/// The most bytes of a client's parameter that a reply repeats. Every valid name is shorter.
+/// The maximum number of bytes of a client's parameter that a reply echoes. Every valid name is shorter.
 const ECHOED_BYTES_MAX: usize = 128;
 
 /// An IRC client.
@@ -67,7 +67,7 @@ pub(crate) struct Client {
     pub(crate) own_messages: BTreeSet<(Bytes, u64)>,
     /// The last message of each room that was sent since the last `PING`.
     pub(crate) unread_positions: BTreeMap<Bytes, u64>,
-    /// The token of a `PING` without a `PONG`, and the messages that the client has read if it answers.
+    /// The token of the unanswered `PING`, and the messages that its `PONG` will confirm as read.
     pending_ping: Option<(String, BTreeMap<Bytes, u64>)>,
     /// When the last `PING` was sent.
     pinged_at: Instant,
@@ -125,7 +125,7 @@ impl Client {
             self.connection.close().await;
             self.chat.subscription.disconnect(disconnect).await;
         } else {
-            // When the connection is closed, the client can connect again with the same nickname.
+            // Close the connection last, so that the client can then reconnect with the same nickname.
             let service = Arc::clone(&self.chat.service);
             self.chat.subscription.disconnect(disconnect).await;
             service.wait_until_reported().await;
@@ -188,13 +188,13 @@ impl Client {
         }
     }
 
-    /// The rooms of which the client has got messages since it has last answered a `PING`.
+    /// The rooms from which the client has received messages since it last answered a `PING`.
     fn sent_rooms(&self) -> Vec<Bytes> {
         let pending = self.pending_ping.iter().flat_map(|(_, positions)| positions.keys());
         self.unread_positions.keys().chain(pending).cloned().collect()
     }
 
-    /// Records that the client has read all that it got of a room, because it leaves in the regular way.
+    /// Marks all messages of a room that were sent to the client as read, because the client is leaving cleanly.
     pub(crate) fn record_as_read(&mut self, room: &Bytes) {
         let pending = self.pending_ping.as_mut().and_then(|(_, positions)| positions.remove(room));
         if let Some(number) = self.unread_positions.remove(room).or(pending) {
@@ -381,14 +381,15 @@ impl Client {
         self.connection.put_line(&format!("{line} :{last}"));
     }
 
-    /// Sends a numeric reply whose last parameter is a list, on as many lines as the items need. No items need no line.
+    /// Sends a numeric reply whose last parameter is a list, on as many lines as the items need. Sends nothing for an
+    /// empty list.
     pub(crate) fn reply_items(&mut self, numeric: &str, params: &[&str], items: &[String]) {
         let mut head = format!(":{} {numeric} {}", self.server_name, self.nick());
         params.iter().for_each(|param| head = format!("{head} {param}"));
         self.put_list(&head, items);
     }
 
-    /// Sends lines that begin with `head`, and have as many of the items in their last parameter as fit.
+    /// Sends lines that begin with `head`, each with as many items in its last parameter as fit.
     pub(crate) fn put_list(&mut self, head: &str, items: &[impl AsRef<str>]) {
         for list in join_words(items, LINE_BYTES - head.len() - " :".len()) {
             self.connection.put_line(&format!("{head} :{list}"));
@@ -402,7 +403,7 @@ impl Client {
         self.connection.put_line(&line);
     }
 
-    /// Reports an error by the numeric that IRC has for it.
+    /// Reports an error with the matching IRC numeric.
     pub(crate) fn reply_error(&mut self, command: &str, target: &str, error: &ApiError) {
         if command == "NOTICE" {
             // A `NOTICE` never gets a reply, so that bots do not answer each other forever.
@@ -444,8 +445,8 @@ impl Client {
         other_user(room, &self.chat.user).map_or_else(|| format!("#{}", text(room)), text)
     }
 
-    /// The other user of a direct conversation, spelled as that user does; nothing for a channel. The name of the room
-    /// has the nickname only in lower case.
+    /// The nickname of the other user in a direct conversation, in that user's own spelling; `None` for a channel. The
+    /// room's name contains the nickname only in lower case.
     pub(crate) async fn partner_name(&self, room: &Bytes) -> Option<String> {
         let name = Bytes::copy_from_slice(other_user(room, &self.chat.user)?);
         match self.chat.service.query_local(&chat::Query::NickOwner { name }).await {
@@ -487,8 +488,8 @@ pub(crate) fn source(user: &[u8]) -> String {
     format!(":{user}!{user}@{}", shown_host(&user))
 }
 
-/// The host that others see of a user. Addresses are private, but each user has another host: many clients ban the host
-/// of a user, and that must not be the host of all.
+/// The host that is shown for a user. Real addresses are private, but each user gets a distinct host: many clients ban
+/// users by host, and a shared host would ban everybody.
 pub(crate) fn shown_host(user: &str) -> String {
     format!("{}{user}", text(HOST_PREFIX))
 }

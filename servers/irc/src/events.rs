@@ -10,7 +10,7 @@ use framework::error::ApiError;
 use crate::client::{Client, ServeResult, source, text, trailing};
 
 impl Client {
-    /// Sends events to the client, and all others that are queued by then.
+    /// Sends this event to the client, followed by all other events that are queued by then.
     pub(crate) async fn handle_events(&mut self, event: SubscriptionEvent) -> ServeResult {
         let mut next = Some(event);
         while let Some(event) = next {
@@ -117,7 +117,7 @@ impl Client {
 
     /// Notes that a message is sent to the client. Returns false if the client already displays it.
     fn mark_sent(&mut self, room: &Bytes, number: u64, message: &ChatMessage) -> bool {
-        // Only for nicknames with a password it is stored what they have read.
+        // Read positions are stored only for nicknames with a password.
         if self.chat.subscription.has_password() {
             match self.unread_positions.get_mut(room) {
                 Some(position) => *position = number,
@@ -128,8 +128,8 @@ impl Client {
             !self.own_messages.is_empty() && self.own_messages.remove(&(room.clone(), number));
         let is_own = message.user.eq_ignore_ascii_case(&self.chat.user);
         let is_to_self = direct_room_users(room).is_some_and(|(one, other)| one == other);
-        // Without `echo-message`, clients take their own direct message from another connection for one from the other
-        // user.
+        // Without `echo-message`, clients mistake their own direct message from another connection for a message from
+        // the other user.
         let would_confuse = is_own && direct_room_users(room).is_some();
         !is_own_echo && !would_confuse || is_to_self || self.capabilities.has("echo-message")
     }
@@ -199,7 +199,8 @@ impl Client {
         }
     }
 
-    /// Sends what a user has done. Changes of presence follow, for other clients, and this one ignores them then.
+    /// Sends a user's action to the client. The presence changes that follow are meant for other clients, and this
+    /// client ignores them.
     fn handle_action(&mut self, room: &Bytes, user: &Bytes, action: &UserAction) {
         let is_own = user.eq_ignore_ascii_case(&self.chat.user);
         match action {
@@ -324,7 +325,7 @@ impl Client {
         Ok(())
     }
 
-    /// Tells the client that it was removed from a channel, where no `KICK` message exists.
+    /// Tells the client that it was removed from a channel, in cases where the room contains no kick message.
     pub(crate) fn remove_from_channel(&mut self, room: &Bytes, reason: &str) {
         let line =
             format!(":{} KICK {} {} :{reason}", self.server_name, self.target(room), self.nick());
@@ -332,7 +333,8 @@ impl Client {
         self.leave_channel(room);
     }
 
-    /// Sends changes of a channel's mode and of its operators, or removes the client if it may not be there any more.
+    /// Sends changes of a channel's modes and operators, or removes the client if it is no longer allowed in the
+    /// channel.
     async fn refresh_channel(&mut self, room: &Bytes) -> Result<(), ApiError> {
         if !self.channels.contains_key(room) {
             return Ok(());

@@ -7,10 +7,11 @@ use crate::{
     server_time,
 };
 
-/// The size of the parts of a long text, in bytes. The server's are longer, and then fewer inputs would be split.
+/// The size of the parts of a long text, in bytes. The server uses longer parts, with which fewer fuzz inputs would be
+/// split.
 const PART_BYTES_MAX: usize = 16;
 
-/// The line of a message. It always has tags and a source, so that no command is taken for one of them.
+/// The line of a message. It always includes tags and a source, so that the command cannot be mistaken for either.
 fn format_message(message: &Message) -> String {
     let tags = message.tags.iter().map(|(name, value)| format!("{name}={};", escape_tag(value)));
     let mut line = format!("@{} :source {}", tags.collect::<String>(), message.command);

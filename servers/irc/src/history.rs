@@ -135,8 +135,8 @@ impl Client {
         }))
     }
 
-    /// Resolves a message id or a time. Messages with a number below the first result are before it, those above the
-    /// second are after it.
+    /// Resolves a message id or a time to two message numbers. Messages numbered below the first precede the reference,
+    /// and messages numbered above the second follow it.
     async fn resolve_reference(
         &self,
         room: &Bytes,
@@ -165,8 +165,8 @@ impl Client {
         }
     }
 
-    /// Collects up to `limit` messages around the one with this number, which begins the later half. If one side has
-    /// too few, the other one fills the page.
+    /// Collects up to `limit` messages around the message with this number, which begins the later half. If one side
+    /// has too few messages, the other side fills the page.
     async fn collect_around(
         &self,
         room: &Bytes,
@@ -183,8 +183,8 @@ impl Client {
         Ok((epoch, earlier))
     }
 
-    /// Collects up to `limit` messages from as many pages as necessary. Only those that the client will be sent count,
-    /// because it takes a short page for the end of the history.
+    /// Collects up to `limit` messages from as many pages as necessary. Only messages that will be sent to the client
+    /// count, because the client treats a short page as the end of the history.
     async fn collect_messages(
         &self,
         room: &Bytes,
@@ -234,7 +234,7 @@ impl Client {
 
     /// The last message of a room that `CHATHISTORY` would return; nothing if the client can read none.
     async fn latest_message(&self, room: &Bytes) -> Option<ChatMessage> {
-        // It is usually the very last one, and a client can have a thousand rooms.
+        // Try the very last message first: it is usually the answer, and a client can be in a thousand rooms.
         let latest = HistoryRange::Before(u64::MAX);
         let (_, last) = self.chat.read_messages(room, latest, 1).await.ok()?.messages.pop()?;
         if is_replayed(&last) {

@@ -1,5 +1,5 @@
-//! The chat for IRC clients (RFC 2812, IRCv3), on its own port or inside a WebSocket. The rooms are those of the
-//! browser.
+//! The chat for IRC clients (RFC 2812, IRCv3), on its own port or inside a WebSocket. IRC clients and browsers share
+//! the same rooms.
 //!
 //! ```text
 //!   lines ─▶ LineStream ─▶ Client ─┬▶ registration   CAP, AUTHENTICATE, PASS, NICK, USER, REGISTER
@@ -11,8 +11,9 @@
 //!   RoomEvent ─▶ events: sent to the client as IRC messages
 //! ```
 //! A room is the channel of the same name with `#` in front. There are no netsplits. A client whose node fails
-//! reconnects to another one and gets the messages that it missed: on request if it supports `CHATHISTORY`, otherwise
-//! by itself if its nickname has a password. The `PONG` to a `PING` shows which messages the client has read.
+//! reconnects to another node and gets the messages that it missed: on request if it supports `CHATHISTORY`, and
+//! otherwise automatically if its nickname has a password. The `PONG` to a `PING` shows which messages the client has
+//! read.
 
 mod capabilities;
 mod channel_users;

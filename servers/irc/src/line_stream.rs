@@ -138,7 +138,7 @@ impl LineStream {
         self.put_encoded(&with_line_end(line));
     }
 
-    /// Buffers lines that [`with_line_end`] has made until the next [`flush`](Self::flush).
+    /// Buffers lines encoded by [`with_line_end`] until the next [`flush`](Self::flush).
     pub(crate) fn put_encoded(&mut self, lines: &str) {
         match self {
             Self::Plain { unsent, .. } => unsent.extend_from_slice(lines.as_bytes()),
@@ -194,8 +194,9 @@ impl LineStream {
 
 /// Encodes a line for a client. Line breaks inside become spaces, so that it stays one line.
 ///
-/// Every line passes through here, and is cut to the 512 bytes that IRC allows after the tags. That shortens the free
-/// text at its end, such as a topic or a reason. Callers split lists and messages, of which nothing may be lost.
+/// Every line passes through here, and is truncated to the 512 bytes that IRC allows after the tags. That shortens the
+/// free text at its end, such as a topic or a reason. Lists and messages must not lose anything, so callers split them
+/// first.
 pub(crate) fn with_line_end(line: &str) -> String {
     let mut line = line.replace(['\r', '\n', '\0'], " ");
     let tags_bytes = match line.split_once(' ') {

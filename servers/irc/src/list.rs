@@ -14,7 +14,8 @@ impl<'a> ListFilter<'a> {
         Self(conditions.split(',').filter(|condition| !condition.is_empty()).collect())
     }
 
-    /// True if a channel fulfils all conditions about users, and one of the others if there are any.
+    /// True if a channel meets all conditions on the number of users, and matches one of the names or masks if any are
+    /// given.
     fn matches(&self, channel: &str, users: u32) -> bool {
         let number_after = |condition: &str, sign| {
             condition.strip_prefix(sign).and_then(|number| number.parse::<u32>().ok())
@@ -75,7 +76,7 @@ mod tests {
     use super::ListFilter;
 
     #[test]
-    fn a_list_has_the_channels_that_fulfil_its_conditions() {
+    fn a_list_contains_the_channels_that_meet_its_conditions() {
         let found = |conditions: &str| {
             let filter = ListFilter::parse(conditions);
             let channels = [("#a", 1), ("#ab", 2), ("#b", 3)];

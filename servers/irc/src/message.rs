@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 
-/// The most parameters that a message has (RFC 2812, section 2.3).
+/// The maximum number of parameters of a message (RFC 2812, section 2.3).
 pub(crate) const PARAMS_MAX: usize = 15;
 
-/// The most bytes of tags from a client, with the `@` before them and the space after them.
+/// The maximum size of a client's tags in bytes, including the leading `@` and the trailing space.
 const TAGS_BYTES_MAX: usize = 4096;
 
-/// The most bytes of a message without its tags and the end of the line.
+/// The maximum size of a message in bytes, excluding its tags and the line ending.
 pub(crate) const LINE_BYTES: usize = 510;
 
 /// True if a line has more tags than IRC allows. Longer texts are accepted: they are sent in parts.

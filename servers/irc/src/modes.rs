@@ -33,7 +33,8 @@ const LISTS: [(char, MaskList, &str, &str); 3] = [
 /// The letters of all modes: flags, then those with a parameter.
 pub(crate) const CHANNEL_MODES: &str = "beIiklmnostv";
 
-/// The modes in `ISUPPORT`: lists, with a parameter, with a parameter when they are set, without one.
+/// The channel modes for `ISUPPORT`, in four groups: lists, modes that always take a parameter, modes that take one
+/// only when set, and modes without a parameter.
 pub(crate) const CHANMODES: &str = "beI,k,l,imnst";
 
 /// The modes of a channel as a client asks for them, with the sign that belongs to each.
@@ -105,7 +106,7 @@ impl Client {
         if modes.is_empty() { Ok(()) } else { self.change_modes(room, modes).await }
     }
 
-    /// The mode that a letter with a parameter means; nothing if the client has got an error instead.
+    /// Parses a mode letter with its parameter. Returns `None` if the client was sent an error instead.
     async fn parse_mode(
         &mut self,
         room: &Bytes,
@@ -164,8 +165,8 @@ impl Client {
         Ok(Some(mode(user, is_set)))
     }
 
-    /// Completes a mask to `nick!user@host`. All masks that name one user or the same addresses become equal, so that
-    /// each of them removes the others.
+    /// Completes a mask to `nick!user@host`. Masks that name the same user or the same addresses are normalised to one
+    /// form, so that any of them can be used to remove the entry.
     async fn complete_mask(
         &self,
         room: &Bytes,
@@ -200,8 +201,8 @@ impl Client {
         Ok([&name[..], b"!*@", host].concat().into())
     }
 
-    /// The nickname of the user in a channel who has this user name. Some clients make masks from the user name that
-    /// `WHO` shows. Others take it from messages, where it is the nickname already.
+    /// The nickname of the channel's user with this user name. Some clients build masks from the user name that `WHO`
+    /// shows. Others take the user name from messages, where it already equals the nickname.
     async fn find_by_user_name(&self, room: &Bytes, user_name: Bytes) -> Result<Bytes, ApiError> {
         let view = self.chat.service.local_view().await?;
         let (people, _) = self.visible_members(room).await?;
@@ -221,7 +222,7 @@ impl Client {
         if self.chat.require_modes().is_ok() {
             return self.chat.change_room(room, RoomChange::Modes(modes)).await;
         }
-        // During an upgrade there are only the modes that earlier versions have.
+        // During an upgrade, only the modes that earlier versions support are available.
         for mode in modes {
             let role = |name: Bytes, role| RoomChange::Role { target: name, role };
             let change = match mode {
@@ -246,7 +247,7 @@ impl Client {
         let target = self.target(room);
         let letters = format_modes(&modes, details.is_private, !details.owner.is_empty());
         let mut params = vec![target.clone(), letters];
-        // Others learn that there is a key and a limit, but not which.
+        // Non-members see that a key and a limit are set, but not their values.
         if self.channels.contains_key(room) {
             params.extend((!modes.key.is_empty()).then(|| text(&modes.key)));
             params.extend((modes.user_limit > 0).then(|| modes.user_limit.to_string()));
@@ -275,7 +276,8 @@ impl Client {
         Ok(())
     }
 
-    /// Sends changed modes to the client, and notes what it needs to know of them. Without a `user`, they have lapsed.
+    /// Sends changed modes to the client, and updates the client's channel state. An empty `user` means that the modes
+    /// have lapsed.
     pub(crate) fn send_changed_modes(&mut self, room: &Bytes, user: &Bytes, modes: &[Mode]) {
         let target = self.target(room);
         let Some(channel) = self.channels.get_mut(room) else {
@@ -391,7 +393,7 @@ impl Nicks {
         !self.0.is_empty() && self.0.contains(&casefold(user))
     }
 
-    /// Adds a nickname or removes it. Returns true if it was not so before.
+    /// Adds or removes a nickname. Returns true if the set has changed.
     pub(crate) fn set(&mut self, user: &[u8], is_in: bool) -> bool {
         let name = casefold(user);
         if is_in { self.0.insert(name) } else { self.0.remove(&name) }
@@ -403,7 +405,7 @@ mod tests {
     use super::{Flag, RoomModes, format_modes, signed_modes};
 
     #[test]
-    fn each_letter_has_the_last_sign_before_it() {
+    fn each_mode_letter_takes_the_nearest_preceding_sign() {
         let modes: Vec<_> = signed_modes("ab+c-d+-e").collect();
         assert_eq!(modes, [('a', true), ('b', true), ('c', true), ('d', false), ('e', false)]);
     }

@@ -17,10 +17,10 @@ use crate::{
     server_time,
 };
 
-/// The most recipients of a message.
+/// The maximum number of recipients of a message.
 pub(crate) const TARGETS_MAX: usize = 20;
 
-/// Surrounds the requests and responses of clients to each other (CTCP).
+/// The delimiter around client-to-client (CTCP) requests and responses.
 const CTCP_DELIMITER: char = '\u{1}';
 const CTCP_ACTION: &str = "\u{1}ACTION ";
 
@@ -127,7 +127,7 @@ impl Client {
         if command == UnstoredCommand::Tags && tags.is_empty() {
             return Ok(());
         }
-        // The tags of an unstored message can be many and have long values, but no long names.
+        // An unstored message may carry many tags with long values, but not tags with long names.
         if tags.iter().any(|(name, _)| name.len() > FIELD_BYTES_MAX) {
             tags = pack_fields(tags);
         }
@@ -178,7 +178,7 @@ impl Client {
     pub(crate) async fn message_number(&self, room: &Bytes, id: &str) -> u64 {
         let epoch = self.chat.history_epoch(room).await.unwrap_or(0);
         let (epoch_part, number) = id.rsplit_once('-').unwrap_or_default();
-        // The id of a message that was split has the number of the part behind a dot.
+        // The id of a split message ends with a dot and the number of the part.
         let number = number.split('.').next().unwrap_or_default();
         if epoch_part == epoch_id(self.chat.server.cluster, epoch) {
             number.parse().unwrap_or(0)
@@ -222,7 +222,7 @@ impl Client {
             }
         };
         let body = text(&message.text).replace(CTCP_DELIMITER, "");
-        // IRC cannot change a message that a client displays, so the change is told in words.
+        // IRC cannot change a message that a client already displays, so the change is described in text.
         let body = match message.kind {
             MessageKind::Edit => format!("* edited: {body}"),
             MessageKind::Deletion => "* deleted a message".to_owned(),
@@ -263,7 +263,7 @@ impl Client {
     }
 }
 
-/// Cuts a line with a CTCP request that is too long, and closes the request again. A request cannot be split.
+/// Truncates an overlong line with a CTCP request, and restores the closing delimiter. A CTCP request cannot be split.
 fn fit_ctcp(mut line: String) -> String {
     if line.len() > LINE_BYTES {
         line.truncate(line.floor_char_boundary(LINE_BYTES - CTCP_DELIMITER.len_utf8()));

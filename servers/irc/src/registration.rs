@@ -17,12 +17,12 @@ use crate::{
     privmsg::TARGETS_MAX,
 };
 
-/// The most messages that `CHATHISTORY` returns.
+/// The maximum number of messages that `CHATHISTORY` returns.
 pub(crate) const HISTORY_MAX: u32 = 200;
 
 /// The longest SASL response, in characters.
 const SASL_RESPONSE_MAX: usize = 4096;
-/// The length of a full chunk of it. A shorter chunk is the last one.
+/// The length of a full chunk of a SASL response. A shorter chunk is the last one.
 const SASL_CHUNK_LENGTH: usize = 400;
 
 /// How long a nickname with a password or a secret stays reserved after its client disconnects, in milliseconds: a day.
@@ -39,7 +39,7 @@ const NICK_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest user name, in characters.
 const USER_NAME_MAX: usize = 16;
 
-/// The most direct conversations of which a client gets the missed messages when it connects.
+/// The maximum number of direct conversations whose missed messages a client gets when it connects.
 const PARTNERS_MAX: usize = 50;
 
 /// What the client has sent before registration is complete.
@@ -57,7 +57,7 @@ pub(crate) struct Registration {
 }
 
 impl Registration {
-    /// True if the client has sent a password. It gets its nickname again with the same one.
+    /// True if the client has sent a password, with which it can later reclaim its nickname.
     pub(crate) const fn has_password(&self) -> bool {
         self.password.is_some()
     }
@@ -79,7 +79,7 @@ impl Client {
             "USER" => match message.param(0) {
                 Some(user_name) => {
                     self.profile.user_name = user_name_of(user_name).into();
-                    // Some clients leave out what is behind the first parameter.
+                    // Some clients omit everything after the first parameter.
                     let real_name = short_text(message.param(3).unwrap_or_default());
                     self.profile.real_name = Bytes::copy_from_slice(real_name.as_bytes());
                     self.registration.has_user = true;
@@ -347,8 +347,8 @@ fn user_name_of(name: &str) -> String {
     name.chars().filter(|letter| !" !@*?:".contains(*letter)).take(USER_NAME_MAX).collect()
 }
 
-/// The request for a nickname. If the nickname has no password, the client's password serves as the secret by which it
-/// gets the nickname again.
+/// The request for a nickname. If the nickname has no password, the client's password serves as the secret with which
+/// it can reclaim the nickname.
 fn nick_request(name: &str, password: Option<&str>) -> NickRequest {
     NickRequest {
         name: Bytes::copy_from_slice(name.as_bytes()),

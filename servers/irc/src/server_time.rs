@@ -17,7 +17,7 @@ pub fn format(ms: u64) -> String {
     format!("{:.3}Z", EPOCH + Duration::from_millis(ms.min(MS_MAX)))
 }
 
-/// Parses what [`format()`] returns. A day after the end of its month counts into the next one.
+/// Parses what [`format()`] returns. A day beyond the end of its month rolls over into the next month.
 pub(crate) fn parse(text: &str) -> Option<u64> {
     let (date, time) = text.strip_suffix('Z')?.split_once('T')?;
     let [year, month, day] = parse_numbers(date, '-')?;

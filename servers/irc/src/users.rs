@@ -15,7 +15,7 @@ use crate::{
     server_time,
 };
 
-/// The most nicknames in one `ISON` or `USERHOST`: as many as fit into a line of 512 bytes.
+/// The maximum number of nicknames in one `ISON` or `USERHOST`: as many as fit into a line of 512 bytes.
 const NICKS_MAX: usize = 256;
 
 impl Client {
@@ -44,7 +44,7 @@ impl Client {
         Ok(matches!(owner, Response::NickOwner { password_hash, .. } if !password_hash.is_empty()))
     }
 
-    /// What a user says about themselves. Users of other protocols say nothing.
+    /// A user's profile, which is empty for users of other protocols.
     pub(crate) async fn read_profile(&self, user: &[u8]) -> Result<Profile, ApiError> {
         let view = self.chat.service.local_view().await?;
         Ok(channel::profile(&view, user).map_err(storage_error)?.unwrap_or_default())
@@ -66,7 +66,7 @@ impl Client {
             },
             "WHOWAS" => self.reply_whowas(message).await,
             "LUSERS" => {
-                // The number includes all who have connected to this node by now.
+                // Wait, so that the count includes all users who have connected to this node so far.
                 self.chat.service.wait_until_reported().await;
                 self.reply_user_count().await
             }
@@ -159,7 +159,7 @@ impl Client {
             Some((user, status)) => {
                 let profile = self.read_profile(&user).await?;
                 let (user_name, real_name) = names_of(&profile, &user);
-                // Only channels in which the client is too, so that nobody can follow others around.
+                // List only channels that the client has also joined, so that nobody can follow others around.
                 let channels: Vec<String> = self
                     .channels
                     .iter()
@@ -217,7 +217,7 @@ impl Client {
         };
         let nodes = self.chat.server.node.status().membership.members.len();
         let (local_users, [local_max, users_max]) = self.chat.service.count_users(users);
-        // The cluster does not know yet of those who have just connected.
+        // The cluster-wide count does not yet include users who have just connected.
         let users = users.max(local_users);
         let users_max = users_max.max(local_users);
         self.reply(

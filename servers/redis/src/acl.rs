@@ -11,7 +11,7 @@ use super::{
     session::Session,
 };
 
-/// The bits of a password by `ACL GENPASS` without an argument, and the most that it makes.
+/// The default and the maximum number of bits of a password from `ACL GENPASS`.
 const PASSWORD_BITS: (i64, i64) = (256, 4096);
 
 const READ_ONLY: &str =
@@ -45,7 +45,7 @@ fn rules(server: &Server, user: &str) -> Rules {
         names.collect::<Vec<_>>()
     };
     let keys = [list("%R~", &read), list("%W~", &write)].concat().join(" ");
-    // A user subscribes to the channels that they may read.
+    // A user may subscribe to the channels that they may read.
     Rules { commands, keys, channels: list("&", &read).join(" ") }
 }
 

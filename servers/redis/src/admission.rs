@@ -1,5 +1,5 @@
-//! Decides which requests join the [`Pipeline`](super::parts::Pipeline). All do, except those that wait, and those that
-//! change how the requests behind them are executed.
+//! Decides which requests join the [`Pipeline`](super::parts::Pipeline). All requests do, except those that block and
+//! those that change how later requests are executed.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ const CLIENT_CONTROLS: [&str; 7] =
 pub(super) enum Admission {
     /// The store executes it.
     Store(&'static CommandSpec),
-    /// It needs only the connection, so it is handled at once. Its reply waits for those before it.
+    /// The request needs only the connection, so it is handled at once. Its reply waits for earlier replies.
     AtOnce(Option<&'static CommandSpec>),
     /// The server executes it after the store's commands, as within `MULTI`.
     Later(&'static CommandSpec),
@@ -76,7 +76,7 @@ impl Client {
             || spec.name == "client" && equals_ignoring_case(&args[1], "reply")
     }
 
-    /// By how many bytes a request lets the pipeline grow.
+    /// The number of bytes that a request adds to the pipeline.
     pub(super) fn admitted_bytes(&self, admission: Admission, args: &[Bytes]) -> usize {
         match (admission, self.transaction.open()) {
             (Admission::AtOnce(Some(spec)), Some(transaction)) if spec.name == "exec" => {
@@ -89,7 +89,7 @@ impl Client {
         }
     }
 
-    /// Adds a request of so many bytes to the pipeline.
+    /// Adds a request of size `bytes` to the pipeline.
     pub(super) fn admit(&mut self, admission: Admission, args: Vec<Bytes>, bytes: usize) {
         let database = self.session.database;
         match admission {
@@ -130,7 +130,7 @@ impl Client {
         self.pipeline.is_closed |= is_flipped && !self.pipeline.is_empty();
     }
 
-    /// Puts the last reply behind those of the pipeline.
+    /// Holds the last reply back until the pipeline's earlier replies are written.
     fn hold_reply(&mut self, begin: usize, is_muted: bool) {
         if !is_muted && self.pipeline.is_empty() {
             return;
@@ -142,7 +142,7 @@ impl Client {
     }
 }
 
-/// True for a command of the server that neither waits nor affects the requests behind it.
+/// True for a server command that neither blocks nor affects later requests.
 pub(super) fn can_run_later(server: &Server, spec: &CommandSpec, args: &[Bytes]) -> bool {
     let has_subcommand =
         |name: &&str| args.get(1).is_some_and(|arg| equals_ignoring_case(arg, name));

@@ -1,7 +1,7 @@
-//! The write level `all`: a client gets its replies when every disk has its writes.
+//! The write level `all`: a client gets its replies once its writes are on every disk.
 //!
-//! A write cannot be undone if a disk is missing, and an error in place of its reply must not lose data, such as a
-//! popped item.
+//! A write cannot be undone if a disk is unavailable, and replacing its reply with an error must not lose data, such as
+//! a popped item.
 //!
 //! ```text
 //!   reply              a disk is missing before the write     only after it
@@ -28,7 +28,7 @@ fn is_write(CommandArgs(args): &CommandArgs) -> bool {
     lookup_command(&args[0]).is_some_and(|spec| spec.has(CommandSpec::WRITE))
 }
 
-/// True for a write whose reply only confirms it, or counts what it has changed.
+/// True for a write whose reply is only a confirmation, or a count of what it changed.
 fn only_confirms(CommandArgs(args): &CommandArgs) -> bool {
     lookup_command(&args[0]).is_some_and(|spec| {
         spec.has(CommandSpec::WRITE)
@@ -38,7 +38,7 @@ fn only_confirms(CommandArgs(args): &CommandArgs) -> bool {
     })
 }
 
-/// True if the reply to a write of this batch can have data. A transaction has one reply for all its commands.
+/// True if the reply to a write in this batch can contain data. A transaction has one reply for all its commands.
 fn returns_data(batch: &Batch) -> bool {
     let has_data = |call| (batch.is_transaction || is_write(call)) && !only_confirms(call);
     batch.commands.iter().any(has_data)
@@ -96,8 +96,8 @@ pub(super) async fn check_all_disks(session: &Session, batches: &[Batch]) -> Opt
     })
 }
 
-/// Waits until as many disks as the client wants have its last write. Returns the text for
-/// [`replace_confirmations`] if some do not have it in time.
+/// Waits until the client's last write is on as many disks as the client wants. Returns the text for
+/// [`replace_confirmations`] if some disks do not store the write in time.
 pub(super) async fn wait_for_all_disks(session: &Session) -> Option<String> {
     if session.level.write != WriteConcern::All {
         return None;
@@ -113,7 +113,8 @@ async fn missing_disks(server: &Server) -> Option<(usize, usize)> {
     (written < total).then_some((written, total))
 }
 
-/// Waits until `wanted` disks have all writes of this client. Returns how many have them and how many there are.
+/// Waits until all writes of this client are on `wanted` disks. Returns the number of disks that store them, and the
+/// total number of disks.
 pub(super) async fn wait_for_disks(
     server: &Server,
     wanted: usize,
@@ -121,7 +122,7 @@ pub(super) async fn wait_for_disks(
 ) -> (usize, usize) {
     let service = &server.service;
     let limit = server.node_server.limits.request_timeout;
-    // A busy node refuses views for a moment, which must not cost the client its reply.
+    // A busy node briefly refuses read views, and the client must not lose its reply because of that.
     let view = service.node.timeout(limit, service.node.wait_for_local_view()).await;
     let last = view.flatten().map_or(u64::MAX, |view| view.meta().applied.index.0);
     service.wait_for_disks(last, wanted, timeout).await

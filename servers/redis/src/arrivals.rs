@@ -1,7 +1,8 @@
 //! [`Arrivals`]: the order in which the requests of different clients arrive. Blocked pops are served in that order.
 //!
-//! The system reports readable sockets in the order in which their bytes came. An event loop keeps it, but tokio runs
-//! the task that it woke last first, and others on other threads. So a request gets its number when its task is woken.
+//! The OS reports readable sockets in the order in which their bytes arrived. An event loop preserves this order, but
+//! tokio runs the most recently woken task first, and runs other tasks on other threads. So a request gets its number
+//! when its task is woken.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +21,7 @@ pub(super) struct Arrivals(Mutex<Order>);
 #[derive(Debug, Default)]
 struct Order {
     last_number: u64,
-    /// The requests whose tasks are woken, but have not decoded them yet.
+    /// The requests that are not decoded yet, although their tasks have been woken.
     unread: BTreeSet<u64>,
     /// The requests that wait for earlier ones. Dropping the sender ends the wait.
     waiting: BTreeMap<u64, oneshot::Sender<()>>,
@@ -63,7 +64,7 @@ impl Arrivals {
         order.last_number
     }
 
-    /// Waits until the requests before this one are decoded, so that the pops among them have their places.
+    /// Waits until all earlier requests are decoded, so that any pops among them are queued first.
     pub(super) async fn wait_for_earlier(&self, number: u64) {
         let (sender, ended) = oneshot::channel();
         {

@@ -1,6 +1,7 @@
-//! Sends replies to a client that may be sending a large pipeline, and reads nothing until it has sent all of it.
+//! Sends replies to a client that may be sending a large pipeline, and that reads nothing until it has sent the whole
+//! pipeline.
 //!
-//! Its requests wait in memory meanwhile: otherwise both sides would wait for each other. If that backlog reaches its
+//! Meanwhile the client's requests are buffered in memory, or the two sides would deadlock. If this backlog reaches its
 //! limit and the client still reads nothing, the requests that are not executed yet are refused.
 
 use std::{io, sync::atomic::Ordering, time::Duration};
@@ -22,13 +23,13 @@ use super::{
 /// The limit of the backlog without `--memory-mib`, in bytes.
 const BACKLOG_BYTES_MAX: usize = 512 << 20;
 
-/// For how long a client with a full backlog may read nothing. One that reads while it sends is only slowed down.
+/// How long a client with a full backlog may read nothing. A client that reads while it sends is only slowed down.
 const STALL_MAX: Duration = Duration::from_secs(5);
 
 /// A client that reads nothing gets more time whenever it has sent this many bytes.
 const PROGRESS_BYTES: usize = 1 << 20;
 
-/// After such a pause, a pipeline that is refused has ended.
+/// A refused pipeline counts as ended once the client pauses for this long.
 const PIPELINE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Why no more requests are read ahead.
@@ -39,7 +40,7 @@ enum BacklogEnd {
     Refused(String),
 }
 
-/// The time in which replies wait to be sent. The system closes the connection if it is too long.
+/// A period during which replies cannot be sent. The OS closes the connection if the stall lasts too long.
 pub(super) struct Stall {
     started_at: Instant,
     client_timeout: Duration,
@@ -53,13 +54,14 @@ impl Stall {
         Self { started_at: Instant::now(), client_timeout, received_bytes: 0, is_extended: false }
     }
 
-    /// Counts bytes of requests. Returns true if the client gets more time for them.
+    /// Counts received request bytes. Returns true if they extend the client's timeout.
     fn extend(&mut self, bytes: usize, socket: &Socket) -> bool {
         self.received_bytes += bytes;
         if self.received_bytes < PROGRESS_BYTES {
             return false;
         }
-        // The system counts from when the client's buffer was full, which may be one timeout before the start.
+        // The OS counts from the moment the client's buffer filled up, which may be up to one timeout before the stall
+        // began.
         socket.set_idle_timeouts(self.started_at.elapsed() + 2 * self.client_timeout);
         self.received_bytes = 0;
         self.is_extended = true;
@@ -168,7 +170,8 @@ pub(super) async fn refuse_backlog(
         }
         decoder.discard_partial_request();
         usage.requests.shrink(decoder.received.len());
-        // The last error waits for the end, or a client could take the connection for usable and send more.
+        // Hold back the last error until the end, or the client could assume that the connection is usable and send
+        // more.
         while refused > usize::from(is_reading) && reply.bytes.len() < REPLY_BUFFER_BYTES {
             reply.error(text.as_bytes());
             refused -= 1;

@@ -33,7 +33,7 @@ use super::{
 
 const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
-/// How long a command may block: `Some(None)` is without a limit, and `None` is not at all.
+/// How long a command may block: `Some(None)` means indefinitely, and `None` means that it does not block.
 pub(super) fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
     let seconds = |arg: &Bytes| {
         let seconds: f64 = std::str::from_utf8(arg).ok()?.parse().ok()?;
@@ -72,8 +72,8 @@ fn unknown_outcome(error: RequestError) -> io::Error {
 }
 
 impl Client {
-    /// Gives a pop its place as soon as it is decoded, unless something may delay its execution: later pops would wait
-    /// for that too.
+    /// Queues a blocking pop as soon as it is decoded, unless something may delay its execution, because that would
+    /// delay later pops too.
     pub(super) fn enqueue_at_once(
         &mut self,
         spec: Option<&CommandSpec>,
@@ -179,7 +179,7 @@ impl Client {
         let reply = match self.wait_for(blocked.served(), &mut call).await? {
             Ok(reply) => reply.map_err(unknown_outcome)?,
             Err(Interruption::Disconnected) => return Ok(Some(Interruption::Disconnected)),
-            // The item may just be on its way.
+            // The item may already be on its way.
             Err(interruption) => match blocked.withdraw().await.map_err(unknown_outcome)? {
                 Some(reply) => reply,
                 None => return Ok(Some(interruption)),
@@ -189,7 +189,8 @@ impl Client {
         Ok(None)
     }
 
-    /// Adds the reply to a pop. The client gets its item even if a disk is missing that it has asked for.
+    /// Adds the reply to a pop. The client gets its item even if the write has not reached all the disks that the
+    /// client asked for.
     async fn reply_item(&mut self, reply: &[u8]) {
         wait_for_all_disks(&self.session).await;
         placement::prepare_for(Work::Replies { bytes: reply.len() }).await;
@@ -286,7 +287,7 @@ impl Client {
     }
 }
 
-/// Replaces `$` by the id of the last entry. Otherwise it would mean another entry at each try.
+/// Replaces `$` with the id of the last entry. Otherwise `$` would refer to a different entry on each attempt.
 async fn resolve_last_ids(session: &Session, args: &mut [Bytes]) -> io::Result<()> {
     let Some(first) = args
         .iter()

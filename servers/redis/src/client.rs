@@ -40,10 +40,10 @@ use super::{
     transport::{READ_BYTES, Transport, linger},
 };
 
-/// Fewer bytes of requests cannot have filled a read, so nothing else had arrived.
+/// A read of fewer request bytes than this cannot have filled the buffer, so no more data had arrived.
 const FULL_READ_BYTES_MIN: u64 = READ_BYTES as u64 / 4;
 
-/// How long a pipeline waits in all for the rest of its last request.
+/// The total time that a pipeline may wait for the rest of its last request.
 const PIPELINE_WAIT_MAX: Duration = Duration::from_millis(10);
 
 /// Replies are sent when the buffer has this many bytes.
@@ -75,7 +75,7 @@ pub(super) struct Client {
 pub(super) struct CurrentRequest {
     /// True while the request is decoded, but neither in the pipeline nor answered.
     is_open: bool,
-    /// The request if it is a pop that is queued in the service, with the number of its arrival.
+    /// If the request is a pop that is queued in the service: the pop, and its arrival number.
     pub(super) arrived_pop: Option<Box<(ArrivedPop, u64)>>,
     /// True while a deferred command of a transaction or a pipeline runs. Such a command must not wait.
     pub(super) is_deferred: bool,
@@ -83,7 +83,7 @@ pub(super) struct CurrentRequest {
     pub(super) closes_connection: bool,
 }
 
-/// Requests that the statistics do not have yet. They are added once for each pipeline.
+/// Requests that are not yet counted in the statistics. They are added once per pipeline.
 #[derive(Default)]
 struct RequestCount {
     requests: u64,
@@ -91,7 +91,7 @@ struct RequestCount {
     last_command: Option<&'static CommandSpec>,
 }
 
-/// Whether a client is served further after a request.
+/// Whether to keep serving a client after a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NextStep {
     Continue,
@@ -240,7 +240,7 @@ impl Client {
         if self.reply.bytes.is_empty() {
             return Ok(());
         }
-        // A subscriber may publish at another node as soon as it has the confirmation, and count the receivers.
+        // As soon as a subscriber gets the confirmation, it may publish at another node and count the receivers.
         if self.subscriptions.take_unreported_change() {
             self.session.server.service.wait_until_reported().await;
         }
@@ -403,7 +403,7 @@ impl Client {
             && Work::Watch { args, watched_keys: self.transaction.watched().len() }.fits_on_loop()
     }
 
-    /// Handles a pop that has its place. It may wait on the first event loop.
+    /// Handles a blocking pop that is already queued. The pop may wait on the first event loop.
     async fn handle_pop(
         &mut self,
         spec: &'static CommandSpec,
@@ -416,7 +416,7 @@ impl Client {
         placement::prepare_for(Work::Pop { args: &args }).await;
         let next_step = self.handle_request(Some(spec), args, transport).await?;
         self.request.arrived_pop = None;
-        // The task moves before the reply, or the next pop could be overtaken meanwhile.
+        // Move the task before the reply is sent, or the client's next pop could be overtaken during the move.
         if is_short && next_step == NextStep::Continue && self.reply.bytes.len() <= SMALL_BYTES_MAX
         {
             self.placement.count_pop();
@@ -448,7 +448,7 @@ impl Client {
         tokio::select! {
             biased;
             read = transport.socket.read(&mut transport.decoder.received) => matches!(read, Ok(1..)),
-            // That one attempt has found what TLS had buffered.
+            // The single read attempt above has already picked up any data that TLS had buffered.
             () = std::future::ready(()), if !is_coming => false,
             () = event_loop::sleep_until(first_wait + PIPELINE_WAIT_MAX) => false,
         }

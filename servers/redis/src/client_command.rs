@@ -29,7 +29,7 @@ struct ClientSelection {
     user: Option<String>,
     /// `MAXAGE`: younger connections are spared.
     age_s_min: u64,
-    /// Excludes the client that asks.
+    /// Excludes the calling client.
     skips_asker: bool,
 }
 
@@ -191,7 +191,7 @@ pub(super) fn kill_clients(
         })
         .map(|(number, entry)| (*number, std::sync::Arc::clone(&entry.control)))
         .collect();
-    // They count as disconnected from now on.
+    // The killed clients count as disconnected from now on.
     for (number, _) in selected.iter().filter(|(number, _)| *number != session.number) {
         clients.remove(number);
     }

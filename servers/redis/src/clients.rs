@@ -24,9 +24,9 @@ use super::{
 /// What one client sends another.
 #[derive(Clone, Debug)]
 pub(super) enum Mail {
-    /// An invalidation for a client that has redirected its own to this one.
+    /// An invalidation for another client, which has redirected its invalidations to this client.
     Invalidation(Invalidation),
-    /// The client to which this one has redirected its invalidations is gone.
+    /// The client to which this client redirects its invalidations has disconnected.
     RedirectionBroken,
     /// A line for `MONITOR`.
     Monitored(std::sync::Arc<str>),
@@ -46,7 +46,7 @@ pub(super) enum Unblock {
 pub(super) struct ClientControl {
     /// Wakes the task.
     pub(super) wake: Notify,
-    /// The same while it is on an event loop.
+    /// Wakes the task while it is on an event loop.
     loop_waker: Mutex<Waker>,
     pub(super) mail: mpsc::UnboundedSender<Mail>,
     /// How many mails are waiting. A client that reads slowly is disconnected.
@@ -54,19 +54,19 @@ pub(super) struct ClientControl {
     is_killed: AtomicBool,
     /// True while a blocking command waits.
     pub(super) is_blocked: AtomicBool,
-    /// True once it has sent a pop that may block.
+    /// True once the client has sent a pop that may block.
     pub(super) is_consumer: AtomicBool,
-    /// It has a lock of its own, because an event loop must not wait while all clients are listed.
+    /// The state has its own lock, because an event loop must not block while all clients are being listed.
     state: Mutex<ClientState>,
     unblock: Mutex<Option<Unblock>>,
     /// The index of the last command in the table.
     last_command: AtomicUsize,
-    /// When it arrived, in milliseconds since `started`.
+    /// When the last command arrived, in milliseconds since `started`.
     last_active_ms: AtomicU64,
     started: Instant,
 }
 
-/// The most mails that may wait for a client.
+/// The maximum number of mails queued for a client.
 const MAILS_MAX: usize = 100_000;
 
 impl ClientControl {
@@ -130,13 +130,13 @@ impl ClientControl {
         }
     }
 
-    /// Is called by the client's task when it has entered an event loop.
+    /// Called by the client's task after it has entered an event loop.
     pub(super) async fn register_task(&self) {
         *self.loop_waker() = poll_fn(|task| Poll::Ready(task.waker().clone())).await;
     }
 
-    /// Waits for `read` on an event loop. `None` if the task is not on one, has mail, is killed, or reaches `deadline`.
-    /// Waiting for each of these would cost as much as a request.
+    /// Waits for `read` on an event loop. Returns `None` if the task is not on a loop, has mail, is killed, or reaches
+    /// `deadline`. Awaiting each of these conditions separately would cost as much as a request.
     pub(super) fn unless_interrupted<T>(
         &self,
         mut read: impl Future<Output = T> + Unpin,
@@ -272,7 +272,7 @@ impl ClientEntry {
         let index = self.control.last_command.load(Ordering::Relaxed);
         match COMMAND_TABLE.get(index) {
             None => "NULL".to_owned(),
-            // The subcommand may be that of an earlier command.
+            // The stored subcommand may be left over from an earlier command.
             Some(spec)
                 if subcommands_of(spec.name)
                     .any(|details| short_name(details) == self.subcommand) =>

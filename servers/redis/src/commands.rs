@@ -295,7 +295,8 @@ impl Client {
                 }
                 None => info::refuse_unsupported(&mut self.reply, spec.name),
             },
-            // A replica that is not connected to its master, whose address is unknown.
+            // A cut-off node replies like a replica that is disconnected from its master, with an unknown master
+            // address.
             "role" if self.session.server.is_cut_off() => {
                 self.reply.list(5);
                 self.reply.bulk(b"slave");

@@ -40,13 +40,13 @@ const FIXED: [(&str, &str); 16] = [
 
 /// A change by `CONFIG SET`.
 enum Change {
-    /// Of the whole store.
+    /// A setting of the whole store.
     Store(Setting),
-    /// Of this node, until it restarts.
+    /// A setting of this node, which lasts until the node restarts.
     Node(NodeSetting, i64),
 }
 
-/// A number that each node has for itself.
+/// A numeric per-node setting.
 #[derive(Clone, Copy)]
 struct NodeSetting {
     name: &'static str,
@@ -119,7 +119,7 @@ async fn config_get(server: &Server, reply: &mut Reply, patterns: &[Bytes]) -> i
     let selected: Vec<_> = settings.iter().filter(is_selected).collect();
     reply.map(selected.len() as u64);
     for (name, value) in selected {
-        // As in Redis, a name is returned as it was asked for.
+        // As in Redis, a name is returned in the spelling that the client used.
         let asked = patterns.iter().find(|pattern| pattern.eq_ignore_ascii_case(name.as_bytes()));
         reply.bulk(asked.map_or(name.as_bytes(), |asked| asked));
         reply.bulk(value.as_bytes());
@@ -190,7 +190,7 @@ fn exceeds_memory(reply: &[u8]) -> bool {
     RespItem::next(&mut &reply[..]) == RespItem::Integer(1)
 }
 
-/// Evicts keys until the store is below its new limit; each entry evicts some. After an error the following writes
+/// Evicts keys until the store is below its new limit; each log entry evicts a batch. After an error, subsequent writes
 /// evict the rest.
 async fn evict_excess(service: Arc<StoreService>) {
     let command = Command::Configure(Setting::EvictExcess);
@@ -201,7 +201,7 @@ async fn evict_excess(service: Arc<StoreService>) {
     }
 }
 
-/// Parses a setting; nothing if it already has this value.
+/// Parses a setting; `None` if the setting already has this value.
 fn setting(name: &[u8], value: &[u8]) -> Result<Option<Change>, String> {
     let name = String::from_utf8_lossy(name).to_lowercase();
     let value = String::from_utf8_lossy(value);

@@ -8,7 +8,7 @@ use store::{DATABASES, ProtocolVersion, Reply, commands::CommandSpec};
 
 use super::session::Session;
 
-/// The user name of `AUTH` without one.
+/// The user that `AUTH` assumes if no user name is given.
 pub(super) const DEFAULT_USER: &str = "default";
 
 /// Parses the number of a database.

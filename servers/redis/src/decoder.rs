@@ -12,16 +12,16 @@ use bytes::{Buf, Bytes, BytesMut};
 use framework::origin::is_http_line;
 use tokio::time::Instant;
 
-/// The most arguments of a request, its name included.
+/// The maximum number of arguments of a request, including the command name.
 const ARGS_MAX: i64 = 1 << 20;
 
 /// The longest line, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
-/// How many decoded bytes may stay in memory because of the bytes after them.
+/// How many already decoded bytes may stay allocated because undecoded bytes follow them in the buffer.
 const RETAINED_BYTES_MAX: usize = 256 << 10;
 
-/// For each part of this size, a request may take the timeout once more.
+/// A request gets one additional timeout period for each part of this size.
 const TIMEOUT_STEP_BYTES: usize = 8 << 20;
 
 /// The limits before authentication: the number of arguments, and the bytes of each.
@@ -33,15 +33,15 @@ pub(super) struct Decoder {
     pub(super) received: BytesMut,
     /// How many bytes are parsed.
     position: usize,
-    /// The arguments of the present request.
+    /// The arguments of the current request.
     args: Vec<Range<usize>>,
     /// How many arguments are missing.
     missing_args: i64,
-    /// The length of the present argument.
+    /// The length of the current argument.
     arg_length: Option<usize>,
     /// How many bytes were decoded since the buffer was allocated.
     decoded_bytes: usize,
-    /// When the first byte of the present request was waited on.
+    /// When the wait for the rest of the current request began.
     started_at: Option<Instant>,
 }
 
@@ -93,8 +93,8 @@ impl Decoder {
         Ok(Some(args))
     }
 
-    /// The bytes after a request share its allocation and keep it alive. If the allocation is much larger than they
-    /// are, they get a new one.
+    /// The bytes after a request share its allocation and keep it alive. If the allocation is much larger than these
+    /// bytes, they are copied to a new allocation.
     fn release_memory(&mut self) {
         if self.decoded_bytes > RETAINED_BYTES_MAX && self.received.len() <= self.decoded_bytes {
             self.received = BytesMut::from(&self.received[..]);
@@ -102,8 +102,8 @@ impl Decoder {
         }
     }
 
-    /// When the rest of the present request must have arrived; nothing if none has begun. The time counts from the
-    /// first byte and is longer for large requests.
+    /// The deadline for the rest of the current request; `None` if no request has begun. The time counts from the first
+    /// byte, and is longer for large requests.
     pub(super) fn deadline(&mut self, timeout: Duration) -> Option<Instant> {
         if self.received.is_empty() {
             self.started_at = None;
@@ -114,14 +114,15 @@ impl Decoder {
         Some(*self.started_at.get_or_insert_with(Instant::now) + timeout * steps)
     }
 
-    /// How many bytes of the present argument are missing.
+    /// How many bytes of the current argument are missing.
     pub(super) fn missing_bytes(&self) -> usize {
         self.arg_length.map_or(0, |arg_length| {
             (self.position + arg_length + 2).saturating_sub(self.received.len())
         })
     }
 
-    /// Frees what has arrived of the present request. Its end is still found, but its arguments are then wrong.
+    /// Frees the received part of the current request. The decoder still finds the end of the request, but its
+    /// arguments are then invalid.
     pub(super) fn discard_partial_request(&mut self) {
         if let Some(arg_length) = &mut self.arg_length {
             let arrived = (self.received.len() - self.position).min(*arg_length);
@@ -321,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn the_memory_of_a_long_request_is_released_after_it() {
+    fn the_memory_of_a_long_request_is_released_once_it_is_decoded() {
         let mut decoder = Decoder::default();
         let long = "x".repeat(1 << 20);
         let request = format!("*2\r\n$4\r\nECHO\r\n${}\r\n{long}\r\n", long.len());

@@ -13,7 +13,7 @@ use super::{decoder::Decoder, limits::SMALL_BYTES_MAX, transport::Transport};
 /// How much a blocked client may send ahead, in bytes. TCP holds back the rest.
 const READ_AHEAD_BYTES_MAX: usize = SMALL_BYTES_MAX;
 
-/// How long a command runs before it is checked whether its client is still connected.
+/// How long a command runs before the server checks whether its client is still connected.
 const DISCONNECT_CHECK_DELAY: Duration = Duration::from_millis(100);
 
 /// Does some work for a client, and notes if the client disconnects meanwhile. The work is then not retried, because
@@ -27,7 +27,7 @@ pub(super) async fn watch_disconnect<T>(
     tokio::select! {
         biased;
         done = &mut work => return done,
-        // Most work is done before this.
+        // Most work finishes before this delay ends.
         () = async {
             event_loop::sleep_until(std::time::Instant::now() + DISCONNECT_CHECK_DELAY).await;
             read_ahead(&mut transport.decoder, &transport.socket).await;
@@ -45,8 +45,8 @@ pub(super) async fn read_ahead(decoder: &mut Decoder, socket: &Socket) {
     }
 }
 
-/// Like [`read_ahead`], but also notices an end behind requests that TCP holds back. A blocked client that has
-/// disconnected would otherwise take an item, which nobody receives.
+/// Like [`read_ahead`], but also detects a disconnect that follows requests which TCP holds back. A blocked client that
+/// has disconnected would otherwise take an item, which nobody receives.
 pub(super) async fn wait_for_disconnect(decoder: &mut Decoder, socket: &Socket) {
     if fill_buffer(decoder, socket).await {
         socket.wait_for_read_closed().await;

@@ -16,7 +16,7 @@ use super::{
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Server {
-    /// The version of Redis whose commands the cluster has. Clients ask once for each connection, so a node that has
+    /// The version of Redis whose commands the cluster supports. Clients ask once per connection, so a node that has
     /// not learned the format yet reports what it supports itself: newer commands wait for the format anyway.
     pub(super) fn redis_version(&self) -> &'static str {
         let written = self.node_server.written_format();
@@ -37,7 +37,7 @@ pub(super) fn lacks_format(server: &Server, spec: &CommandSpec, args: &[Bytes]) 
 
 /// Waits for the format as long as other requests wait for a majority. [`format_error`] reports a failure.
 pub(super) async fn wait_for_format(session: &Session, reply: &Reply, transport: &mut Transport) {
-    // The previous request of the pipeline has just waited in vain, and this one would double the time.
+    // The previous request of the pipeline has just timed out, and waiting again would double the delay.
     if reply.bytes.trim_ascii_end().ends_with(NO_MAJORITY.as_bytes()) {
         return;
     }
@@ -74,7 +74,8 @@ pub(super) fn format_error(server: &Server, spec: &CommandSpec, args: &[Bytes]) 
     } else if spec.required_format(args) <= written {
         None
     } else if written == FormatVersion::FIRST {
-        // Every version that has the store announces a later format.
+        // Every version that includes the store announces a format later than the first, so some nodes have not started
+        // yet.
         Some(format!(
             "LOADING Some nodes of this new cluster have not started yet, and may run an earlier version that \
              does not support '{}' with these arguments. Try again when all nodes have started.",

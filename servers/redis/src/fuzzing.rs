@@ -4,7 +4,7 @@ use kernel::Bytes;
 
 use crate::decoder::Decoder;
 
-/// The requests before the first malformed one, and the error for that.
+/// The requests before the first malformed request, and the error for that request.
 #[must_use]
 pub fn requests(
     data: &[u8],

@@ -27,12 +27,12 @@ const GRAPH_ROWS: u64 = 4;
 const GRAPH_COLUMNS: usize = 80;
 const GRAPH_STEPS: [char; 3] = ['_', 'o', '#'];
 
-/// The slow commands of a node: one sample a second of each event.
+/// The slow commands of a node, with one sample per event per second.
 #[derive(Debug, Default)]
 pub(super) struct LatencyMonitor {
     /// `latency-monitor-threshold`, in milliseconds. Nothing is noted if it is 0.
     pub(super) threshold_ms: AtomicI64,
-    /// By their names: `command`, or `fast-command` for those that should take constant or logarithmic time.
+    /// The events by name: `command`, or `fast-command` for commands that should take constant or logarithmic time.
     events: Mutex<BTreeMap<&'static str, LatencyEvent>>,
 }
 
@@ -83,7 +83,7 @@ impl LatencyEvent {
         }
     }
 
-    /// The samples as bars, with how long ago they were below.
+    /// The samples as a bar graph, with each sample's age below its bar.
     fn graph(&self, name: &str, now_s: u64) -> String {
         let values = || self.samples.iter().map(|sample| sample.took_ms);
         let low = values().min().unwrap_or(0);

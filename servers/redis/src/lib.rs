@@ -92,7 +92,7 @@ use transport::Transport;
 /// The error for a client above the connection limit.
 const TOO_MANY_CLIENTS: &[u8] = b"-ERR max number of clients reached\r\n";
 
-/// The most long-running reads at the same time, because each may have a long reply.
+/// The maximum number of concurrent long-running reads. It is limited because each may produce a long reply.
 const LONG_READS_MAX: usize = 2;
 
 /// Serves Redis clients on `listener` until `stop` becomes true or its sender is dropped. `node_server` must belong to
@@ -137,7 +137,7 @@ async fn accept_clients(
 struct Server {
     node_server: Arc<StoreServer>,
     service: Arc<StoreService>,
-    /// Serve clients that only use keys.
+    /// The event loops that serve clients that only use keys.
     event_loops: Vec<EventLoop>,
     started: Instant,
     /// Limits long-running reads.

@@ -33,7 +33,7 @@ pub(super) struct ResourceUsage {
     pub(super) requests: MemoryPermit,
     /// Memory for replies.
     pub(super) replies: MemoryPermit,
-    /// Set while the replies to writes exceed it.
+    /// Set while the replies to writes exceed the memory permit in `replies`.
     excess_replies: Option<ExcessGuard>,
     /// The rate limit of the client's address, if there is one.
     rate_limiter: Option<Arc<RateLimiter>>,
@@ -55,8 +55,8 @@ impl ResourceUsage {
         self.excess_replies = None;
     }
 
-    /// Reserves memory for requests that are not executed yet, and waits for it as long as a request may take to
-    /// arrive. Returns false after an error reply if there is none by then.
+    /// Reserves memory for requests that are not executed yet, waiting for at most as long as a request may take to
+    /// arrive. If no memory is available by then, writes an error reply and returns false.
     pub(super) async fn reserve_request_memory(
         &mut self,
         server: &Server,
@@ -98,7 +98,8 @@ impl ResourceUsage {
     /// Counts the replies to writes, which are kept even if there is no memory for them.
     pub(super) fn count_write_replies(&mut self, server: &Server, reply: &Reply) {
         let bytes = reply.bytes.len();
-        // Shorter ones may be sent only after the client's next write, which must not wait for them.
+        // Shorter replies do not count as excess: they may be sent only after the client's next write, so that write
+        // must not wait for them.
         let is_excess = !self.replies.resize(bytes) && bytes > REPLY_BUFFER_BYTES;
         self.excess_replies = is_excess.then(|| server.service.count_excess_reply(bytes));
     }
@@ -106,7 +107,7 @@ impl ResourceUsage {
     /// Reserves memory for replies.
     ///
     /// # Errors
-    /// If there is none left. If the client cannot be told, it is disconnected, as in Redis.
+    /// If no memory is left. If the client cannot be told, it is disconnected, as in Redis.
     pub(super) fn reserve_reply_memory(&mut self, reply: &Reply) -> io::Result<()> {
         if self.replies.resize(reply.bytes.len()) {
             Ok(())
@@ -121,7 +122,7 @@ pub(super) fn reply_too_slow(reply: &mut Reply) {
     reply.error(TOO_SLOW);
 }
 
-/// How long replies may become.
+/// The size limits for replies.
 pub(super) fn reply_room(server: &Server) -> ReplyLimits {
     let most = server.node_server.limits.response_bytes_max;
     // The longest possible value must be readable on every node.
@@ -130,7 +131,7 @@ pub(super) fn reply_room(server: &Server) -> ReplyLimits {
     ReplyLimits { stop_after_bytes: REPLY_BUFFER_BYTES, reply_bytes_max }
 }
 
-/// Replies that a request is over the rate limit. A transaction without it must not be executed.
+/// Replies that a request is over the rate limit. A transaction that lacks the refused request must not be executed.
 pub(super) fn refuse_over_rate(transaction: &mut TransactionState, reply: &mut Reply) {
     transaction.mark_failed();
     reply.error(TOO_FAST);

@@ -1,5 +1,5 @@
-//! The master for clients that ask Sentinels: the node that leads. All nodes name the same one, so that clients which
-//! compare the answers of several Sentinels agree. Every other node would accept the same commands.
+//! The master that Sentinel clients are told about: the current leader. All nodes name the same master, so that clients
+//! which compare the answers of several Sentinels find them consistent. Any other node would accept the same commands.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,7 +24,7 @@ pub(super) const MASTER_NAME: &str = "mymaster";
 /// The pause before the address of a leader is looked up again.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The most names that clients may have for the master.
+/// The maximum number of names that clients may use for the master.
 const NAMES_MAX: usize = 16;
 
 /// A host and a port.
@@ -42,7 +42,7 @@ impl HostAndPort {
         Some(Self { host: host.to_owned(), port: port.to_owned() })
     }
 
-    /// The address as a client reaches it that is connected to `local`. Nodes with a local address are all on this
+    /// This address, as seen by a client that is connected to `local`. Nodes with a loopback address all run on this
     /// machine.
     pub(super) fn seen_from(mut self, local: Option<IpAddr>) -> Self {
         let ip = self.host.parse::<IpAddr>();
@@ -54,7 +54,7 @@ impl HostAndPort {
     }
 }
 
-/// The names that clients have for the master.
+/// The names that clients use for the master.
 #[derive(Debug, Default)]
 pub(super) struct MasterNames(Mutex<BTreeSet<String>>);
 
@@ -83,7 +83,7 @@ fn default_address(node: &NodeHandle, port: u16) -> Option<String> {
 }
 
 impl Server {
-    /// The addresses for Redis clients of all members that have one.
+    /// The Redis addresses of all members that serve Redis clients.
     pub(super) async fn redis_addresses(&self) -> BTreeMap<NodeId, String> {
         let Ok(view) = self.service.local_view().await else {
             return BTreeMap::new();

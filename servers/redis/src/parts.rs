@@ -18,7 +18,7 @@ use store::{
 
 use super::{stats::short_index_of, transaction::Transaction};
 
-/// The most requests in a pipeline, and their total size in bytes.
+/// The maximum number of requests in a pipeline, and their maximum total size in bytes.
 const PIPELINE_MAX: (usize, usize) = (1024, 512 << 10);
 
 /// Requests in the order of their arrival. They are executed in one step: in one log entry, or on one read view.
@@ -31,15 +31,16 @@ pub(super) struct Pipeline {
     pub(super) is_long_running: bool,
     /// True if no further request may join.
     pub(super) is_closed: bool,
-    /// True if the store has refused the whole as too much, so that each part is a step of its own.
+    /// True if the store has refused the whole pipeline as too much for one step, so that each part runs as a separate
+    /// step.
     pub(super) is_split: bool,
-    /// When it first waited for further bytes.
+    /// When the pipeline first waited for more bytes.
     pub(super) waits_since: Option<Instant>,
     /// The view of a pipeline without writes, from its first read on.
     pub(super) view: Option<Result<ReadView, RequestError>>,
 }
 
-/// Neighbouring requests that are executed alike.
+/// Consecutive requests that are executed in the same way.
 #[derive(Debug)]
 pub(super) struct Part {
     pub(super) database: u8,
@@ -114,7 +115,7 @@ impl Pipeline {
         self.parts.is_empty()
     }
 
-    /// True if another request of so many bytes can join.
+    /// True if another request of size `bytes` can join the pipeline.
     pub(super) fn has_room_for(&self, bytes: usize) -> bool {
         self.is_empty() || self.requests < PIPELINE_MAX.0 && self.bytes + bytes <= PIPELINE_MAX.1
     }
@@ -141,7 +142,7 @@ impl Pipeline {
         self.parts.push_back(Part { database, is_muted, content: Content::Commands(commands) });
     }
 
-    /// Adds a request of so many bytes that is a part of its own.
+    /// Adds a request of size `bytes` as a separate part.
     pub(super) fn add_part(&mut self, part: Part, bytes: usize) {
         self.count_request(bytes);
         self.has_writes |= part.has_writes();
@@ -167,7 +168,7 @@ impl Pipeline {
         self.is_closed |= self.bytes > PIPELINE_MAX.1;
     }
 
-    /// Puts parts back that the store has refused together, with a part for each command.
+    /// Puts back parts that the store has refused as a whole, split into one part per command.
     pub(super) fn split(&mut self, refused: VecDeque<Part>) {
         self.is_split = true;
         self.is_long_running = true;
@@ -202,7 +203,7 @@ impl Pipeline {
         let mut parts = std::mem::take(self).parts;
         let unanswered =
             parts.drain(..).filter(|part| !part.is_muted).map(|part| part.requests()).sum();
-        // The next pipeline needs the memory again.
+        // Keep a small allocation for the next pipeline to reuse.
         parts.shrink_to(4);
         self.parts = parts;
         unanswered

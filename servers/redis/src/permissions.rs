@@ -38,7 +38,7 @@ impl Server {
         self.users().map_or(name == DEFAULT_USER, |users| users.has(name))
     }
 
-    /// Changes when users or roles do; nothing if the store has no users.
+    /// Signals changes to users or roles; `None` if the store has no users.
     pub(super) fn user_changes(&self) -> Option<watch::Receiver<()>> {
         self.users().map(|users| users.changes())
     }
@@ -60,8 +60,8 @@ impl Session {
         })
     }
 
-    /// True if the client may see another one in `CLIENT LIST`. Without the role root it sees only clients of its own
-    /// user.
+    /// True if the client may see another client in `CLIENT LIST`. Without the role root it sees only clients of its
+    /// own user.
     pub(super) fn may_see(&self, other: &ClientEntry) -> bool {
         let Some(users) = self.server.users() else {
             return true;
@@ -97,7 +97,7 @@ impl Session {
         changes.is_some_and(|changes| changes.has_changed().unwrap_or(false))
     }
 
-    /// Replaces an invalidation by one of everything if it names keys that the client may no longer read.
+    /// Replaces an invalidation with an invalidation of all keys if it names keys that the client may no longer read.
     pub(super) fn hide_forbidden_keys(&self, invalidation: Invalidation) -> Invalidation {
         match invalidation {
             Invalidation::Keys(keys) if !self.may_read(&keys) => Invalidation::All,
@@ -105,7 +105,7 @@ impl Session {
         }
     }
 
-    /// The error for a command that the client may not run; nothing if it may.
+    /// The error for a command that the client may not run; `None` if the command is permitted.
     pub(super) fn permission_error(&self, spec: &CommandSpec, args: &[Bytes]) -> Option<Vec<u8>> {
         let written = self.server.node_server.written_format();
         if let Some(text) = format_error(&self.server, spec, args) {
@@ -141,8 +141,8 @@ impl Session {
         None
     }
 
-    /// The permissions for scripts among these commands; nothing if the user may do everything or there is no script.
-    /// While some nodes cannot check them, only users who may do everything can run scripts.
+    /// The permissions for the scripts among these commands; `None` if the user may do everything or there is no
+    /// script. While some nodes cannot check script permissions, only users who may do everything can run scripts.
     pub(super) fn script_permissions(&self, calls: &[CommandArgs]) -> Option<Permissions> {
         if self.server.node_server.written_format() < CARRIES_PERMISSIONS {
             return None;

@@ -1,5 +1,5 @@
-//! Executes a [`Pipeline`](super::parts::Pipeline) in one step. Reads share a read view, and with a write among them
-//! all share a log entry (`writes.rs`).
+//! Executes a [`Pipeline`](super::parts::Pipeline) in one step. Reads share a read view. If the pipeline contains a
+//! write, all its requests share a log entry (`writes.rs`).
 
 use std::{collections::VecDeque, io, mem, time::Duration};
 
@@ -23,17 +23,18 @@ use super::{
     time_slice::TimeSlice,
 };
 
-/// The budget in which long-running reads are tried first, about a millisecond. Most collections and ranges are small.
+/// The budget for a first attempt at a potentially long read: about a millisecond. Most collections and ranges are
+/// small.
 const TRIAL_WORK_MAX: u64 = TURN_WORK_MAX / 4;
 
-/// How long a read waits until its misses are published.
+/// How long a read waits for its `keymiss` events to be published.
 const MISS_EVENT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The error for a request that has waited for a majority in vain. Clients retry after it.
+/// The error for a request that timed out waiting for a majority. Clients retry on this error.
 pub(super) const NO_MAJORITY: &str = "LOADING This node cannot reach a majority of the cluster, so nothing was done. \
                                       Try again, or ask another node.";
 
-/// Executes read-only commands until there is no room for more replies. `cluster_time` is the current one.
+/// Executes read-only commands until there is no room for more replies. `cluster_time` is the current cluster time.
 fn read_now(
     view: &ReadView,
     database: u8,
@@ -66,8 +67,8 @@ impl Client {
         self.execute_pipeline().await
     }
 
-    /// Executes the pipeline and writes the replies. If those of reads are long, the rest of the requests waits until
-    /// they are sent.
+    /// Executes the pipeline and writes the replies. If the replies to reads are long, the remaining requests wait
+    /// until those replies are sent.
     pub(super) async fn execute_pipeline(&mut self) -> io::Result<()> {
         if self.pipeline.is_split {
             self.execute_first_part().await?;
@@ -159,7 +160,7 @@ impl Client {
                 self.finish_transaction(transaction, part.database, &[], Duration::ZERO, begin)
                     .await?;
             }
-            // No reply of an entry is sent before all are complete.
+            // The replies of a log entry are sent only once all of them are complete.
             Content::ServerCommand(..) if begin > 2 * PIPELINE_REPLY_BYTES_MAX => {
                 self.reply.error(NO_MEMORY_FOR_REPLY);
             }
@@ -183,7 +184,7 @@ impl Client {
         Ok(())
     }
 
-    /// Executes a command of the server that was kept back, in the state that the connection had then.
+    /// Executes a deferred server command, with the connection state from the time at which it was deferred.
     pub(super) async fn run_server_command(
         &mut self,
         spec: &'static CommandSpec,
@@ -195,7 +196,7 @@ impl Client {
         let later_transaction = self.transaction.suspend();
         self.publish_state();
         self.request.is_deferred = true;
-        // Boxed, because other requests reach this function through that one.
+        // Boxed, because the call is recursive: other requests reach this function through `respond`.
         self.request.closes_connection |=
             Box::pin(self.respond(Some(spec), args)).await? == NextStep::Close;
         self.request.is_deferred = false;
@@ -205,8 +206,8 @@ impl Client {
         Ok(())
     }
 
-    /// Executes reads, and returns those that are left. If there is no memory for their replies, they wait for it and
-    /// are executed again.
+    /// Executes reads, and returns the reads that remain. If there is no memory for their replies, waits for memory and
+    /// executes them again.
     async fn read_at(
         &mut self,
         view: &ReadView,
@@ -257,7 +258,7 @@ impl Client {
         Ok((!calls.is_empty()).then_some(Commands { calls, indexes }))
     }
 
-    /// Writes the replies to the first of these reads, and returns all of the reads.
+    /// Executes a prefix of these reads and writes its replies. Hands all of `calls` back with the result.
     async fn run_reads(
         &mut self,
         view: &ReadView,
@@ -270,7 +271,7 @@ impl Client {
         // Long-running reads are executed one by one, so that the rest is skipped if the client disconnects.
         let count = if is_long_running { 1 } else { calls.len() };
         let now = self.session.server.service.cluster_time(view);
-        // Other clients share this thread, so reads that turn out to be long are repeated on another one.
+        // Other clients share this thread, so reads that turn out to be long are retried on another thread.
         let work_max = if is_long_running { TRIAL_WORK_MAX } else { TURN_WORK_MAX };
         let budget = event_loop::budget().unwrap_or_else(|| Budget::new(work_max));
         let short_view = view.with_budget(&budget);
@@ -294,7 +295,8 @@ impl Client {
         let was_on_loop = event_loop::is_current();
         self.placement.prepare_for_recurring(Work::LongRead).await;
         if was_on_loop {
-            // Others may have used the budget of the turn, and a short read must not wait behind long ones.
+            // Other clients may have used up the turn's budget, so the read may be short after all, and must not queue
+            // behind long reads.
             self.reply = reply;
             return Ok((calls, short));
         }

@@ -15,10 +15,10 @@ use super::{
 /// After this many requests for keys in a row, the task of a client moves to an event loop.
 const REQUESTS_BEFORE_LOOP: u64 = 8;
 
-/// A pop counts as this many requests, because only pops that the same executor reads have an exact order.
+/// A pop counts as this many requests, because pops are ordered exactly only if the same executor reads them.
 const REQUESTS_PER_POP: u64 = REQUESTS_BEFORE_LOOP / 2;
 
-/// A pop with more arguments is too much work for an event loop, and so is watching more keys.
+/// A pop with more arguments than this is too much work for an event loop, and so is watching more keys than this.
 const LOOP_ARGS_MAX: usize = 32;
 
 /// What a client's task is about to do.
@@ -51,7 +51,7 @@ pub(super) enum Work<'a> {
 }
 
 impl Work<'_> {
-    /// True if the work is short enough for an event loop. Work that is not listed here never is.
+    /// True if the work is short enough for an event loop. Work that is not listed here never runs on a loop.
     #[inline]
     pub(super) fn fits_on_loop(self) -> bool {
         match self {

@@ -234,8 +234,8 @@ async fn count_subscribers(
     Ok(())
 }
 
-/// The receivers of a `PUBLISH` that the store cannot count. Right after the start, and in a group with earlier
-/// versions, this node's subscribers are not reported yet.
+/// The receivers of a `PUBLISH` that the store cannot count. This node's subscribers are not reported right after
+/// startup, or while the group includes earlier versions.
 pub(super) fn unreported_subscribers(server: &Server, spec: &CommandSpec, args: &[Bytes]) -> usize {
     let service = &server.service;
     if service.has_reported_subscriptions() {

@@ -12,12 +12,12 @@ use super::{
 };
 
 pub(super) enum Push {
-    /// A published message; nothing if messages were lost.
+    /// A published message; `None` if messages were lost.
     Message(Option<PushedMessage>),
     Invalidate(Invalidation),
     /// Another client has sent something.
     Mail(Mail),
-    /// Another client has ended this one's connection or its blocking command.
+    /// Another client has ended this client's connection or its blocking command.
     Woken,
     /// Users or roles have changed.
     PermissionsChanged,
@@ -34,7 +34,7 @@ impl Client {
         };
         let invalidation = async {
             match self.tracking.invalidations() {
-                // The stream ends only with the tracking.
+                // The invalidation stream ends only when tracking ends.
                 Some(invalidations) => invalidations.next().await.unwrap_or(Invalidation::All),
                 None => pending().await,
             }

@@ -8,15 +8,15 @@ use super::{client_command::SYNTAX, connection::equals_ignoring_case};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReplyMode {
     On,
-    /// All but the next one.
+    /// All replies except the next one.
     SkipNext,
-    /// All but the reply to `CLIENT REPLY SKIP` itself and the next one.
+    /// All replies except the reply to `CLIENT REPLY SKIP` itself and the next reply.
     SkipThisAndNext,
     Off,
 }
 
 impl ReplyMode {
-    /// Counts a request for `CLIENT REPLY`. True if the client does not want its reply.
+    /// Advances the `CLIENT REPLY` mode by one request. Returns true if that request's reply is suppressed.
     pub(super) fn mutes_next_reply(&mut self) -> bool {
         let is_muted = *self != Self::On;
         *self = match *self {

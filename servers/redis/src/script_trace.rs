@@ -15,14 +15,15 @@ fn has_flag(args: &[Bytes], flag: u16) -> bool {
     lookup_command(&args[0]).is_some_and(|spec| spec.has(flag))
 }
 
-/// True if the store has to return the commands of the scripts among these ones.
+/// True if the store must return a trace of the commands that the scripts in `calls` execute.
 pub(super) fn needs_script_trace(server: &Server, calls: &[CommandArgs], is_tracked: bool) -> bool {
     (is_tracked || server.supervision.has_monitors())
         && calls.iter().any(|CommandArgs(args)| has_flag(args, CommandSpec::RUNS_SCRIPT))
         && server.node_server.written_format() >= NODES_REPORT
 }
 
-/// Uses the commands of scripts at the beginning of a response. Returns the replies behind them.
+/// Passes the script trace at the start of a response to monitors and key tracking. Returns the replies that follow the
+/// trace.
 pub(super) async fn use_script_trace(
     server: &Server,
     tracking: &Tracking,

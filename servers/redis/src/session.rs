@@ -34,7 +34,7 @@ pub(super) struct Session {
     user: Option<String>,
     /// The user name in the client's certificate.
     certificate_user: Option<String>,
-    /// Changes when users or roles do.
+    /// Signals changes to users or roles.
     pub(super) user_changes: Option<watch::Receiver<()>>,
     pub(super) database: u8,
     /// The consistency level of the client's requests.
@@ -128,7 +128,7 @@ impl Session {
         self.update_entry(|entry| subcommand.clone_into(&mut entry.subcommand));
     }
 
-    /// Begins or ends that other clients can unblock this one.
+    /// Sets whether this client is blocked, and hence whether other clients can unblock it.
     pub(super) fn set_blocked(&self, is_blocked: bool) {
         self.control.is_blocked.store(is_blocked, Ordering::SeqCst);
         if is_blocked {

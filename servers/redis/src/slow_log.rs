@@ -20,13 +20,14 @@ use super::{
     stats::short_index_of,
 };
 
-/// How many arguments an entry has, and how many bytes of each.
+/// The maximum number of arguments that an entry records, and the maximum bytes of each argument.
 const LOGGED_MAX: (usize, usize) = (32, 128);
 
 /// The number of entries that `SLOWLOG GET` returns without an argument.
 const DEFAULT_COUNT: i64 = 10;
 
-/// Commands that the slow log leaves out: they contain passwords, or others that are noted themselves.
+/// Commands that the slow log leaves out, because they contain passwords, or run other commands that are logged
+/// individually.
 const UNLOGGED: [&str; 3] = ["auth", "exec", "hello"];
 
 /// The slow commands of a node, the latest one first.
@@ -48,7 +49,7 @@ struct SlowLogState {
 #[derive(Clone, Debug)]
 struct SlowCommand {
     id: i64,
-    /// When it had ended, in seconds since 1970.
+    /// When the command finished, in seconds since 1970.
     at_s: u64,
     took_us: i64,
     args: Vec<Bytes>,
@@ -96,7 +97,8 @@ impl SlowLog {
     }
 }
 
-/// A copy of the arguments in which long ones, and many, are replaced by how long they were.
+/// A copy of the arguments in which overlong arguments and overlong argument lists are truncated, with a note about
+/// their length.
 fn shorten(args: &[Bytes]) -> Vec<Bytes> {
     let (count_max, bytes_max) = LOGGED_MAX;
     let shown = if args.len() > count_max { count_max - 1 } else { args.len() };
@@ -113,8 +115,8 @@ fn shorten(args: &[Bytes]) -> Vec<Bytes> {
     shortened
 }
 
-/// Counts commands that were executed together, and notes them if they were slow. Each is taken to have needed the
-/// same time.
+/// Counts commands that were executed together, and logs them if they were slow. Each command is assumed to have taken
+/// the same time.
 pub(super) fn record_commands(
     session: &Session,
     calls: &[CommandArgs],
@@ -127,7 +129,7 @@ pub(super) fn record_commands(
     record_slowness(session, calls, took);
 }
 
-/// Notes commands that took this long each, if that is slow.
+/// Logs commands that each took `took`, if that counts as slow.
 fn record_slowness(session: &Session, calls: &[CommandArgs], took: Duration) {
     if session.server.latency.is_slow(took) {
         for spec in calls.iter().filter_map(|CommandArgs(args)| lookup_command(&args[0])) {
@@ -187,7 +189,7 @@ fn write_slow_commands(server: &Server, reply: &mut Reply, count: usize) {
     }
 }
 
-/// The request if it is a command of the server that the slow log notes.
+/// The request's arguments, if it is a server command that the slow log records.
 pub(super) fn logged_args(spec: Option<&CommandSpec>, args: &[Bytes]) -> Option<CommandArgs> {
     let is_logged = |spec: &&CommandSpec| {
         !spec.runs_in_store() && !spec.waits_for_replicas() && !UNLOGGED.contains(&spec.name)

@@ -15,14 +15,14 @@ use store::{
     commands::{COMMAND_TABLE, CommandSpec},
 };
 
-/// The number of samples over which rates are averaged, and the time between two.
+/// The number of samples over which rates are averaged, and the interval between samples.
 const SAMPLES: usize = 16;
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Replies of several commands are searched for errors up to this size, in bytes.
 const SEARCHED_BYTES_MAX: usize = 64 << 10;
 
-/// The most kinds of errors that are counted separately.
+/// The maximum number of error kinds that are counted separately.
 const ERROR_KINDS_MAX: usize = 128;
 
 /// Bucket `n` of a histogram counts commands that took less than `2^n` microseconds.
@@ -33,9 +33,9 @@ const BUCKETS: usize = 32;
 pub(super) struct CommandStats {
     pub(super) calls: AtomicU64,
     pub(super) ns: AtomicU64,
-    /// How many were refused before they ran.
+    /// The number of calls that were refused before they ran.
     pub(super) rejected: AtomicU64,
-    /// How many replied with an error.
+    /// The number of calls that returned an error.
     pub(super) failed: AtomicU64,
     histogram: [AtomicU64; BUCKETS],
 }
@@ -76,7 +76,7 @@ pub(super) fn index_of(spec: &'static CommandSpec) -> usize {
     offset / size_of::<CommandSpec>()
 }
 
-/// The same as a small number, for lists of commands.
+/// The index of a command in the table as a `u16`, for lists of commands.
 pub(super) fn short_index_of(spec: &'static CommandSpec) -> u16 {
     u16::try_from(index_of(spec)).expect("there are some hundred commands")
 }
@@ -231,7 +231,7 @@ impl CommandStats {
         buckets.map(add).collect()
     }
 
-    /// The time in microseconds within which this part of the commands was done, in thousandths.
+    /// A latency percentile in microseconds. The percentile is given in thousandths.
     pub(super) fn percentile(&self, thousandths: u64) -> u64 {
         let histogram = self.histogram();
         let all = histogram.last().map_or(0, |(_, count)| *count);

@@ -61,7 +61,7 @@ impl Supervision {
         self.is_active.store(is_active, Ordering::Relaxed);
     }
 
-    /// Begins a pause, or ends it. A longer pause stays in force, and so does one of all commands.
+    /// Begins or ends a pause. A new pause neither shortens a longer pause nor weakens a pause of all commands.
     pub(super) fn pause(&self, pause: Option<Pause>) {
         self.pause.send_modify(|current| {
             *current = match (*current, pause) {
@@ -108,7 +108,7 @@ impl Supervision {
     }
 }
 
-/// True if the client has to wait with this command.
+/// True if a pause holds this command back.
 pub(super) fn is_paused(server: &Server, writes: bool) -> bool {
     server.supervision.paused_until(writes).is_some()
 }

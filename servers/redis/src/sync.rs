@@ -60,7 +60,7 @@ impl SyncOptions {
 }
 
 impl Client {
-    /// Sends one linearizable read view as an RDB file. A transfer that breaks off lacks the last mark.
+    /// Sends one linearizable read view as an RDB file. An interrupted transfer lacks the end marker.
     pub(super) async fn send_rdb(&mut self, transport: &mut Transport) -> io::Result<NextStep> {
         let view = match self
             .session

@@ -1,7 +1,7 @@
 //! [`TimeSlice`]: lets other clients and timers run between the pipelined commands of one client.
 //!
-//! The runtime interrupts a task only after many socket operations. A client that pipelines commands such as `INFO`
-//! causes few of them, and would have the thread for seconds.
+//! The runtime preempts a task only after many socket operations. A client that pipelines commands such as `INFO`
+//! causes few socket operations, and would occupy the thread for seconds.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ const LENGTH: Duration = Duration::from_millis(1);
 /// The time since a client's task has last yielded.
 #[derive(Default)]
 pub(crate) struct TimeSlice {
-    /// A slice begins with its first check, since most are never checked.
+    /// A slice starts when it is first checked, because most slices are never checked.
     began_at: Option<Instant>,
 }
 

@@ -25,7 +25,7 @@ const INVALIDATION_CHANNEL: &[u8] = b"__redis__:invalidate";
 #[derive(Debug)]
 struct ActiveTracking {
     tracker: KeyTracker,
-    /// Nothing if they are redirected.
+    /// `None` if the invalidations are redirected to another client.
     invalidations: Option<InvalidationStream>,
     /// The client that receives the invalidations instead.
     redirect: Option<u64>,
@@ -33,7 +33,7 @@ struct ActiveTracking {
     prefixes: Vec<Bytes>,
     /// Which keys are tracked.
     mode: TrackingMode,
-    /// The number of the client's batches, if it needs no invalidations for its own writes; 0 otherwise.
+    /// The id that tags the client's batches, if it wants no invalidations for its own writes; 0 otherwise.
     writer: u64,
     /// True after `CLIENT CACHING`: the next read is an exception from the mode.
     is_next_read_flipped: bool,
@@ -248,7 +248,7 @@ impl Tracking {
             reply.error(b"NOPERM this user has no permissions to read keys with this prefix");
             return Ok(());
         }
-        // Earlier versions do not note who has written a key.
+        // Earlier versions do not record which client wrote a key.
         let knows_writers = session.server.node_server.written_format() >= NODES_REPORT;
         let writer =
             if options.is_no_loop && knows_writers { host_io::random_u64().max(1) } else { 0 };
@@ -292,7 +292,7 @@ impl Tracking {
         self.active = None;
     }
 
-    /// The number for batches of this client, by which its own invalidations are recognized.
+    /// The id that tags this client's batches, so that invalidations caused by its own writes can be recognized.
     pub(super) fn writer(&self) -> u64 {
         self.active.as_ref().map_or(0, |tracking| tracking.writer)
     }
@@ -393,7 +393,7 @@ impl Tracking {
         self.active.as_ref().map(|tracking| &tracking.tracker)
     }
 
-    /// Writes an invalidation of keys that the client has read, each by itself, or of keys with certain prefixes.
+    /// Writes invalidations to this client: one message per key, or a single message in broadcasting mode.
     pub(super) fn write_own_invalidation(
         &self,
         subscriptions: &Subscriptions,
@@ -411,7 +411,7 @@ impl Tracking {
         }
     }
 
-    /// Notes that the client that received the invalidations is gone, and says so in RESP3.
+    /// Records that the redirect target has disconnected, and notifies this client if it uses RESP3.
     pub(super) fn break_redirection(&mut self, reply: &mut Reply) {
         let Some(tracking) = &mut self.active else {
             return;
@@ -450,7 +450,7 @@ fn route_invalidations(
     None
 }
 
-/// The client that is to receive invalidations, which then is served by its own task.
+/// Looks up the client to which invalidations are redirected.
 fn receiver_of_invalidations(server: &Server, id: u64) -> Option<Arc<ClientControl>> {
     let control = server.clients().get(&id).map(|entry| Arc::clone(&entry.control))?;
     Some(control)

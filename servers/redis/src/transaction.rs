@@ -21,15 +21,15 @@ use super::{
 /// The commands between `MULTI` and `EXEC`.
 #[derive(Debug, Default)]
 pub(super) struct Transaction {
-    /// Those of the store.
+    /// The commands that the store executes.
     pub(super) commands: Commands,
-    /// Those of the server, each with the number of the store's commands before it.
+    /// The commands that the server executes, each with the number of store commands that precede it.
     pub(super) server_commands: Vec<(usize, &'static CommandSpec, Vec<Bytes>)>,
     /// The keys that were watched at `EXEC`.
     pub(super) watched: Vec<WatchedKey>,
-    /// The database that it selects last.
+    /// The last database that the transaction selects.
     pub(super) selected: Option<u8>,
-    /// True if the requests behind `EXEC` depend on whether it is executed.
+    /// True if the requests after `EXEC` depend on whether the transaction is executed.
     pub(super) affects_later_requests: bool,
     /// True if a command was refused. `EXEC` then executes none of them.
     has_errors: bool,
@@ -42,7 +42,7 @@ pub(super) struct Transaction {
 const NOT_IN_MULTI: [&str; 4] = ["save", "shutdown", "sync", "psync"];
 
 impl Transaction {
-    /// The number of its commands.
+    /// The number of queued commands.
     pub(super) const fn len(&self) -> usize {
         self.commands.indexes.len() + self.server_commands.len()
     }
@@ -56,7 +56,7 @@ impl Transaction {
         !self.commands.indexes.is_empty() || !self.watched.is_empty()
     }
 
-    /// Its commands, those of the store first.
+    /// The queued commands: first the store's, then the server's.
     pub(super) fn requests(&self) -> impl Iterator<Item = (&'static CommandSpec, &[Bytes])> {
         let of_store =
             self.commands.specs().zip(self.commands.calls.iter().map(|call| &call.0[..]));
@@ -211,7 +211,7 @@ impl TransactionState {
             Ok(view) => {
                 let keys_now = store::watch_keys(&view, session.database, keys);
                 let keys_now = keys_now.map_err(|fault| io::Error::other(fault.to_string()))?;
-                // The first revision that was watched counts.
+                // A key that is watched again keeps the revision of its first `WATCH`.
                 let mut new: BTreeSet<(u8, &Bytes)> =
                     keys_now.iter().map(|key| (key.database, &key.key)).collect();
                 for key in &self.watched {

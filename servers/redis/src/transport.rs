@@ -11,8 +11,8 @@ use super::{backlog::Stall, decoder::Decoder};
 /// How many bytes are read at a time.
 pub(super) const READ_BYTES: usize = 16 << 10;
 
-/// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
-/// not receive the last reply.
+/// Lingering close: the time and byte limits for draining input from a client that is being disconnected. Without
+/// draining, the client might not receive the last reply.
 const LINGER_TIME: Duration = Duration::from_secs(1);
 const LINGER_BYTES_MAX: usize = 64 << 20;
 
@@ -23,7 +23,7 @@ pub(super) struct Transport {
     pub(super) decoder: Decoder,
     /// Becomes true when the node shuts down.
     pub(super) stop: watch::Receiver<bool>,
-    /// The error for all further requests, if too many have waited.
+    /// The error for all further requests, once the backlog of requests has grown too large.
     pub(super) backlog_error: Option<(String, Stall)>,
 }
 

@@ -37,8 +37,8 @@ impl Client {
         }
     }
 
-    /// Executes parts of the pipeline in one entry, and writes their replies. If that is too much for the store, they
-    /// return to the pipeline.
+    /// Executes parts of the pipeline in one entry, and writes their replies. If the entry exceeds the store's limits,
+    /// the parts are put back into the pipeline.
     pub(super) async fn write_parts(&mut self, parts: &mut VecDeque<Part>) -> io::Result<()> {
         let mut batches = Vec::new();
         let mut are_tracked = None;
@@ -73,7 +73,7 @@ impl Client {
         self.write_replies_of(parts, &batches, &outcome, started.elapsed()).await
     }
 
-    /// Moves the commands of a part into a batch; `None` if it has none for the store.
+    /// Moves the commands of a part into a batch; `None` if the part contains no store commands.
     fn take_batch(&self, part: &mut Part) -> Option<Batch> {
         match &mut part.content {
             Content::Commands(commands) => {
@@ -116,7 +116,7 @@ impl Client {
         Ok(responses)
     }
 
-    /// Writes the replies to all parts of an entry that has taken this long.
+    /// Writes the replies to all parts of an entry, given the entry's execution time.
     async fn write_replies_of(
         &mut self,
         parts: &mut VecDeque<Part>,
@@ -176,7 +176,8 @@ impl Client {
         Ok(())
     }
 
-    /// Completes a transaction that began in a database. The store's reply to its `calls` begins at `begin`.
+    /// Completes a transaction that began with `database` selected. The store's reply to its `calls` starts at offset
+    /// `begin`.
     pub(super) async fn finish_transaction(
         &mut self,
         transaction: Box<Transaction>,

@@ -18,7 +18,7 @@ use store::{
 use store_service::StoreService;
 pub use store_service::Waiters;
 
-/// The store's part in the server.
+/// The part of the server that is specific to the Redis-compatible store.
 #[derive(Debug)]
 pub struct ReplicatedStore {
     /// Access to the node, blocked clients and subscribers.
@@ -88,7 +88,7 @@ pub fn may_count_keys(users: &Users, user: &str) -> bool {
     is_allowed(users, user, command, &[Bytes::from_static(b"dbsize")])
 }
 
-/// The permissions of a user's scripts; nothing if they may do everything.
+/// The permissions of a user's scripts; `None` if they are unrestricted.
 #[must_use]
 pub fn script_permissions(users: &Users, user: &str) -> Option<Permissions> {
     users.permitted_names(user).map(|(read, write)| Permissions { read, write })

@@ -62,8 +62,8 @@ impl Subscription {
         cursor.accept_message(epoch, number)
     }
 
-    /// Reads the next messages of a room and advances the read cursor past them. The response is a page, which may not
-    /// have all of them, or the reason why the client may not read the room any more.
+    /// Reads the next messages of a room and advances the read cursor past them. The response is either a page, which
+    /// may not contain all unread messages, or the reason why the client may no longer read the room.
     ///
     /// # Errors
     /// If the tables are damaged.

@@ -5,12 +5,12 @@ use std::sync::OnceLock;
 use bytes::Bytes;
 use chat::{ChatMessage, PresenceStatus, UserAction};
 
-/// The encoded forms of a message. Each is made once, and shared by all subscribers that get the same.
+/// The cached encodings of a message. Each is computed once, and shared by all subscribers that use that encoding.
 #[derive(Debug, Default)]
 pub struct EncodedMessage {
     /// The message as JSON.
     pub json: OnceLock<Bytes>,
-    /// The encoding in another protocol, by the number of the variant that the client understands.
+    /// The encodings for another protocol, indexed by the protocol variant that the client supports.
     pub other_protocol: [OnceLock<String>; 4],
 }
 

@@ -29,7 +29,7 @@ pub enum ResumeFrom {
     Recent,
     /// After a message that the client knows.
     Message {
-        /// The epoch of the room to which the number belongs; the present one if it is missing.
+        /// The room epoch to which the message number belongs; the current epoch if `None`.
         epoch: Option<String>,
         /// The message's number.
         number: u64,
@@ -47,15 +47,15 @@ pub enum ResumeFrom {
 pub struct JoinedRoom {
     /// The room's data.
     pub details: RoomDetails,
-    /// False if messages are missing between those that the client knows and those that follow, or if it did not say
-    /// what it knows.
+    /// False if there is a gap between the messages that the client has seen and those that follow, or if the client
+    /// did not say which messages it has seen.
     pub is_complete: bool,
 }
 
 impl Subscription {
-    /// Joins a room, and creates it if it does not exist. A client that gives a `key` becomes the operator of a room
-    /// that has nobody else. `has_modes` is true once the cluster writes [`chat::MODES_SINCE`], and `epoch_id` names an
-    /// epoch as clients do.
+    /// Joins a room, and creates it if it does not exist. A client that passes a `key` becomes the operator if nobody
+    /// else is in the room. `has_modes` is true once the cluster writes [`chat::MODES_SINCE`], and `epoch_id` converts
+    /// an epoch to the id that clients see.
     ///
     /// # Errors
     /// If the client may not enter it.
@@ -113,8 +113,8 @@ impl Subscription {
         self.remove_room(room);
     }
 
-    /// True if the room's message with the client's number has another time than the one that the client knows. A
-    /// cluster that is started again on empty folders has the same id, so its epochs can repeat.
+    /// True if the timestamp of the message from which the client resumes differs from the timestamp that the client
+    /// sent. A cluster that is restarted on empty folders gets the same id, so its epochs can repeat.
     async fn is_foreign_message(&self, room: &Bytes, since: &ResumeFrom) -> bool {
         let ResumeFrom::Message { number, time_ms: Some(time_ms), .. } = *since else {
             return false;
@@ -130,8 +130,8 @@ impl Subscription {
             .any(|(stored, message)| *stored == number && message.time_ms != time_ms)
     }
 
-    /// After which message the user has stopped reading a room. If that is not stored, it is from now on. Otherwise the
-    /// user would miss what is said after they leave a quiet room.
+    /// The number of the last message that the user has read in a room. If no position is stored, this records the
+    /// current end of the room. Otherwise the user would miss messages posted after they leave a quiet room.
     async fn read_position(
         &self,
         details: &RoomDetails,
@@ -149,8 +149,9 @@ impl Subscription {
         Ok(position)
     }
 
-    /// Returns where the client begins to read a room, and whether no message is missing before that. The two numbers
-    /// say where the recent messages begin, and the most missed ones. Hidden messages do not count for either.
+    /// Returns where the client starts reading a room, and whether no message is missing before that position.
+    /// `first_recent` is the first of the recent messages, and `first_missed` is the oldest missed message that may be
+    /// replayed. Hidden messages do not count for either.
     fn start_cursor(
         details: &RoomDetails,
         first_recent: u64,

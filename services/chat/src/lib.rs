@@ -53,11 +53,11 @@ const EVENTS_PER_READ: u64 = 512;
 const PAUSE_PER_RECIPIENT: Duration = Duration::from_micros(10);
 const BROADCAST_PAUSE_MAX: Duration = Duration::from_millis(20);
 
-/// How often it is checked whether a password has changed by which a connected client has logged in.
+/// How often to check whether the password of a logged-in client has changed.
 const PASSWORD_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How many clients may connect, claim a nickname or disconnect at the same time, and how long one waits at most before
-/// it does so anyway.
+/// How many clients may connect, claim a nickname or disconnect concurrently, and the longest a client waits for
+/// admission before it proceeds anyway.
 const ADMISSIONS_MAX: usize = 32;
 const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -71,7 +71,7 @@ pub struct ChatService {
     pub node: LocalNode,
     subscribers: Mutex<Subscribers>,
     presence: Mutex<PresenceTable>,
-    /// The rooms that were read, each with its reader, until that is reported.
+    /// Reads that have not been reported yet, as pairs of room and reader.
     reads: Mutex<BTreeSet<(Bytes, Bytes)>>,
     connections: AtomicU64,
     /// Limits how many clients connect and disconnect at the same time.
@@ -137,8 +137,9 @@ impl ChatService {
         self.subscribers().count()
     }
 
-    /// Executes a command, and retries it during a change of leaders. With a session it takes effect once, however
-    /// often it is sent. A message is deleted even if the session cannot be stored: a second copy finds no message.
+    /// Executes a command, and retries it during a leader change. With a session it takes effect once, however often it
+    /// is sent. A message is deleted even if the session cannot be stored, because a duplicate deletion finds no
+    /// message.
     ///
     /// # Errors
     /// If the state machine has not responded.
@@ -167,8 +168,8 @@ impl ChatService {
         })
     }
 
-    /// Waits until this node has applied what other users have done and, if the client has changed its presence, until
-    /// they can see that. Each takes at most a second.
+    /// Waits until this node has applied other users' actions and, if the client has changed its presence, until other
+    /// users can see that change. Each wait lasts at most a second.
     pub async fn synchronize(&self, has_changed_presence: bool) {
         if has_changed_presence {
             self.wait_until_reported().await;
@@ -176,7 +177,7 @@ impl ChatService {
         self.node.wait_until_current().await;
     }
 
-    /// Waits until all that this node has applied was sent to the subscribers, at most for a second.
+    /// Waits up to a second until all events that this node has applied have been sent to the subscribers.
     pub async fn wait_until_broadcast(&self) {
         let view = self.node.local_view().await;
         let Ok(Ok(target)) = view.map(|view| feed::next_event(&view)) else {
@@ -184,17 +185,17 @@ impl ChatService {
             return;
         };
         let mut next_broadcast = self.next_broadcast.subscribe();
-        // If it takes longer, the client learns the events a moment later.
+        // On a timeout, the client receives the events a moment later.
         self.node
             .timeout(BARRIER_TIMEOUT, next_broadcast.wait_for(|next_event| *next_event >= target))
             .await;
     }
 
-    /// Waits until all nodes can know who is present at this one, at most for a second.
+    /// Waits up to a second until this node's presence changes are visible to all nodes.
     pub async fn wait_until_reported(&self) {
         let target = self.presence().changes_made();
         let mut reported = self.presence_reported.subscribe();
-        // If it takes longer, the others learn it a moment later.
+        // On a timeout, the other nodes see the changes a moment later.
         self.node.timeout(BARRIER_TIMEOUT, reported.wait_for(|changes| *changes >= target)).await;
     }
 
@@ -213,8 +214,8 @@ impl ChatService {
             };
             let from = match next_event {
                 Some(from) => from,
-                // The first subscriber may have read its rooms before messages that were not broadcast, because nobody
-                // was subscribed. So it reads them again.
+                // Messages are not broadcast while nobody is subscribed, and some may have been posted after the first
+                // subscriber read its rooms. So the subscriber reads its rooms again.
                 None => {
                     self.subscribers().request_catch_up();
                     feed::next_event(&view)?
@@ -231,7 +232,7 @@ impl ChatService {
         Ok(())
     }
 
-    /// Asks clients to prove their nickname again whose password has changed.
+    /// Asks clients whose password has changed to authenticate again.
     async fn recheck_changed_passwords(self: Arc<Self>) -> Result<(), FatalError> {
         let mut applied = self.node.applied();
         while applied.changed().await.is_ok() {

@@ -1,4 +1,5 @@
-//! How a connection gets a nickname, and how its presence follows its nickname, its status and its end.
+//! How a connection claims a nickname, and how its presence is updated when it changes its nickname or status, or
+//! closes.
 
 use bytes::Bytes;
 use chat::{
@@ -9,7 +10,7 @@ use chat::{
 use crate::{ChatError, Disconnect, Subscription};
 
 impl Subscription {
-    /// True if the nickname has a password and the client has proven it.
+    /// True if the nickname has a password and the client has authenticated.
     #[must_use]
     pub fn has_password(&self) -> bool {
         !self.password_hash.is_empty()
@@ -35,7 +36,7 @@ impl Subscription {
                 Response::Claimed { has_password: false } => Bytes::new(),
                 response => return Err(response.into()),
             };
-        // A guest keeps what they may do in their rooms, but not a user who gives up a nickname with a password.
+        // A guest keeps their rights in their rooms. A user who gives up a password-protected nickname does not.
         let previous_nick = self.user.clone();
         let keeps_rights = !self.has_password() && has_modes;
         self.set_user(&name, &password_hash);

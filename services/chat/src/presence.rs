@@ -1,7 +1,8 @@
 //! [`PresenceTable`]: which users are in which rooms at this node, and what was last reported to the cluster.
 //!
-//! A user may have several connections. One that breaks counts as away for a while, and then as gone unless the user
-//! reconnects. A report contains the differences from the last confirmed one, so a lost report is made again.
+//! A user may have several connections. A broken connection counts as away for a while, and then as gone unless the
+//! user reconnects. Each report contains the changes since the last confirmed report, so the changes of a lost report
+//! are sent again.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, VecDeque},
@@ -20,9 +21,9 @@ const LOST_CONNECTION_GRACE: Duration = Duration::from_secs(15);
 /// How a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Disconnect {
-    /// The client closed it.
+    /// The client closed the connection.
     Closed,
-    /// It broke.
+    /// The connection broke.
     Lost,
 }
 
@@ -77,17 +78,17 @@ pub(super) struct PresenceTable {
     first_read: BTreeMap<RoomUser, u64>,
     /// New nicknames: the room, the user and the new nickname. Each is reported once.
     renamed: VecDeque<(Bytes, Bytes, Bytes)>,
-    /// What users say about themselves, by nickname in lower case, and whose profiles are not reported yet.
+    /// User profiles by lower-case nickname, and the users whose profiles have not been reported yet.
     profiles: HashMap<Bytes, Profile>,
     unreported_profiles: BTreeSet<Bytes>,
-    /// How many changes there were, how many of them the last report includes, and how many were applied.
+    /// Counts of presence changes: made, included up to the last report, and applied.
     changes_made: u64,
     changes_in_report: u64,
     changes_applied: u64,
-    /// How many users are connected now, and how many were at most.
+    /// The current and the peak number of connected users.
     users: u64,
     users_max: u64,
-    /// The most users in the whole cluster that this node has seen.
+    /// The peak number of users in the whole cluster, as observed by this node.
     cluster_users_max: u64,
 }
 
@@ -122,7 +123,7 @@ impl PresenceTable {
         self.renamed.push_back((room.clone(), user.clone(), new_user.clone()));
     }
 
-    /// Notes what a connected user says about themselves.
+    /// Records the profile of a connected user.
     pub(super) fn set_profile(&mut self, user: &Bytes, profile: Profile) {
         self.changes_made += 1;
         self.profiles.insert(casefold(user), profile);
@@ -135,14 +136,14 @@ impl PresenceTable {
         entry.is_some_and(|entry| entry.online + entry.away > 0)
     }
 
-    /// How many users are connected to this node, and how many there were at most: here, and in the whole cluster,
-    /// which has `cluster_users` now.
+    /// Returns the number of users connected to this node, and the peak numbers for this node and for the cluster.
+    /// `cluster_users` is the cluster's current user count.
     pub(super) fn count_users(&mut self, cluster_users: u64) -> (u64, [u64; 2]) {
         self.cluster_users_max = self.cluster_users_max.max(cluster_users);
         (self.users, [self.users_max, self.cluster_users_max])
     }
 
-    /// How many changes there were.
+    /// The number of presence changes made so far.
     pub(super) const fn changes_made(&self) -> u64 {
         self.changes_made
     }
@@ -192,12 +193,12 @@ impl PresenceTable {
         self.first_read.insert((room.clone(), casefold(user)), number);
     }
 
-    /// True if the cluster knows of users at this node, so that it must keep reporting even if nothing changes.
+    /// True if the cluster lists users at this node. The node must then keep reporting even if nothing changes.
     pub(super) fn has_reported(&self) -> bool {
         !self.reported.is_empty()
     }
 
-    /// The differences from the last report, as many as fit into one.
+    /// The changes since the last report, as many as fit into one report.
     pub(super) fn next_report(&mut self, now: Instant) -> Vec<PersonChange> {
         while let Some((_, room_user)) = self.lost.pop_front_if(|(until, _)| *until <= now) {
             if let Some(entry) = self.present.get_mut(&room_user) {
@@ -259,8 +260,8 @@ impl PresenceTable {
         people
     }
 
-    /// Adds new profiles to a report: after the connections to which they belong, and before the rooms, whose users are
-    /// told why somebody is away.
+    /// Adds new profiles to a report. They go after the connections to which they belong, and before the room changes,
+    /// so that a room's users can be told why somebody is away.
     fn add_profiles(&mut self, people: &mut Vec<PersonChange>) {
         let place = people.iter().rposition(|(room, ..)| *room == LOBBY).map_or(0, |last| last + 1);
         while people.len() < REPORT_MAX
@@ -272,7 +273,7 @@ impl PresenceTable {
         }
     }
 
-    /// Notes that a report may be lost. What it said only once is reported again.
+    /// Handles a report that may have been lost: its one-off changes are queued to be reported again.
     pub(super) fn repeat_report(&mut self, people: Vec<PersonChange>) {
         for (room, user, change) in people.into_iter().rev() {
             let room_user = (room, casefold(&user));
@@ -355,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_is_present_while_one_connection_is() {
+    fn a_user_is_present_while_any_of_their_connections_is_open() {
         let mut presence = PresenceTable::default();
         let now = Instant::now();
         presence.enter(&ROOM, &ANNA, PresenceStatus::Online);
@@ -408,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_renamed_user_says_is_reported_after_their_connection() {
+    fn the_profile_of_a_renamed_user_is_reported_after_their_connection() {
         let mut presence = PresenceTable::default();
         let now = Instant::now();
         let new = Bytes::from("ann");
@@ -435,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_lost_report_said_only_once_is_reported_again_in_its_order() {
+    fn one_off_changes_of_a_lost_report_are_reported_again_in_order() {
         let mut presence = PresenceTable::default();
         let now = Instant::now();
         let names = ["anna", "ann", "an"].map(Bytes::from);

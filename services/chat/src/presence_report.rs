@@ -13,7 +13,7 @@ use super::{ChatService, Disconnect};
 /// How often changes are collected. Users who arrive at the same time share a report.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How often a node reports without changes: three times before the cluster takes it for dead.
+/// The interval of keepalive reports: a third of the timeout after which the cluster considers a node dead.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(NODE_TIMEOUT_MS / 3);
 
 /// How long there may be no leader before clients are sent to another node: longer than an election takes.
@@ -25,7 +25,7 @@ pub(super) async fn run(service: Arc<ChatService>) -> Result<(), FatalError> {
     let mut check_at = node.now();
     let mut reported_at = node.now();
     let mut leader_seen_at = node.now();
-    // The users whom this node had before it was restarted are gone, and their nicknames should be free.
+    // Users who were connected before this node restarted are gone, and their nicknames should be released.
     let mut has_former_users = None;
     let mut has_reported = false;
     while !node.is_stopped() {
@@ -101,7 +101,7 @@ impl ChatService {
         self.presence().rename(room, user, new_user);
     }
 
-    /// Notes what a connected user says about themselves.
+    /// Records the profile of a connected user.
     pub fn set_profile(&self, user: &Bytes, profile: Profile) {
         self.presence().set_profile(user, profile);
         self.presence_changed.notify_one();
@@ -112,13 +112,13 @@ impl ChatService {
         self.presence().is_connected(user)
     }
 
-    /// How many users are connected to this node, and how many there were at most: here, and in the whole cluster,
-    /// which has `cluster_users` now.
+    /// Returns the number of users connected to this node, and the peak numbers for this node and for the cluster.
+    /// `cluster_users` is the cluster's current user count.
     pub fn count_users(&self, cluster_users: u64) -> (u64, [u64; 2]) {
         self.presence().count_users(cluster_users)
     }
 
-    /// Wakes those who wait until their changes are reported.
+    /// Wakes the tasks that are waiting for their changes to be reported.
     fn publish_reported_changes(&self) {
         let changes = self.presence().changes_applied();
         self.presence_reported

@@ -1,4 +1,4 @@
-//! [`ChatError`], and the commands and queries that can end with one.
+//! [`ChatError`], and the commands and queries that can return it.
 
 use chat::{Command, Query, Response};
 use kernel::{FatalError, Session};
@@ -9,11 +9,11 @@ use crate::ChatService;
 /// Why a client's request has failed.
 #[derive(Debug)]
 pub enum ChatError {
-    /// The state machine has refused it, or has given a response that does not belong to it.
+    /// The state machine refused the request, or returned a response that does not match the request.
     Response(Box<Response>),
     /// The client has joined [`crate::ROOMS_MAX`] rooms.
     TooManyRooms,
-    /// A read got no view.
+    /// No read view could be obtained.
     Read(RequestError),
     /// A command got no response, or the node is damaged.
     Node(RequestFailure),

@@ -30,7 +30,7 @@ pub struct Subscription {
     pub(crate) user: Bytes,
     /// False until the cluster has recorded that the nickname belongs to this client.
     pub is_nick_claimed: bool,
-    /// The hash of the password that the client has proven; empty if the nickname has none.
+    /// The password hash with which the client authenticated; empty if the nickname has no password.
     pub password_hash: Bytes,
     /// Online or away.
     pub status: PresenceStatus,
@@ -47,7 +47,7 @@ pub enum SubscriptionEvent {
     Events(Arc<[RoomEvent]>),
     /// Events were dropped or skipped. The connection has to read the rooms from its cursors.
     Lagged,
-    /// The nickname may have another password or another owner than when the client claimed it.
+    /// The nickname's password or owner may have changed since the client claimed it.
     PasswordChanged,
 }
 
@@ -114,7 +114,7 @@ impl Lagged {
 struct Subscriber {
     /// The nickname, in lower case.
     name: Bytes,
-    /// The hash of the password that the client has proven; empty if it has proven none.
+    /// The password hash with which the client authenticated; empty if it has not authenticated.
     password: Bytes,
     rooms: HashSet<Bytes>,
     events: mpsc::Sender<Arc<[RoomEvent]>>,
@@ -183,7 +183,7 @@ impl Subscribers {
         self.room_list.iter().map(|number| self.all[number].send(&events)).count()
     }
 
-    /// The nicknames whose password was proven, each with the hash of that password.
+    /// The authenticated nicknames, each with the password hash that was used.
     pub(super) fn authenticated(&self) -> BTreeSet<(Bytes, Bytes)> {
         let authenticated = self.all.values().filter(|subscriber| !subscriber.password.is_empty());
         authenticated
@@ -191,7 +191,7 @@ impl Subscribers {
             .collect()
     }
 
-    /// Asks the connections that have proven this password to check whether it is still valid.
+    /// Asks the connections that authenticated with this password to check whether it is still valid.
     pub(super) fn request_password_check(&self, name: &Bytes, password: &Bytes) {
         for number in self.by_name.get(name).into_iter().flatten() {
             let subscriber = &self.all[number];
@@ -218,7 +218,7 @@ impl Subscribers {
     }
 }
 
-/// Removes a number from a set, and the set if it is empty then.
+/// Removes a subscriber from the set for `name`, and removes the set if it becomes empty.
 fn remove(subscribers_by_name: &mut HashMap<Bytes, HashSet<u64>>, name: &Bytes, number: u64) {
     if let Some(numbers) = subscribers_by_name.get_mut(name) {
         numbers.remove(&number);
@@ -229,7 +229,7 @@ fn remove(subscribers_by_name: &mut HashMap<Bytes, HashSet<u64>>, name: &Bytes, 
 }
 
 impl ChatService {
-    /// Subscribes a connection, at first to no room.
+    /// Creates a subscription for a connection, initially without any rooms.
     pub fn subscribe(self: &Arc<Self>, user: &Bytes) -> Subscription {
         let number = self.new_connection_number();
         let (sender, events) = mpsc::channel(self.node.capacity(EVENT_QUEUE_MAX));
@@ -278,12 +278,12 @@ impl Subscription {
         self.events.try_recv().ok().map(SubscriptionEvent::of_batch)
     }
 
-    /// The first message of a direct conversation that was dropped, if any was.
+    /// The first dropped message of a direct conversation, if any.
     pub(crate) fn first_missed_in(&self, room: &Bytes) -> Option<ReadCursor> {
         self.lagged.direct_rooms().get(room).copied()
     }
 
-    /// Takes the direct conversations of which messages were dropped, each with the first dropped one.
+    /// Takes the direct conversations with dropped messages, each with the position of its first dropped message.
     pub(crate) fn take_missed(&self) -> BTreeMap<Bytes, ReadCursor> {
         let mut rooms = self.lagged.direct_rooms();
         if self.events.is_empty() || rooms.is_empty() {
@@ -319,8 +319,8 @@ impl Subscription {
         remove(&mut subscribers.by_room, room, self.number);
     }
 
-    /// Changes the connection's nickname. `password` is the hash of the password that was proven; empty if there was
-    /// none.
+    /// Changes the connection's nickname. `password` is the password hash with which the client authenticated; empty if
+    /// there is none.
     pub fn set_user(&mut self, user: &Bytes, password: &Bytes) {
         self.user = user.clone();
         self.password_hash = password.clone();

@@ -19,23 +19,24 @@ pub(super) struct ChangeWaiter {
     auth_status: watch::Receiver<AuthStatus>,
 }
 
-/// The watch of one wait. Dropping it leaves the hub.
+/// A temporary watch that lasts for a single wait. Dropping it removes it from the hub.
 struct OneWatch<'a> {
     hub: &'a WatchHub,
     stream: u64,
     unsynced: Arc<UnsyncedWatchers>,
-    /// No change up to this revision is wanted.
+    /// Only changes after this revision are wanted.
     through: u64,
 }
 
 impl ChangeWaiter {
-    /// Changes of users and roles from now on end a wait too, so that the client's permissions are checked again.
+    /// Creates a waiter. Any later change to users or roles also ends a wait, so that the client's permissions are
+    /// checked again.
     pub(super) fn new(hub: &Arc<WatchHub>) -> Self {
         Self { hub: Arc::clone(hub), auth_status: hub.auth_status() }
     }
 
     /// Waits until there may be a matching change after revision `through`, or until the deadline. Returns a revision
-    /// up to which there is none.
+    /// up to which no change matches.
     pub(super) async fn wait(
         &mut self,
         filter: &WatchFilter,
@@ -60,7 +61,7 @@ impl ChangeWaiter {
             Ok(()) = self.auth_status.changed() => None,
             () = timer => None,
         };
-        // After this, the hub adds nothing to the channel or the list.
+        // After the removal, the hub adds nothing to the delivery channel or the unsynced list.
         let position = hub.remove(watch.stream, 0);
         let delivery = delivery.or_else(|| deliveries.try_recv().ok());
         let first_change =
@@ -72,8 +73,8 @@ impl ChangeWaiter {
 }
 
 impl OneWatch<'_> {
-    /// Reads the changes that were applied since the client's own read, and joins the hub. False if the client has to
-    /// read again instead: one of them matches, or they are compacted or more than a page.
+    /// Reads the changes that were applied since the client's own read, and joins the hub. Returns false if the client
+    /// must read again instead: a change matches, or the changes were compacted or exceed one page.
     async fn join(
         &mut self,
         filter: &WatchFilter,

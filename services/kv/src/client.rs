@@ -17,7 +17,7 @@ pub struct WatchSpec {
     pub filter: WatchFilter,
     /// The first revision that is wanted; 0 for all changes from now on.
     pub start_revision: i64,
-    /// Events need the previous pair.
+    /// True if events must include the previous key/value pair.
     pub wants_previous: bool,
     /// The events of one revision may come in several responses.
     pub may_split: bool,
@@ -32,7 +32,7 @@ pub enum WatchResponse<'a> {
     Created(i64),
     /// No watch was created, for this reason.
     Refused(&'a str),
-    /// The next changes of a watch, with their memory if they were read for this watch alone.
+    /// The next changes of a watch, with a memory permit if they were read for this watch alone.
     Changes(&'a WatchSpec, Vec<Arc<Change>>, Option<Permit>),
     /// This watch, or every watch, has got all changes up to the revision of the response.
     Progress(Option<i64>),

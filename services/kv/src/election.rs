@@ -1,8 +1,8 @@
 //! Locks and elections: the candidate whose key under a name was created first holds the lock, or is the leader.
 //!
-//! All calls with the same lease share one key. A client may repeat a call at another node while the first one still
-//! runs, so a call that ends early must not delete the key. It withdraws, and the store deletes the key once every call
-//! that has put it has withdrawn ([`Command::Withdraw`]).
+//! All calls with the same lease share one key. A client may retry a call at another node while the first call is still
+//! running, so a call that ends early must not delete the key. Instead the call withdraws, and the store deletes the
+//! key once every call that put the key has withdrawn ([`Command::Withdraw`]).
 
 use std::{sync::Arc, time::Duration};
 
@@ -41,8 +41,8 @@ pub trait ElectionClient: Clone + Send + Sync + 'static {
 pub struct CandidateLease {
     /// Its id.
     pub id: LeaseId,
-    /// How often this node renews it while the candidate waits. If `None`, the client does, so it expires if that
-    /// hangs.
+    /// How often this node renews the lease while the candidate waits. If `None`, the client renews it, so the lease
+    /// expires if the client hangs.
     pub renewal_interval: Option<Duration>,
 }
 
@@ -51,7 +51,7 @@ pub struct CandidateLease {
 pub struct CandidateKey {
     /// The name of the election, a slash, and the lease.
     pub key: Bytes,
-    /// The revision that created it; 0 before that.
+    /// The revision that created the key; 0 until it is created.
     pub created: i64,
     /// The lease to which it is attached.
     pub lease: LeaseId,
@@ -70,7 +70,7 @@ impl CandidateKey {
         self.if_unchanged(Operation::Delete(Delete { keys: self.keys(), return_previous: false }))
     }
 
-    /// The command that takes back one call.
+    /// The command that withdraws one call.
     fn withdrawal(&self, format: FormatVersion) -> Command {
         if format >= WITHDRAW_FORMAT {
             return Command::Withdraw {
@@ -159,7 +159,7 @@ impl Elections {
         first_item(client, candidates(name, Order::Ascending)).await
     }
 
-    /// Waits for another leader than `known`, or for another proclamation. Returns the revision and the leader's key.
+    /// Waits for a leader other than `known`, or for a new proclamation. Returns the revision and the leader's key.
     ///
     /// # Errors
     /// If a read fails.
@@ -183,7 +183,8 @@ impl Elections {
         }
     }
 
-    /// Puts the key of a candidate. If it exists already, it keeps its place, and its version counts this call.
+    /// Puts the key of a candidate. An existing key keeps its place in line, and its version is incremented to count
+    /// this call.
     async fn register<C: ElectionClient>(
         &self,
         client: &C,
@@ -207,7 +208,7 @@ impl Elections {
         registered.await.map_err(|_| C::error(RequestError::Stopped.into()))?
     }
 
-    /// Waits until no earlier candidate is left, and returns the revision; `None` if the own key is gone too.
+    /// Waits until no earlier candidate is left, and returns the revision; `None` if the caller's own key is gone too.
     async fn wait_until_first<C: ElectionClient>(
         &self,
         client: &C,
@@ -228,7 +229,7 @@ impl Elections {
             waiter.wait(&filter, revision, None).await.map_err(C::error)?;
             has_waited = true;
         }
-        // The winner gets the whole time of its lease.
+        // The winner starts with the full time to live of its lease.
         if has_waited && lease.renewal_interval.is_some() {
             client.write(Command::KeepAlive { lease: lease.id }).await?;
         }
@@ -236,7 +237,7 @@ impl Elections {
         Ok(own.is_some_and(|own| own.create_revision == created).then_some(revision))
     }
 
-    /// Renews the lease, if that is up to this node, until a renewal fails.
+    /// If this node is responsible for the lease, keeps renewing it until a renewal fails.
     async fn keep_alive<C: ElectionClient>(&self, client: &C, lease: CandidateLease) -> C::Error {
         let Some(interval) = lease.renewal_interval else {
             return std::future::pending().await;
@@ -280,7 +281,7 @@ fn candidate_keys(name: &[u8]) -> KeyRange {
     KeyRange::with_prefix([name, b"/"].concat().into())
 }
 
-/// The first of the candidates under a name, in this order of their creation.
+/// A range query for the first candidate under `name`, sorted by creation revision in the given order.
 fn candidates(name: &[u8], order: Order) -> Range {
     Range { limit: 1, order, sort_by: SortBy::Created, ..Range::of(candidate_keys(name)) }
 }

@@ -39,7 +39,7 @@ pub struct Change {
     pub item: Item,
     /// The pair before the change, if a watch wants it.
     pub previous: Option<Item>,
-    /// Its share of the memory for changes.
+    /// The change's share of the memory budget.
     pub permit: Option<Permit>,
     /// The change as a server has encoded it, without and with the previous pair.
     pub encoded: [OnceLock<Bytes>; 2],
@@ -68,21 +68,21 @@ pub(super) struct Delivery {
     pub(super) next: u64,
 }
 
-/// A watch, as far as the hub needs to know it.
+/// The hub's record of a watch.
 #[derive(Clone, Debug)]
 pub(super) struct Watcher {
     /// The changes that match.
     pub(super) filter: WatchFilter,
     /// The first revision that is wanted.
     pub(super) from: u64,
-    /// Events need the previous pair.
+    /// True if events must include the previous key/value pair.
     pub(super) wants_previous: bool,
     /// The id of the stream, and that of the watch within it.
     pub(super) stream: u64,
     pub(super) watch: i64,
     /// The channel to the stream.
     pub(super) deliveries: mpsc::Sender<Delivery>,
-    /// The list to which the watch is added when that channel is full.
+    /// The list to which the watch is added when `deliveries` is full.
     pub(super) unsynced: Arc<UnsyncedWatchers>,
 }
 
@@ -142,7 +142,7 @@ pub struct WatchHub {
 }
 
 impl WatchHub {
-    /// Starts to deliver changes, as long as the node runs. About `bytes_max` bytes may wait for clients.
+    /// Starts delivering changes for as long as the node runs. About `bytes_max` bytes may be buffered for clients.
     pub fn start(node: LocalNode, bytes_max: u32) -> Arc<Self> {
         let hub = Arc::new(Self {
             node,
@@ -171,7 +171,7 @@ impl WatchHub {
         self.memory.is_short()
     }
 
-    /// Waits for the memory for a copy of a response. Small ones need none.
+    /// Waits to reserve memory for a copy of a response. Small responses need no permit.
     pub async fn reserve_response(&self, bytes: usize) -> Option<Permit> {
         self.memory.reserve_response(bytes).await
     }
@@ -224,7 +224,7 @@ impl WatchHub {
         self.delivered.subscribe()
     }
 
-    /// Notifies of changes of users and roles, before anything is delivered that was written later.
+    /// Signals changes to users and roles, before any later write is delivered.
     pub(super) fn auth_status(&self) -> watch::Receiver<AuthStatus> {
         self.auth_status.subscribe()
     }
@@ -233,7 +233,7 @@ impl WatchHub {
     pub(super) fn publish_auth_status(&self, view: &ReadView) -> Result<(), FatalError> {
         let status = auth_status(view)?;
         self.auth_status.send_if_modified(|last_status| {
-            // A stream may have published that of a later view.
+            // A stream may already have published the status from a later view.
             let is_newer = status.revision > last_status.revision
                 || status.revision == last_status.revision && status != *last_status;
             if is_newer {
@@ -295,8 +295,8 @@ impl WatchHub {
             let Ok(permit) =
                 self.memory.try_reserve_change(Change::bytes(&event, previous.as_ref()))
             else {
-                // There is no memory for this change. These watches get all earlier ones, and their streams read on by
-                // themselves.
+                // This change exceeds the memory budget. These watches receive all earlier changes, and their streams
+                // then read the history themselves.
                 for id in ids {
                     let changes = changes_by_watcher.remove(&id).unwrap_or_default();
                     table.deliver_last(id, changes, event.item.mod_revision);

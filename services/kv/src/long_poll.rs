@@ -40,8 +40,8 @@ pub enum PollStep {
 }
 
 impl LongPoll {
-    /// A request for the changes from the first revision on. It must be created before the client's permissions are
-    /// checked, so that it notices all later changes of them.
+    /// Creates a request for all changes from the first revision on. Create it before checking the client's
+    /// permissions, so that it notices all later permission changes.
     #[must_use]
     pub fn new(hub: &Arc<WatchHub>, filter: WatchFilter, deadline: Instant) -> Self {
         Self {
@@ -53,7 +53,7 @@ impl LongPoll {
         }
     }
 
-    /// Reads the next changes in `view`. If it has none, waits until there may be some.
+    /// Reads the next changes in `view`. If there are none, waits until new changes may be available.
     ///
     /// # Errors
     /// If the node is busy, stopping or damaged.
@@ -79,7 +79,7 @@ impl LongPoll {
         Ok(PollStep::Continue(self.node.local_view().await?))
     }
 
-    /// Reads changes where it delays no task, since there may be many.
+    /// Reads the changes as blocking work, because there may be enough of them to delay other tasks.
     async fn read(&mut self, view: ReadView) -> Result<Vec<Event>, RequestFailure> {
         let from = self.through + 1;
         let count = self.node.capacity(EVENTS_PER_READ);

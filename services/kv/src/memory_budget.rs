@@ -15,10 +15,10 @@ const SMALL_BYTES_MAX: usize = 16 << 10;
 /// space both as it was read and encoded.
 const READ_BYTES: u32 = 4 << 20;
 
-/// A share of the memory, until it is dropped.
+/// A share of the memory budget, released on drop.
 pub type Permit = OwnedSemaphorePermit;
 
-/// There is no memory for a change now.
+/// The memory budget currently has no room for a change.
 pub(super) struct OverBudget;
 
 /// The memory limits for all watches of a node.
@@ -46,12 +46,12 @@ impl MemoryBudget {
         permit.map(Some).map_err(|_| OverBudget)
     }
 
-    /// Waits for the memory for a response. Small ones need none.
+    /// Waits to reserve memory for a response. Small responses need no permit.
     pub(super) async fn reserve_response(&self, bytes: usize) -> Option<Permit> {
         if bytes <= SMALL_BYTES_MAX { None } else { Some(self.wait(self.capped(bytes)).await) }
     }
 
-    /// Waits for the memory for a page that an unsynced watch reads.
+    /// Waits to reserve memory for a page that an unsynced watch reads.
     pub(super) async fn reserve_page(&self) -> Permit {
         self.wait(READ_BYTES).await
     }
@@ -62,13 +62,13 @@ impl MemoryBudget {
         if bytes <= SMALL_BYTES_MAX { None } else { permit.split(needed) }
     }
 
-    /// True if a client may have to wait.
+    /// True if a client may have to wait for memory.
     pub(super) fn is_short(&self) -> bool {
         let is_short = |memory: &Semaphore| memory.available_permits() < READ_BYTES as usize;
         is_short(&self.change_memory) || is_short(&self.response_memory)
     }
 
-    /// Something larger than the whole budget takes all of it.
+    /// Caps a reservation at the size of the whole budget.
     fn capped(&self, bytes: usize) -> u32 {
         u32::try_from(bytes).unwrap_or(u32::MAX).min(self.bytes)
     }

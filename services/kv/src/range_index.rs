@@ -1,7 +1,8 @@
 //! [`RangeIndex`]: an interval tree, which finds the ranges that contain a key without looking at the others.
 //!
-//! It is a treap (Seidel and Aragon, 1996): a search tree by the first key of each range, and a heap by a random
-//! priority, which keeps it shallow. Each node also has the highest end of the ranges below it.
+//! The index is a treap (Seidel and Aragon, 1996): a search tree ordered by the first key of each range, and a heap
+//! ordered by a random priority, which keeps the tree shallow. Each node also stores the highest range end in its
+//! subtree.
 
 use std::cmp::Ordering;
 
@@ -92,14 +93,14 @@ fn search<Id>(tree: Option<&Node<Id>>, key: &[u8], visit: &mut impl FnMut(&Node<
     }
 }
 
-/// A node whose children have changed.
+/// Recomputes a node's `highest_end` after its children have changed.
 fn updated<Id>(mut node: Box<Node<Id>>) -> Box<Node<Id>> {
     let below = node.left.iter().chain(&node.right).map(|child| &child.highest_end);
     node.highest_end = below.fold(&node.end, Ord::max).clone();
     node
 }
 
-/// The nodes before `position`, and the others.
+/// Splits a tree into the nodes before `position` and the rest.
 fn split<Id: Ord>(tree: Tree<Id>, position: &(Bytes, Id)) -> (Tree<Id>, Tree<Id>) {
     let Some(mut node) = tree else {
         return (None, None);
@@ -179,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_looks_at_few_of_many_ranges() {
+    fn a_search_visits_only_a_small_fraction_of_the_ranges() {
         let mut index = RangeIndex::default();
         for id in 0..4000 {
             index.insert(&KeyRange::with_prefix(format!("{id:04}/").into()), id);

@@ -1,7 +1,8 @@
 //! [`Renewals`]: renews the leases of many clients with one log entry.
 //!
-//! etcd's clients give a lease up if no response arrives within its time to live. While the log is stalled, they are
-//! therefore told how long the lease lasts without the renewal. Cluster time stands still, so that does not shrink.
+//! etcd's clients abandon a lease if no response arrives within its time to live. While the log is stalled, they are
+//! therefore told how long the lease lasts without the renewal. Cluster time stands still during a stall, so the
+//! remaining time does not shrink.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +14,7 @@ use service::{BatchPolicy, Batcher, LocalNode, RequestError, RetryBudget};
 /// How often a waiting renewal checks whether the log is stalled.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// After this time a check is repeated. If its message was lost, the node's own timeout would come too late.
+/// The time after which a stall check is retried. If its message was lost, the node's own timeout would come too late.
 const STALL_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 type RenewalResult = Result<Option<Renewal>, RequestError>;
@@ -45,7 +46,8 @@ pub struct StalledLeases {
 }
 
 impl StalledLeases {
-    /// A response to a renewal that holds even if its entry is lost, as [`kv::leases::guaranteed_seconds`].
+    /// A renewal response that stays valid even if the renewal's log entry is lost; see
+    /// [`kv::leases::guaranteed_seconds`].
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -60,7 +62,7 @@ impl StalledLeases {
     }
 }
 
-/// The renewals that wait at a node. An entry has one caller, so these are only those without a user.
+/// The pending renewals of a node. A log entry has a single caller, so only renewals without a user are batched here.
 #[derive(Debug)]
 pub struct Renewals {
     node: LocalNode,

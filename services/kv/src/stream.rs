@@ -25,15 +25,15 @@ struct Watch {
     spec: WatchSpec,
     /// The first revision that the client wants. It may be ahead of this node.
     first_revision: u64,
-    /// True if it has had a response since the last round of progress notifications.
+    /// True if the watch has received a response since the last round of progress notifications.
     was_notified: bool,
-    /// True if it gets no more events. Its id stays in use until the client cancels it.
+    /// True if the watch receives no more events. Its id stays in use until the client cancels it.
     has_ended: bool,
 }
 
 impl Watch {
     /// True if a progress notification with this revision would move the watch backwards. After a reconnect, clients
-    /// resume behind the last notification, and would get changes from before their start.
+    /// resume from the last notification, and would receive changes from before the watch's start revision.
     const fn is_ahead_of(&self, revision: u64) -> bool {
         !self.has_ended && self.first_revision > revision + 1
     }
@@ -51,8 +51,8 @@ enum Work {
     CheckProgress,
 }
 
-/// The watches of one client. Its server passes the client's requests on, and the results of [`Self::next_work`] to
-/// [`Self::perform`]. After an error it drops the stream.
+/// The watches of one client. The server forwards the client's requests to the stream, and passes the results of
+/// [`Self::next_work`] to [`Self::perform`]. After an error, the server drops the stream.
 #[derive(Debug)]
 pub struct WatchStream<'c, C> {
     hub: Arc<WatchHub>,
@@ -133,7 +133,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         self.send_requested_progress().await
     }
 
-    /// Creates a watch, and sends it the changes that it wants from the past.
+    /// Creates a watch, and sends the historical changes that it asks for.
     pub async fn create(&mut self, spec: WatchSpec) -> Result<(), StreamEnd> {
         let view = self.read().await?;
         let current = revision(&view)?;
@@ -157,7 +157,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         self.catch_up(id, from, view).await
     }
 
-    /// The id that the client wants, if it is free, or else the next free one.
+    /// Returns the requested id, or `None` if it is in use. If `wanted` is 0, returns the next free id.
     fn free_id(&mut self, wanted: i64) -> Option<i64> {
         if wanted != 0 {
             return (!self.watches.contains_key(&wanted)).then_some(wanted);
@@ -212,7 +212,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
                 return self.end_compacted(id, compact_revision.cast_signed()).await;
             }
             hub.publish_auth_status(&view)?;
-            // Nothing is read for a client that does not read.
+            // Backpressure: the next changes are read only when the client can take more.
             self.or_disconnected(self.client.wait_for_demand()).await?;
             let permit = self.or_disconnected(hub.memory.reserve_page()).await?;
             let (page, bytes) = page(&view, next, hub.node.capacity(EVENTS_AT_ONCE), &spec)?;
@@ -261,7 +261,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         Ok(())
     }
 
-    /// Cancels the watches that the caller may no longer have.
+    /// Cancels the watches for which the caller no longer has permission.
     async fn recheck_permissions(&mut self) -> Result<(), StreamEnd> {
         self.auth_status.mark_unchanged();
         let view = self.read().await?;

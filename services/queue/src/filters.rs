@@ -62,7 +62,7 @@ impl FilterIndex {
         }
     }
 
-    /// The filters that name this queue. Some may come more than once.
+    /// The filters that name this queue, possibly with duplicates.
     pub(super) fn of_queue(&self, queue: &Bytes) -> impl Iterator<Item = &Arc<TakeFilter>> {
         self.0.get(queue).into_iter().flat_map(BTreeMap::values).flatten()
     }
@@ -76,7 +76,7 @@ impl FilterIndex {
         self.0.get(queue).and_then(|by_type| by_type.get(&kind.cloned())).into_iter().flatten()
     }
 
-    /// The other filters that overlap with `filter`. Some may come more than once.
+    /// The other filters that overlap with `filter`, possibly with duplicates.
     pub(super) fn rivals<'a>(
         &'a self,
         filter: &'a Arc<TakeFilter>,

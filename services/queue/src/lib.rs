@@ -1,9 +1,9 @@
 //! [`QueueService`]: a node's side of the work queue. It executes commands and reads, and consumers wait here for
 //! tasks.
 //!
-//! The state machine knows no waiting consumers. This service keeps them in memory, checks after each applied entry
-//! whether tasks are ready for those whom it concerns, and takes tasks for them. If a consumer disconnects meanwhile,
-//! its task is returned to the queue.
+//! The state machine does not track waiting consumers. This service keeps them in memory, checks after each applied
+//! entry whether tasks are ready for the affected consumers, and takes tasks on their behalf. If a consumer disconnects
+//! meanwhile, its task is returned to the queue.
 
 mod filters;
 mod unreported;
@@ -35,8 +35,8 @@ pub use filters::TakeFilter;
 pub use unreported::UnreportedTasks;
 pub use wait_queues::{LeaseOptions, TimedDelivery};
 
-/// The delay for each node that goes first in a race for the same tasks. Within this time a take is usually applied on
-/// all nodes.
+/// In a race for the same tasks, a node waits this long for each node ranked ahead of it. A take is usually applied on
+/// all nodes within this time.
 const TURN_PER_RANK: Duration = Duration::from_millis(3);
 
 /// How long the node tries to return a task: longer than an election takes.
@@ -49,13 +49,13 @@ pub struct QueueService {
     pub node: LocalNode,
     clock: Arc<ClusterClock>,
     wait_queues: Mutex<WaitQueues>,
-    /// Wakes the task that checks for ready tasks, without an applied entry.
+    /// Triggers a check for ready tasks even though no entry was applied.
     recheck: Notify,
     is_retry_planned: AtomicBool,
     connections: AtomicU64,
     /// Changes when a take for a connection ends with an unknown outcome, and again when that outcome is decided.
     uncertain_takes: watch::Sender<()>,
-    /// Wakes the task that waits until such takes can no longer be applied.
+    /// Wakes the task that waits until takes with an unknown outcome can no longer be applied.
     unsettled_takes: Notify,
 }
 
@@ -85,12 +85,13 @@ impl QueueService {
         service
     }
 
-    /// The current cluster time, to report how long a lease or a delay still lasts. It is never before that of `view`.
+    /// The current cluster time, used to report the remaining time of a lease or a delay. It is never earlier than the
+    /// time of `view`.
     pub fn cluster_time(&self, view: &ReadView) -> ClusterTime {
         self.clock.now(view)
     }
 
-    /// Returns an id for a connection. No other connection of the cluster ever has the same.
+    /// Returns a connection id that is unique in the cluster and never reused.
     pub fn new_connection_id(&self) -> ConnectionId {
         let own_id = self.node.me();
         let connection = self.connections.fetch_add(1, Ordering::Relaxed) + 1;
@@ -102,7 +103,8 @@ impl QueueService {
         self.node.status().members > 1
     }
 
-    /// Lets connections search for [`UnreportedTasks`] if a request of one has an unknown outcome.
+    /// If a connection's request ended with an unknown outcome, tells the connections to search for
+    /// [`UnreportedTasks`].
     pub fn note_uncertain_take(&self, error: &RequestFailure) {
         if error.is_unknown() {
             self.uncertain_takes.send_replace(());
@@ -142,8 +144,8 @@ impl QueueService {
         }
     }
 
-    /// Executes a command, and retries it as long as `budget` lasts. A worker's command is executed even if its key
-    /// cannot be stored, or else its task would run again.
+    /// Executes a command, and retries it as long as `budget` lasts. A worker's command is executed even if its
+    /// idempotency key cannot be stored; otherwise its task would run again.
     pub async fn execute(
         self: &Arc<Self>,
         command: &Command,
@@ -247,7 +249,8 @@ impl QueueService {
         let mut applied = self.node.applied();
         let mut changes = ReadyChanges::default();
         loop {
-            // Entries concern only consumers without a take in flight. Whoever becomes one asks for a check.
+            // Applied entries matter only to idle consumers, which have no take in flight. A consumer that becomes idle
+            // requests a check.
             let has_idle = self.wait_queues().has_idle();
             if !has_idle {
                 changes = ReadyChanges::default();
@@ -266,7 +269,7 @@ impl QueueService {
         }
     }
 
-    /// Takes tasks for the consumers that wait for tasks which are ready now.
+    /// Takes the tasks that are ready now on behalf of the waiting consumers.
     async fn serve_wait_queues(
         self: &Arc<Self>,
         changes: &mut ReadyChanges,
@@ -306,7 +309,8 @@ impl QueueService {
         TURN_PER_RANK * u32::try_from(rank).unwrap_or(u32::MAX)
     }
 
-    /// Submits takes for waiting consumers. Their tasks could run in any order, so those only wait for the responses.
+    /// Submits takes for waiting consumers. Spawned async tasks can run in any order, so the takes are submitted here
+    /// and those tasks only await the responses.
     fn submit_takes(self: &Arc<Self>, takes: Vec<BatchedTake>) {
         for take in takes {
             let count = u32::try_from(take.numbers.len()).expect("a batch is small");
@@ -347,7 +351,8 @@ impl QueueService {
         let _ = self.execute(&command, None, budget).await;
     }
 
-    /// Failures share one timer. Each check may start several takes, so timers of their own would multiply.
+    /// Schedules a recheck on a timer that all failures share. Each check may start several takes, so per-failure
+    /// timers would multiply.
     fn recheck_soon(self: &Arc<Self>) {
         if self.is_retry_planned.swap(true, Ordering::AcqRel) {
             return;
@@ -368,8 +373,9 @@ impl QueueService {
         });
     }
 
-    /// Tells the queue the wall-clock time, if all members understand that command. True if it was applied, and if no
-    /// delay from before the first such command still lacks its timer: each command adds some of these.
+    /// Sends the wall-clock time to the queue, if all members support that command. Returns true if the command was
+    /// applied and every delay that predates the first such command now has a timer. Each command adds only some of the
+    /// missing timers.
     async fn publish_time(self: Arc<Self>, wall_ms: u64) -> bool {
         let Ok(view) = self.local_view().await else {
             return false;
@@ -384,8 +390,8 @@ impl QueueService {
 
     /// Releases the tasks of connections that ended with an earlier process of this node.
     ///
-    /// Afterwards the same command, which then changes nothing, follows each take with an unknown outcome. The take may
-    /// be applied after its connection has searched for it, but not after a later command of this node.
+    /// Afterwards the same command, now a no-op, is sent as a barrier after each take with an unknown outcome. Such a
+    /// take may be applied after its connection has searched for it, but not after a later command from this node.
     async fn settle_connections(self: Arc<Self>) {
         let own_id = self.node.me();
         let command = Command::ReleaseEarlierIncarnations {

@@ -8,31 +8,32 @@ use tokio::sync::watch;
 
 use super::QueueService;
 
-/// The search for one connection.
+/// Finds the tasks that were taken for one connection but whose response was lost.
 #[derive(Debug)]
 pub struct UnreportedTasks {
     service: Arc<QueueService>,
     holder: ConnectionId,
-    /// It counts as changed while there may be such a task.
+    /// Stays marked as changed while an unreported task may exist.
     uncertain_takes: watch::Receiver<()>,
 }
 
 impl UnreportedTasks {
-    /// Begins with a connection that holds no task.
+    /// Creates the search for a connection that holds no task yet.
     #[must_use]
     pub fn new(service: &Arc<QueueService>, holder: ConnectionId) -> Self {
         let uncertain_takes = service.uncertain_takes.subscribe();
         Self { service: Arc::clone(service), holder, uncertain_takes }
     }
 
-    /// Waits until there may be such a task. Cancel safe.
+    /// Waits until an unreported task may exist. Cancel safe.
     pub async fn suspected(&mut self) {
         // The service outlives this value.
         let _ = self.uncertain_takes.changed().await;
         self.uncertain_takes.mark_changed();
     }
 
-    /// A task of the connection that its client has not received, with its payload and the rest of its lease.
+    /// Finds a task that the connection holds but its client has not received, with its payload and remaining lease
+    /// time.
     pub async fn find(
         &mut self,
         is_known: impl Fn(TaskId) -> bool,
@@ -53,7 +54,7 @@ impl UnreportedTasks {
         let Ok(Response::Found(details)) = (Query::Get { task: held.task }).respond(&view) else {
             return None;
         };
-        // There may be another one.
+        // There may be another unreported task.
         self.uncertain_takes.mark_changed();
         let left_ns = held.deadline.0.saturating_sub(self.service.cluster_time(&view).0);
         Some((held.task, details.payload, Duration::from_nanos(left_ns)))

@@ -14,8 +14,8 @@
 //! Consumers with different filters may want the same task. Takes are started and submitted in the order of arrival,
 //! and none is started for a task that the take of an earlier consumer may get.
 //!
-//! Only the filters that are due are checked: those that an entry concerns, that have a new or unserved consumer, or
-//! that had ready tasks at their last check.
+//! Only filters that are due are checked. A filter is due if an entry affects it, if it has a new or unserved consumer,
+//! or if it matched ready tasks at its last check.
 //!
 //! If a task was put at this node, the next consumer tries to take it without reading the tables first. Usually it is
 //! still there; if not, that costs one log entry.
@@ -36,13 +36,13 @@ use crate::filters::{FilterIndex, TakeFilter};
 /// The most tasks in a take.
 const TAKE_MAX: usize = queue::TASKS_PER_ENTRY_MAX as usize;
 
-/// For how many queues the tasks put at this node are counted.
+/// The maximum number of queues for which local puts are counted.
 const COUNTED_QUEUES_MAX: usize = 1024;
 
 /// The lease that a consumer wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaseOptions {
-    /// How long the lease lasts, in milliseconds; by default as long as the task says.
+    /// The lease duration in milliseconds; defaults to the task's own setting.
     pub lease_ms: Option<u64>,
     /// The connection to which the task is leased, for protocols in which connections hold tasks.
     pub holder: Option<ConnectionId>,
@@ -106,7 +106,8 @@ struct WaitQueue {
 pub(super) struct TakeDecision {
     /// The takes to submit now, in this order.
     pub(super) takes: Vec<BatchedTake>,
-    /// True if a queue has begun its delay. It takes tasks afterwards, if they are still ready.
+    /// True if a wait queue has started its delay after a lost race. It takes tasks afterwards, if they are still
+    /// ready.
     pub(super) has_begun_delay: bool,
 }
 
@@ -197,12 +198,13 @@ impl WaitQueues {
         takes
     }
 
-    /// True if a consumer waits for which no take is in flight.
+    /// True if some waiting consumer has no take in flight.
     pub(super) fn has_idle(&self) -> bool {
         self.by_filter.values().any(WaitQueue::has_idle)
     }
 
-    /// Takes the filters that are due after these changes, or after unknown ones.
+    /// Removes and returns the filters that are due after these changes. `None` means that the changes are unknown, so
+    /// all filters are due.
     pub(super) fn take_due(
         &mut self,
         changes: Option<&[ReadyChange]>,
@@ -278,8 +280,8 @@ impl WaitQueues {
         self.by_filter[filter].taking.len() + rivals.into_iter().map(earlier).sum::<usize>()
     }
 
-    /// Adds an idle consumer to `takes`. One without a holder shares the take before it, if that has the same filter
-    /// and lease options.
+    /// Adds an idle consumer to `takes`. A consumer without a holder joins the previous take if the filter and lease
+    /// options match.
     fn start_take(&mut self, filter: &Arc<TakeFilter>, number: u64, takes: &mut Vec<BatchedTake>) {
         let wait_queue = self.by_filter.get_mut(filter).expect("the consumer waits");
         if wait_queue.taking.is_empty() {
@@ -360,7 +362,7 @@ impl WaitQueue {
         self.waiters.len() > self.taking.len()
     }
 
-    /// The first idle consumers, as many as there are `ready` tasks beyond those that takes in flight may get.
+    /// The first idle consumers: one for each `ready` task that the takes in flight cannot get.
     fn next_in_line(&self, ready: usize) -> Vec<u64> {
         let idle = self.waiters.iter().filter(|waiter| waiter.stage == Stage::Idle);
         let count = ready.saturating_sub(self.taking.len()).min(TAKE_MAX);
@@ -479,7 +481,7 @@ mod tests {
         let (number, _task) = wait_queues.join(&filter, NO_HOLDER);
         let now = Instant::now();
         let delay = Duration::from_millis(2);
-        // How many takes begin, and whether a delay does.
+        // Returns how many takes start, and whether a delay starts.
         let decide = |wait_queues: &mut WaitQueues, ready, now| {
             let decision = wait_queues.decide(&[(Arc::clone(&filter), ready)], delay, now);
             (decision.takes.len(), decision.has_begun_delay)

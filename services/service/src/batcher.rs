@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 
 use crate::{BoxFuture, EVENT_LOOPS_MAX, LocalNode, RequestError};
 
-/// One batch is flushed while the clients of the other one are served.
+/// Two batches may be in flight: one is being flushed while the clients of the other are served.
 const IN_FLIGHT_MAX: usize = 2;
 
 /// A batch of fewer commands is not worth a flush of its own while another one is in flight.
@@ -37,11 +37,11 @@ type BatchSize<Req, Resp> = fn(&[Waiting<Req, Resp>]) -> usize;
 /// When a batch starts.
 #[derive(Clone, Debug)]
 pub enum BatchPolicy<Req> {
-    /// As soon as the one before it has ended. If that is lost, it delays this one only briefly.
+    /// As soon as the previous batch has finished. A lost batch delays the next one only briefly.
     Eager,
-    /// A flush costs the same for any number of clients, and a client that has just got a response often sends its next
-    /// request at once. So on an event loop a batch also waits until no more requests arrive. With half of the clients
-    /// and many commands, it starts beside the one before it.
+    /// A flush costs the same for any number of clients, and a client that has just received a response often sends its
+    /// next request at once. So on an event loop a batch also waits until no more requests arrive. Once it includes
+    /// half of the clients and many commands, it starts without waiting for the previous batch.
     FewFlushes {
         /// The number of commands in a request.
         commands: fn(&Req) -> usize,
@@ -111,7 +111,8 @@ impl<Req: Clone + Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
         Arc::new(Self { node: node.clone(), queues })
     }
 
-    /// As [`Batcher::join`], but if no other request is in sight, the caller sends the batch itself.
+    /// Like [`Batcher::join`], but if the queue is idle and no other client shares the event loop, the caller sends the
+    /// batch itself.
     ///
     /// # Errors
     /// The error of the request, or of its batch.

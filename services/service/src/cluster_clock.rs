@@ -13,7 +13,7 @@ use crate::{LocalNode, Thread};
 /// The pause between two observations. Meanwhile a busy node applies many entries.
 const OBSERVATION_INTERVAL: Duration = Duration::from_millis(25);
 
-/// The clocks of two machines differ by less than one part in this many.
+/// The assumed bound on clock drift between two machines: less than one part in `DRIFT`.
 const DRIFT: i128 = 5_000;
 
 /// Estimates the cluster time. While there is no leader it stands still.
@@ -36,8 +36,8 @@ struct ClockState {
 }
 
 impl ClockState {
-    /// Notes the cluster time of an entry that was applied at most a moment ago. An observation can only be late, so
-    /// the largest one of a term is the best.
+    /// Records the cluster time of an entry that was just applied. Observations can only lag, so the largest one within
+    /// a term is the most accurate.
     fn observe(&mut self, term: Term, cluster_time: ClusterTime, local: i128) {
         let ahead = i128::from(cluster_time.0) - local;
         let is_better =
@@ -49,7 +49,7 @@ impl ClockState {
         }
     }
 
-    /// Forgets the observations from before a stall, which are ahead by its length.
+    /// Discards the observations from before a stall, because they run ahead by the length of the stall.
     fn note_clock_set(&mut self, at: Index) {
         if std::mem::replace(&mut self.clock_set_at, at) != at {
             self.ahead = None;
@@ -92,8 +92,8 @@ impl ClusterClock {
         let status = self.node.status();
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let meta = view.meta();
-        // The estimate of an earlier term is ahead by the time that was lost with its leader. So is one from
-        // before a stall.
+        // An estimate from an earlier term runs ahead by the time lost in the leader change. An estimate from before a
+        // stall also runs ahead.
         if state.term != meta.applied.term || state.clock_set_at != status.clock_set_at {
             return meta.cluster_time;
         }

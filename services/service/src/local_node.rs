@@ -11,10 +11,11 @@ use replica::{Freshness, RequestError};
 
 use crate::{RETRY_PAUSE, RetryBudget, Runtime, Thread};
 
-/// How long a client waits at most until it can see what others have done, or they can see what it has done.
+/// The longest a client waits for other clients' changes to become visible to it, or for its own changes to become
+/// visible to them.
 pub const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The node on which a service runs: a [`Runtime`], and what is built from its methods. It is cheap to clone.
+/// The node on which a service runs: a [`Runtime`], plus helper methods built on it. It is cheap to clone.
 #[derive(Clone, Debug)]
 pub struct LocalNode(pub Arc<dyn Runtime>);
 
@@ -27,7 +28,7 @@ impl Deref for LocalNode {
 }
 
 impl LocalNode {
-    /// True if this node knows a leader, or has stopped and will say so.
+    /// True if this node has a leader, or has stopped, which a request will then report.
     #[must_use]
     pub fn has_leader(&self) -> bool {
         self.status().leader.is_some() || self.is_stopped()
@@ -41,10 +42,10 @@ impl LocalNode {
         budget.run(self.clock(), || self.read(Freshness::Linearizable)).await
     }
 
-    /// Read barrier: waits until this node has applied all that any node has confirmed, at most for
-    /// [`BARRIER_TIMEOUT`].
+    /// Read barrier: waits up to [`BARRIER_TIMEOUT`] until this node has applied everything that any node has
+    /// acknowledged.
     pub async fn wait_until_current(&self) {
-        // Without a majority, the client gets what this node has.
+        // Without a majority, the client is served from this node's local state.
         self.timeout(BARRIER_TIMEOUT, self.read_view(BARRIER_TIMEOUT.into())).await;
     }
 
@@ -54,8 +55,8 @@ impl LocalNode {
         self.retry_until_stopped(|| self.local_view()).await
     }
 
-    /// Makes attempts until one succeeds; `None` once the node has stopped. It is for work that no client waits for,
-    /// and that is safe to repeat.
+    /// Retries until an attempt succeeds; `None` once the node has stopped. Use it for background work that no client
+    /// waits for and that is safe to retry.
     pub async fn retry_until_stopped<T, E, F: Future<Output = Result<T, E>>>(
         &self,
         attempt: impl Fn() -> F,

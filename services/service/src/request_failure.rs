@@ -6,7 +6,7 @@ use replica::RequestError;
 /// Why a request got no response from the state machine.
 #[derive(Debug)]
 pub enum RequestFailure {
-    /// It was refused, or its outcome is unknown.
+    /// The request was refused, or its outcome is unknown.
     Request(RequestError),
     /// This node's data is damaged.
     Fatal(FatalError),

@@ -1,8 +1,8 @@
 //! [`RetryBudget`]: the retry policy of all services and servers.
 //!
-//! A request is repeated only if it was certainly not executed, or if it takes effect once however often it is sent.
-//! It is not repeated after its time limit, or after its client has disconnected: a client that gives up retries on
-//! another connection, and both requests would take effect.
+//! A request is retried only if it was certainly not executed, or if it is idempotent. It is not retried after its time
+//! limit, or after its client has disconnected: a client that gives up retries on another connection, and both requests
+//! would take effect.
 
 use std::{
     sync::{
@@ -24,11 +24,11 @@ pub const RETRY_PAUSE: Duration = Duration::from_millis(20);
 const BUSY_PAUSE_MIN: Duration = Duration::from_millis(5);
 const BUSY_PAUSE_MAX: Duration = Duration::from_millis(160);
 
-/// The node itself ends a request after the time limit, and then knows the outcome. So its response is awaited a little
-/// longer.
+/// The node times out a request itself, and then reports the outcome. So the caller waits slightly beyond the time
+/// limit for that response.
 const GRACE: Duration = Duration::from_millis(250);
 
-/// The errors after which a request is repeated. Each includes those before it.
+/// The errors after which a request is retried. Each variant includes the preceding variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum RetryOn {
     LeadershipChange,
@@ -38,7 +38,7 @@ enum RetryOn {
 
 /// An error with which an attempt can end.
 pub trait AttemptError: From<RequestError> {
-    /// The node's error, if it is one.
+    /// The underlying `RequestError`, if the error came from the node.
     fn request_error(&self) -> Option<&RequestError>;
 
     /// True if the attempt may have taken effect.
@@ -76,7 +76,7 @@ pub struct RetryBudget {
     time_limit: Duration,
     /// For how long the request backs off from a busy node. `time_limit` begins again after each such pause.
     backoff_limit: Duration,
-    /// Becomes true when the client disconnects; nothing for requests without a client.
+    /// Becomes true when the client disconnects; `None` for requests without a client.
     has_disconnected: Option<Arc<AtomicBool>>,
 }
 
@@ -94,7 +94,7 @@ impl From<Duration> for RetryBudget {
 }
 
 impl RetryBudget {
-    /// Hides only a change of leaders. It is for clients that try another node when they are told of other refusals.
+    /// Retries only during a leader change. This suits clients that fail over to another node on any other refusal.
     pub const LEADERSHIP_CHANGE: Self = Self {
         retry_on: RetryOn::LeadershipChange,
         started_at: None,
@@ -135,7 +135,7 @@ impl RetryBudget {
         Self { backoff_limit, ..self }
     }
 
-    /// The same budget once more, for the next step of a request.
+    /// A fresh copy of the budget, for the next step of a request.
     #[must_use]
     pub fn restarted(&self) -> Self {
         Self { started_at: None, ..self.clone() }
@@ -147,7 +147,7 @@ impl RetryBudget {
         self.started_at.unwrap_or_else(|| clock.now()) + self.time_limit
     }
 
-    /// True if a request is repeated after this error while there is time.
+    /// True if this error is retried while time remains.
     pub fn covers(&self, error: &impl AttemptError) -> bool {
         use Refusal::{Busy, LeadershipLost, NoLeader, Transferring};
         let needed = match error.request_error() {
@@ -176,7 +176,7 @@ impl RetryBudget {
         loop {
             let result = match self.has_disconnected {
                 Some(_) => clock.timeout_at(deadline + GRACE, attempt()).await,
-                // The node itself ends the request.
+                // The node times out the request itself.
                 None => Some(attempt().await),
             };
             let error = match result.ok_or(RequestError::Unknown)? {
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_change_of_leaders_is_hidden_unless_it_does_not_end() {
+    async fn a_request_is_retried_during_a_leader_change_but_not_forever() {
         let budget = RetryBudget::LEADERSHIP_CHANGE;
         assert_eq!(
             run(&budget, &[Refused(LeadershipLost), Refused(Transferring)]).await,
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_is_repeated_for_a_client_that_has_disconnected() {
+    async fn nothing_is_retried_for_a_client_that_has_disconnected() {
         let budget = RetryBudget::of_client(
             Instant::now(),
             Duration::from_secs(3600),

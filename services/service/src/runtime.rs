@@ -36,9 +36,9 @@ pub struct NodeStatus {
 /// Where a supervised task runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Thread {
-    /// Among the tasks of clients.
+    /// On the threads that run the clients' tasks.
     Shared,
-    /// Alone. A task that notifies thousands of clients must not wait in line behind them.
+    /// On a dedicated thread. A task that notifies thousands of clients must not queue behind them.
     Own,
 }
 
@@ -48,13 +48,13 @@ pub const EVENT_LOOPS_MAX: usize = 8;
 /// An event loop: a thread that serves a known set of clients.
 #[derive(Clone, Copy, Debug)]
 pub struct LocalLoop {
-    /// It is below [`EVENT_LOOPS_MAX`].
+    /// The loop's index, below [`EVENT_LOOPS_MAX`].
     pub number: usize,
-    /// How many clients it has.
+    /// The number of clients that the loop serves.
     pub clients: usize,
 }
 
-/// A replica, a clock and an executor. The host has one implementation, and the simulator has the other.
+/// A replica, a clock and an executor. The host and the simulator each implement this trait.
 pub trait Runtime: Debug + Send + Sync {
     /// The node's id and its current incarnation.
     fn me(&self) -> PeerId;
@@ -68,15 +68,15 @@ pub trait Runtime: Debug + Send + Sync {
     /// The last entry that the node has applied. Callers can wait for changes.
     fn applied(&self) -> watch::Receiver<Index>;
 
-    /// Submits a request once. The call itself does that, so the requests of one caller keep their order, and dropping
-    /// the future only ends the wait.
+    /// Submits a request once. Submission happens during the call, not when the future is polled, so the requests of
+    /// one caller keep their order, and dropping the future only ends the wait.
     fn submit(&self, request: Request) -> PendingResponse;
 
     /// Requests a read view that is at least as fresh as `freshness` demands.
     fn read(&self, freshness: Freshness) -> BoxFuture<'_, Result<ReadView, RequestError>>;
 
-    /// A view of what the node has applied, which includes all that it has responded to. Only the first one after a
-    /// start needs a leader, because a crash takes the tables back to their last flush.
+    /// A view of the node's applied state, which includes every request that it has responded to. Only the first view
+    /// after a start needs a leader, because a crash rolls the tables back to their last flush.
     fn local_view(&self) -> BoxFuture<'_, Result<ReadView, RequestError>>;
 
     /// The monotonic clock.
@@ -88,10 +88,10 @@ pub trait Runtime: Debug + Send + Sync {
     /// Lets the other tasks that are ready run first.
     fn yield_now(&self) -> BoxFuture<'static, ()>;
 
-    /// The event loop on which the caller runs, if it does.
+    /// The caller's event loop, if it runs on one.
     fn local_loop(&self) -> Option<LocalLoop>;
 
-    /// Waits until the clients of that loop have no more requests to be read.
+    /// Waits until the clients of the caller's event loop have no more requests to read.
     fn wait_until_quiet(&self) -> BoxFuture<'static, ()>;
 
     /// Runs a task with little work, on the caller's event loop if there is one.
@@ -110,7 +110,7 @@ pub trait Runtime: Debug + Send + Sync {
         task: BoxFuture<'static, Result<(), FatalError>>,
     );
 
-    /// Runs a long computation where it delays no task.
+    /// Runs a long computation without blocking other tasks.
     fn run_blocking(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()>;
 
     /// The size of a queue or a page. The simulator chooses small ones, so that they overflow in a short run.

@@ -1,8 +1,8 @@
 //! [`SessionPool`]: idempotency keys for the commands that a node itself repeats when their outcome is unknown.
 //!
-//! The cluster stores a key for an hour, so keys of each connection would pile up. Instead, a request borrows one slot
-//! of the sessions table, and the next request overwrites it with a higher serial. A late copy of the first request
-//! then counts as forgotten, and is not executed.
+//! The cluster stores an idempotency key for an hour, so per-connection keys would pile up. Instead, a request borrows
+//! one slot of the sessions table, and the next request overwrites the slot with a higher serial. A late copy of the
+//! first request then counts as forgotten, and is not executed.
 
 use std::{
     cmp::Reverse,
@@ -26,11 +26,12 @@ pub struct SessionPool {
 #[derive(Debug, Default)]
 struct Slots {
     count: u64,
-    /// The number and the next serial of each free slot. The lowest is used first, so that those of a burst expire.
+    /// The number and the next serial of each free slot. The lowest slot is reused first, so that extra slots from a
+    /// burst can expire.
     free: BinaryHeap<Reverse<(u64, u64)>>,
 }
 
-/// The key of one request. Keep it for as long as the request may be repeated.
+/// The idempotency key of one request. Keep it for as long as the request may be retried.
 #[derive(Debug)]
 pub struct PooledSession {
     pool: SessionPool,
@@ -46,7 +47,7 @@ impl SessionPool {
         Self { first_client, slots: Arc::default() }
     }
 
-    /// Returns a key that no other request has had.
+    /// Returns an idempotency key that no other request has used.
     #[must_use]
     pub fn take(&self) -> PooledSession {
         let mut slots = self.slots();
@@ -78,12 +79,13 @@ impl Drop for PooledSession {
     }
 }
 
-/// Keys of the pool for a client that numbers its requests, but can repeat them only on the same connection.
+/// Pooled idempotency keys for a client that numbers its requests, but can retry them only on the same connection.
 #[derive(Debug)]
 pub struct ConnectionSessions {
     pool: SessionPool,
     client: Option<ClientId>,
-    /// The client's latest serials with their keys, by their remainders, as the cluster would store them.
+    /// The client's latest serials with their keys, indexed by serial modulo the window size, as the cluster would
+    /// store them.
     window: BTreeMap<u64, (u64, PooledSession)>,
 }
 
@@ -94,8 +96,8 @@ impl ConnectionSessions {
         Self { pool, client: None, window: BTreeMap::new() }
     }
 
-    /// The key to use instead of the client's. Only those of the connection's first client id are replaced, which
-    /// bounds its share of the pool.
+    /// The pooled key to use instead of the client's key. Only keys with the connection's first client id are replaced,
+    /// which bounds the connection's share of the pool.
     ///
     /// # Errors
     /// [`RequestError::Forgotten`] if the serial is too old to be recognised.

@@ -6,7 +6,8 @@ use kernel::ReadView;
 
 use crate::{BatchPolicy, Batcher, Freshness, LocalNode, RequestError, RetryBudget};
 
-/// The reads that wait at a node. Each joins a request that is sent after it has arrived, so it is linearizable.
+/// The pending reads of a node. Each read joins a request that is sent after the read arrived, so the read is
+/// linearizable.
 #[derive(Clone, Debug)]
 pub struct SharedReads {
     node: LocalNode,
@@ -34,8 +35,8 @@ impl SharedReads {
         self.batcher.send(())
     }
 
-    /// A linearizable read view, which a change of leaders only delays. The read never goes alone, which suits
-    /// connections that carry many at a time.
+    /// A linearizable read view; the read is retried during a leader change. It always joins a batch, which suits
+    /// connections that carry many concurrent reads.
     ///
     /// # Errors
     /// The node's refusal.

@@ -13,10 +13,10 @@ use crate::LocalNode;
 /// How often to check who is the leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often the leader repeats the time, because clocks are adjusted and drift apart.
+/// How often the leader resends the time, because clocks are adjusted and drift apart.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 
-/// A clock that is set by more than this is sent at once, in milliseconds: three hours.
+/// If the clock jumps by more than this many milliseconds (three hours), the time is sent at once.
 const STEP_MS_MAX: u64 = 3 * 3_600_000;
 
 /// Sends the time at the start of each term in which this node leads, and then regularly. `send` gets milliseconds

@@ -37,7 +37,7 @@ pub(super) const POPS_MAX: usize = 256;
 /// Commands that can add items to a key although they need no memory.
 const MOVES: [&str; 4] = ["rename", "renamenx", "move", "swapdb"];
 
-/// How many items such a command or a script is expected to add at most.
+/// The most items that a script or a command in `MOVES` is expected to add.
 const ITEMS_OF_OTHERS: usize = 16;
 
 /// The blocked pops of a node.
@@ -53,7 +53,7 @@ pub(super) struct BlockedPops {
 
 #[derive(Debug, Default)]
 struct BlockedState {
-    /// By number, which is the order of their arrival.
+    /// The pops by number, which is their arrival order.
     pops: BTreeMap<u64, BlockedPop>,
     /// The pops that wait for each key, by what they take from it.
     by_key: BTreeMap<DatabaseKey, BTreeMap<Source, BTreeSet<u64>>>,
@@ -64,24 +64,24 @@ struct BlockedPop {
     write: Write,
     keys: Vec<DatabaseKey>,
     source: Source,
-    /// How many items it takes at most.
+    /// The maximum number of items that the pop takes.
     count: u64,
     stage: Stage,
-    /// True once it is certain that there was no item for it.
+    /// True once it is certain that no item was available for this pop.
     is_blocked: bool,
-    /// True if later pops may have left an item for it.
+    /// True if an item may have been withheld from later pops for this pop.
     has_claim: bool,
-    /// True if the client waits only for the response to the entry that has the pop.
+    /// True if the pop is withdrawn: the client waits only for the response to the entry that contains the pop.
     is_withdrawn: bool,
     sender: oneshot::Sender<Result<Bytes, RequestError>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// Its client executes it for the first time.
+    /// The client is executing the pop for the first time.
     FirstAttempt,
     Waiting,
-    /// It is in a log entry whose response is not known yet.
+    /// The pop is in a log entry whose response has not arrived yet.
     Submitted,
 }
 
@@ -114,7 +114,7 @@ impl BlockedPops {
         self.of_groups.load(Ordering::SeqCst) > 0
     }
 
-    /// Gives a pop its place. The write is that one command.
+    /// Adds a pop to the wait queue. The write consists of just the pop command.
     pub(super) fn add(
         self: &Arc<Self>,
         number: u64,
@@ -181,7 +181,7 @@ impl BlockedPops {
                         break;
                     }
                     let pop = pops.get_mut(number).expect("the index has the pops that exist");
-                    // Items for which a pop is under way are not for others.
+                    // Items that a pop in flight will take are not available to other pops.
                     if items < u64::MAX {
                         items = items.saturating_sub(pop.count);
                     }
@@ -194,8 +194,9 @@ impl BlockedPops {
         Ok(taken)
     }
 
-    /// Passes the response to a submitted pop on to its client. If there was no item, the pop continues to wait. If it
-    /// is certain that there was one, an error is also a response: the destination has another type.
+    /// Forwards the response to a submitted pop to its client. If there was no item, the pop keeps waiting. If an item
+    /// certainly existed, a `WRONGTYPE` error is forwarded too, because it means that the destination has the wrong
+    /// type.
     pub(super) fn finish(
         &self,
         number: u64,
@@ -241,7 +242,7 @@ impl BlockedPops {
         if pop.stage != Stage::FirstAttempt {
             self.wakeups.remove(&pop.keys);
         }
-        // Items that were kept for it may be left for the next pop.
+        // Items that were reserved for this pop may now be available to the next pop.
         if pop.stage == Stage::FirstAttempt || pop.has_claim {
             self.wakeups.check_keys(&pop.keys);
         }
@@ -250,7 +251,7 @@ impl BlockedPops {
 }
 
 impl BlockedPop {
-    /// Takes the pop to submit it, unless it is on its way.
+    /// Takes the pop for submission, unless it is already in flight.
     fn take(&mut self, number: u64) -> Option<SubmittedPop> {
         (self.stage == Stage::Waiting).then(|| {
             self.stage = Stage::Submitted;
@@ -314,7 +315,7 @@ impl BlockedState {
         }
     }
 
-    /// The pops that have arrived before this one and take the same from one of its keys.
+    /// The pops that arrived before this pop and compete for the same items of `key`.
     fn earlier(&self, number: u64, key: &DatabaseKey) -> impl Iterator<Item = &BlockedPop> {
         let numbers = &self.by_key[key][&self.pops[&number].source];
         numbers.range(..number).map(|earlier| &self.pops[earlier])
@@ -329,8 +330,8 @@ impl PopGuard {
         state.pops[&self.number].keys.iter().any(has_earlier)
     }
 
-    /// The conditions under which the first attempt takes no item that an earlier pop waits for. If one of these keys
-    /// is not as watched, the store replies that there is no item.
+    /// The watch conditions that keep the first attempt from taking an item that an earlier pop waits for. If a watched
+    /// key does not match its condition, the store replies that there is no item.
     pub(super) fn conditions(&self, view: &ReadView) -> Result<Vec<WatchedKey>, FatalError> {
         let (keys, source) = {
             let state = self.pops.state();
@@ -347,7 +348,8 @@ impl PopGuard {
             if items == u64::MAX || !self.pops.state().earlier(self.number, &key).any(wants_all) {
                 continue;
             }
-            // A key that has no items is watched as it is: the attempt then finds its errors, and takes nothing.
+            // A key without items is watched at its current revision, so the attempt still reports errors but takes
+            // nothing.
             let revision = if items == 0 { store::key_status(view, key.0, &key.1)?.1 } else { 0 };
             watched.push(WatchedKey { database: key.0, key: key.1, revision });
         }
@@ -391,7 +393,7 @@ impl PopGuard {
         false
     }
 
-    /// Takes the pop to submit it, unless it is on its way or served.
+    /// Takes the pop for submission, unless it is already in flight or served.
     pub(super) fn take(&self) -> Option<SubmittedPop> {
         self.pops.state().pops.get_mut(&self.number)?.take(self.number)
     }
@@ -442,8 +444,8 @@ fn source_of(CommandArgs(args): &CommandArgs) -> (Source, u64) {
     }
 }
 
-/// How many items a pop could take from a key. Without the stream or the group it gets an error, so it is executed in
-/// any case.
+/// How many items a pop could take from a key. If the stream or the group is missing, the pop must return an error, so
+/// it is always executed.
 fn count_items(
     view: &ReadView,
     (database, key): &DatabaseKey,
@@ -461,7 +463,7 @@ fn count_items(
     Ok(found.filter(|(kind, _)| *kind == wanted).map_or(0, |(_, items)| items))
 }
 
-/// The type of value to which a command adds items; nothing if that depends.
+/// The type of value to which a command adds items; `None` if the command name does not determine the type.
 fn added_type(name: &str) -> Option<Source> {
     if name.starts_with('z') || name == "geoadd" {
         Some(Source::SortedSet)

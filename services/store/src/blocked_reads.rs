@@ -29,12 +29,12 @@ struct State {
 
 #[derive(Debug)]
 struct BlockedRead {
-    /// The log entry that had written the key last.
+    /// The last log entry that had written the key when the client read it.
     seen: u64,
     wake: Arc<Notify>,
 }
 
-/// A client that waits for a change. Dropping it ends that.
+/// A client that waits for a change. Dropping the guard ends the wait.
 #[derive(Debug)]
 pub struct ReadGuard {
     reads: Arc<BlockedReads>,
@@ -56,7 +56,7 @@ impl BlockedReads {
         self.state().count
     }
 
-    /// Blocks a client until one of the keys has a later entry than the given one.
+    /// Blocks a client until one of the keys is written after its given revision.
     pub(super) fn add(self: &Arc<Self>, database: u8, revisions: Vec<(Bytes, u64)>) -> ReadGuard {
         let mut state = self.state();
         let wake = Arc::new(Notify::new());
@@ -85,7 +85,7 @@ impl BlockedReads {
         for key in keys {
             let state = self.state();
             let Some(reads) = state.by_key.get(key) else { continue };
-            // A value of another type has no entries, so the clients wait on.
+            // Only a stream has entries, so for any other type the clients keep waiting.
             if matches!(store::key_items(view, key.0, &key.1)?, Some(("stream", _))) {
                 let (_, revision) = store::key_status(view, key.0, &key.1)?;
                 let outdated = reads.values().filter(|read| revision > read.seen);

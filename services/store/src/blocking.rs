@@ -1,4 +1,5 @@
-//! Commands that may block. The store itself never does: there such a command takes an item or returns nothing.
+//! Commands that may block. The state machine itself never blocks: there, such a command either takes an item or
+//! returns nothing.
 
 use std::{
     sync::{
@@ -22,13 +23,14 @@ use super::{
 /// The shortest and the longest pause between two searches for idle entries. `XCLAIM` can make one idle at any time.
 const CLAIM_PAUSE_MS: (u64, u64) = (20, 1000);
 
-/// The pops that have only keys and a timeout. Without their keys they have no effect and no error.
+/// The pop commands whose only arguments are keys and a timeout. If none of the keys exists, they have no effect and
+/// return no error.
 const PLAIN_POPS: [&str; 4] = ["blpop", "brpop", "bzpopmin", "bzpopmax"];
 
 /// The store refuses a timeout that is far longer.
 const PLAIN_TIMEOUT_MAX_S: f64 = 1e9;
 
-/// A pop that has its place among the blocked ones, and is not executed yet. Dropping it gives the place up.
+/// A pop that holds a place in the wait queue but has not been executed yet. Dropping it gives up the place.
 #[derive(Debug)]
 pub struct ArrivedPop {
     client: BlockedClient,
@@ -36,14 +38,14 @@ pub struct ArrivedPop {
     keys: Vec<DatabaseKey>,
     /// False for `XREADGROUP` with an id, which reads entries that its consumer already has.
     takes_new_items: bool,
-    /// True if it needs no log entry to find out that it has to wait.
+    /// True if no log entry is needed to find out that the pop must block.
     is_plain: bool,
 }
 
 /// How the first attempt of a pop has ended.
 #[derive(Debug)]
 pub enum PopOutcome {
-    /// With an item or an error.
+    /// The pop returned an item or an error.
     Reply(Bytes),
     /// The pop is executed again when there is an item.
     Blocked(BlockedClient),
@@ -68,8 +70,8 @@ struct Claim {
 }
 
 impl StoreService {
-    /// Gives a batch of one command such as `BLPOP` its place. Pops are served in the order of their `arrival`, a
-    /// number that no other pop of this node has.
+    /// Adds a batch with a single command such as `BLPOP` to the wait queue. Pops are served in order of `arrival`, a
+    /// number that is unique on this node.
     pub fn enqueue_pop(
         self: &Arc<Self>,
         (spec, batch): (&CommandSpec, Batch),
@@ -203,8 +205,8 @@ impl BlockedClient {
         }
     }
 
-    /// Gives the place up, for example after a timeout. If the pop is just being executed, this waits for its reply,
-    /// which may have an item.
+    /// Leaves the wait queue, for example after a timeout. If the pop is currently being executed, this waits for its
+    /// reply, which may contain an item.
     ///
     /// # Errors
     /// As [`BlockedClient::served`].

@@ -1,7 +1,7 @@
-//! Clients that wait until more disks than a majority have an entry: `WAIT`, and the write level `all`.
+//! Clients that wait until an entry is stored on more than a majority of disks: `WAIT`, and the write level `all`.
 //!
-//! Only the leader can tell, so it is asked. Most waits end within milliseconds. Those that last, because a node is
-//! down, share one request.
+//! Only the leader has this information, so the node asks the leader. Most waits end within milliseconds. Long waits,
+//! which occur when a node is down, share one request.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -17,7 +17,7 @@ use super::StoreService;
 
 const FIRST_PAUSE: Duration = Duration::from_millis(1);
 
-/// The waits that last. A task asks the leader as long as this is `Some`.
+/// The long waits. A task polls the leader as long as this is `Some`.
 #[derive(Debug, Default)]
 pub(super) struct DiskWaits(Mutex<Option<Vec<Wait>>>);
 
@@ -45,7 +45,7 @@ impl Disks {
         Self { last_entries: found.unwrap_or_default(), voters }
     }
 
-    /// How many have an entry that was acknowledged.
+    /// How many disks store an acknowledged entry; always at least a majority.
     fn count_with(&self, entry: u64) -> usize {
         let count = self.last_entries.iter().filter(|last| last.0 >= entry).count();
         count.max(self.voters / 2 + 1)
@@ -72,13 +72,13 @@ impl DiskWaits {
 }
 
 impl StoreService {
-    /// True if every acknowledged write is on so many disks.
+    /// True if every acknowledged write is on at least `disks` disks.
     pub fn is_within_majority(&self, disks: usize) -> bool {
         disks <= self.node.status().voters / 2 + 1
     }
 
-    /// Waits until `wanted` disks of voters, or all of them, have a log entry, at most for `timeout`. Returns how many
-    /// have it and how many there are.
+    /// Waits up to `timeout` until a log entry is on the disks of `wanted` voters, or of all voters. Returns how many
+    /// voters store the entry, and the total number of voters.
     pub async fn wait_for_disks(
         &self,
         entry: u64,

@@ -1,7 +1,8 @@
 //! [`ExcessReplies`]: backpressure for the replies of writes.
 //!
-//! A read whose reply finds no memory is dropped and repeated. A write cannot be, so its reply is kept anyway. While
-//! too many of those wait for their clients, writes that can return data are refused as busy, and retried.
+//! If there is no memory for a read's reply, the reply is dropped and the read is retried. A write cannot be retried,
+//! so its reply is kept anyway. While too many such excess replies wait for their clients, writes that can return data
+//! are refused as busy, and retried.
 
 use std::sync::{
     Arc,
@@ -16,7 +17,7 @@ use store::{
 /// Two values of the largest size.
 const EXCESS_BYTES_MAX: usize = 128 << 20;
 
-/// The bytes of replies that a node keeps beyond its memory for them.
+/// The bytes of replies that a node holds beyond its memory budget for replies.
 #[derive(Debug, Default)]
 pub(super) struct ExcessReplies(Arc<AtomicUsize>);
 

@@ -35,12 +35,12 @@ const INVALIDATIONS_MAX: usize = 1024;
 /// How long a write waits for a client that does not read its invalidations. Later writes do not wait for it.
 const SEND_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// How far a client's connection has come with its invalidations.
+/// A connection's progress in sending its invalidations.
 #[derive(Clone, Copy, Debug, Default)]
 struct Progress {
     queued: u64,
     sent: u64,
-    /// False while the connection cannot send them at once.
+    /// False while the connection cannot send invalidations immediately.
     is_idle: bool,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct InvalidationTable {
     state: Mutex<TrackingState>,
     next_number: AtomicU64,
     has_clients: AtomicBool,
-    /// How many entries may have changed a tracked key. The changes of others are not read.
+    /// The number of entries that may have changed a tracked key. The changes of other entries are not read.
     concerning_entries: AtomicU64,
 }
 
@@ -70,9 +70,9 @@ struct TrackingState {
     readers: BTreeMap<Bytes, BTreeSet<u64>>,
     /// The clients that follow each prefix, by the length of the prefix.
     followers: BTreeMap<usize, BTreeMap<Bytes, BTreeSet<u64>>>,
-    /// The changes of so many concerning entries are in the queues.
+    /// How many of the `concerning_entries` have had their invalidations queued.
     queued_entries: u64,
-    /// The number from which changes have been recorded without a gap; nothing while no client uses tracking.
+    /// The change number since which changes have been recorded without a gap; `None` while no client uses tracking.
     recorded_since: Option<u64>,
     /// The number of the first change that is not in the queues yet.
     next_change: Option<u64>,
@@ -86,7 +86,7 @@ struct Client {
     has_overflowed: Arc<AtomicBool>,
     /// In broadcasting mode, the prefixes of the tracked keys; otherwise the keys that the client reads are tracked.
     prefixes: Option<Vec<Bytes>>,
-    /// The number of the client's batches, if it needs no invalidations for them; 0 otherwise.
+    /// The id that tags the client's batches, if it wants no invalidations for its own writes; 0 otherwise.
     writer: u64,
 }
 
@@ -157,7 +157,7 @@ impl InvalidationTable {
             return false;
         }
         let is_concerning = self.state.try_lock().ok().is_none_or(|mut state| {
-            // The entries since the last concerning one are skipped, before the store removes their changes.
+            // Skip the entries since the last one that affected a tracked key, before the store discards their changes.
             if state.queued_entries == self.concerning_entries() {
                 state.next_change =
                     state.next_change.map(|next| next.max(changes.first_invalidation));
@@ -228,8 +228,8 @@ impl InvalidationTable {
         }
     }
 
-    /// Notes from which number on changes are recorded. If it is not the same as before, some changes were not
-    /// recorded.
+    /// Stores the change number since which changes are recorded. If it differs from the previous value, some changes
+    /// were not recorded.
     pub(super) fn set_recorded_since(&self, recorded_since: u64) {
         let mut state = self.state();
         if state
@@ -246,7 +246,8 @@ impl InvalidationTable {
         self.state().invalidate_all();
     }
 
-    /// Queues the invalidations for all changes up to this view, which was requested after so many concerning entries.
+    /// Queues the invalidations for all changes up to this view. `entries` is the value of `concerning_entries` when
+    /// the view was requested.
     pub(super) fn send_changes(&self, view: &ReadView, entries: u64) -> Result<(), FatalError> {
         let mut state = self.state();
         if entries <= state.queued_entries {
@@ -273,7 +274,7 @@ impl InvalidationTable {
         Ok(())
     }
 
-    /// Waits until idle clients were sent the invalidations in their queues.
+    /// Waits until the queued invalidations have been sent to the idle clients.
     pub(super) async fn wait_until_sent(&self, node: &LocalNode) {
         let unsent = |client: &Client| {
             let Progress { queued, sent, is_idle } = *client.progress.borrow();
@@ -321,7 +322,7 @@ impl TrackingState {
         }
     }
 
-    /// Ends that a client is told when a key changes. False if it is not tracked for this client.
+    /// Stops tracking a key for a client. Returns false if the key was not tracked for this client.
     fn forget_reader(&mut self, key: &Bytes, number: u64) -> bool {
         let Some(readers) = self.readers.get_mut(key) else {
             return false;
@@ -360,7 +361,7 @@ impl TrackingState {
 }
 
 impl KeyTracker {
-    /// True if the client has read keys and was not told since that they have changed.
+    /// True if the client has read keys that have not been invalidated since.
     #[must_use]
     pub fn has_cached_keys(&self) -> bool {
         let state = self.service.waiters.invalidations.state();

@@ -1,9 +1,9 @@
 //! [`StoreService`]: a node's side of the store. It executes commands and reads, and keeps blocked clients, subscribers
 //! and tracked keys.
 //!
-//! The state machine knows no waiting clients. It tells the [`Waiters`] what each entry has changed. If that concerns
-//! one of them, this service reads the tables, wakes clients whose blocking command can continue, and sends published
-//! messages and invalidations.
+//! The state machine does not track waiting clients. It tells the [`Waiters`] what each entry has changed. If a change
+//! affects a waiter, this service reads the tables, wakes clients whose blocking command can continue, and sends
+//! published messages and invalidations.
 
 mod blocked_pops;
 mod blocked_reads;
@@ -58,13 +58,13 @@ pub struct StoreService {
     /// The node.
     pub node: LocalNode,
     waiters: Arc<Waiters>,
-    /// How often the service has read the tables for them.
+    /// How many times the service has read the tables for waiting clients.
     wakeup_count: AtomicU64,
     disk_waits: Arc<DiskWaits>,
     excess_replies: ExcessReplies,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
-    /// The index of an entry from which on the store has the wall-clock time. A read may still hold an earlier view.
+    /// The index of an entry as of which the store's wall-clock time is set. A read may still hold an earlier view.
     wall_clock_since: AtomicU64,
     reads: SharedReads,
     write_batcher: Arc<Batcher<Write, Vec<Bytes>>>,
@@ -201,7 +201,7 @@ impl StoreService {
     }
 
     async fn write_once(&self, write: Write) -> Result<Vec<Bytes>, RequestError> {
-        // Behind a batch in flight it could run out of time, and its outcome would be unknown.
+        // Refuse at once: queued behind a batch in flight, the write could time out with an unknown outcome.
         if !self.has_leader() {
             return Err(RequestError::Refused(Refusal::NoLeader));
         }
@@ -211,8 +211,8 @@ impl StoreService {
         self.write_batcher.send(write).await
     }
 
-    /// Notes that the reply to a write has so many bytes, for which the node has no memory left. While there are many,
-    /// writes that can return data wait.
+    /// Accounts for a write's reply of `bytes` bytes that exceeds the node's memory budget. While the excess is large,
+    /// writes that can return data must wait.
     #[must_use]
     pub fn count_excess_reply(&self, bytes: usize) -> ExcessGuard {
         self.excess_replies.add(bytes)
@@ -227,7 +227,7 @@ impl StoreService {
         self.node.submit(Request::Command { data: Command::Batch(batch).to_bytes(), session })
     }
 
-    /// The cluster time, also between two log entries. It is never before that of `view`.
+    /// The cluster time, which also advances between log entries. It is never earlier than the time of `view`.
     pub fn cluster_time(&self, view: &ReadView) -> ClusterTime {
         self.clock.now(view)
     }
@@ -251,7 +251,7 @@ impl StoreService {
         let budget = budget.into();
         let attempt = || async {
             let mut view = self.require_wall_clock(self.node.read(freshness).await?)?;
-            // A node that is cut off gets no ticks, but must not serve keys after their date.
+            // A partitioned node receives no ticks, but must not serve keys past their expiry time.
             view.reader_wall_ms = kernel::wall_clock::of_request(self.node.wall_ms());
             Ok(view)
         };
@@ -311,8 +311,8 @@ impl StoreService {
         Ok(self.waiters.subscribers.add(Arc::clone(self), next))
     }
 
-    /// Begins client-side caching: the client is told when keys change that it has read, or keys with these prefixes,
-    /// but not of changes by its own batches with the number `writer`.
+    /// Starts client-side caching. The client is notified of changes to keys that it has read, or to keys with these
+    /// prefixes, except for changes made by its own batches, which are tagged with `writer`.
     ///
     /// # Errors
     /// [`RequestError`] if the store cannot be told to record changes.
@@ -348,7 +348,7 @@ impl StoreService {
             if !self.waiters.invalidations.is_empty()
                 && self.record_changes(RETRY_PAUSE).await.is_err()
             {
-                // This node cannot receive the changes of others either.
+                // This node cannot receive changes made through other nodes either.
                 self.waiters.invalidations.invalidate_all();
             }
         }
@@ -388,7 +388,8 @@ impl StoreService {
         Ok(found)
     }
 
-    /// As [`StoreService::subscriptions`], with all that other nodes have confirmed to their clients.
+    /// Like [`StoreService::subscriptions`], but includes every subscription that other nodes have confirmed to their
+    /// clients.
     pub async fn confirmed_subscriptions(
         &self,
         kind: SubscriptionKind,

@@ -6,7 +6,7 @@ use std::{collections::VecDeque, mem};
 
 use store::PublishedMessages;
 
-/// The limit of the backlog in bytes, besides its largest entry: one entry can publish any amount.
+/// The backlog limit in bytes, not counting the largest entry, because a single entry can publish any amount.
 const BYTES_MAX: usize = 64 << 20;
 
 /// The memory of an entry besides its messages.
@@ -24,7 +24,7 @@ pub(super) struct MessageBacklog {
     largest_bytes: usize,
     /// The number after the last message that was added.
     end: u64,
-    /// The number after the last message that was lost; 0 if none was since the last [`MessageBacklog::take`].
+    /// One past the number of the last lost message; 0 if no message was lost since the last [`MessageBacklog::take`].
     lost_end: u64,
 }
 
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn one_entry_of_any_size_fits_but_the_rest_has_a_limit() {
+    fn the_backlog_limit_does_not_count_the_largest_entry() {
         let mut backlog = MessageBacklog::default();
         backlog.add(entry(0, BYTES_MAX + 1));
         backlog.add(entry(1, BYTES_MAX));

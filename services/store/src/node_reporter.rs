@@ -15,10 +15,11 @@ use tokio::sync::{Notify, watch};
 
 use super::{StoreService, subscribers::ChannelFilter};
 
-/// How often a node with subscribers reports: three times before the others ignore them.
+/// The keepalive interval of a node with subscribers: a third of the timeout after which other nodes ignore its
+/// subscriptions.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_nanos(REPORT_TIMEOUT_NS / 3);
 
-/// The pause before a group with earlier versions is checked again.
+/// How long to wait before checking again whether the group still has members of earlier versions.
 const FORMAT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The time limit of a report.
@@ -86,9 +87,9 @@ impl ReporterState {
         (changes, 0)
     }
 
-    /// Notes that a report was applied. Returns false if subscriptions from before it are still missing, because the
-    /// group had no earlier reports of this process. Those that were made since do not count: with many subscribers
-    /// there always are some.
+    /// Records that a report was applied. Returns false if older subscriptions are still unreported because the group
+    /// had no earlier reports from this process. Subscriptions made after the report do not count, because with many
+    /// subscribers there are always some.
     fn finish_report(&mut self, had_earlier_reports: bool) -> bool {
         if !had_earlier_reports {
             self.unreported.extend(self.counts.keys().cloned());
@@ -136,7 +137,7 @@ impl NodeReporter {
         }
         let mut reported = self.reported.subscribe();
         let is_reported = reported.wait_for(|reported| *reported >= last_change);
-        // After the time limit the subscriber learns no more than that this node serves it.
+        // On a timeout, the subscriber is only guaranteed that this node serves its subscription.
         service.node.timeout(BARRIER_TIMEOUT, is_reported).await;
     }
 

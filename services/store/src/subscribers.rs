@@ -72,7 +72,7 @@ pub(super) struct Subscribers {
     /// The thread that applies entries takes this lock, so nobody holds it for long.
     backlog: Mutex<MessageBacklog>,
     next_number: AtomicU64,
-    /// A lower limit of the queues on nodes with little memory, in bytes; 0 for none.
+    /// A reduced queue limit for nodes with little memory, in bytes; 0 for none.
     pub(super) queue_bytes_max: AtomicUsize,
     /// True once all members mark messages of sharded channels.
     marks_shards: AtomicBool,
@@ -86,10 +86,10 @@ struct State {
 
 #[derive(Debug)]
 struct Subscriber {
-    /// The number of the first message that it receives.
+    /// The number of the first message that the subscriber receives.
     first: u64,
     filters: BTreeSet<ChannelFilter>,
-    /// Nothing once messages were lost. The client is then disconnected.
+    /// `None` once messages have been lost. The client is then disconnected.
     sender: Option<mpsc::UnboundedSender<PushedMessage>>,
     queued_bytes: Arc<AtomicUsize>,
 }
@@ -124,7 +124,7 @@ impl Subscribers {
         self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps the messages of an entry if there are subscribers, and returns true then.
+    /// Adds the messages of an entry to the backlog if there are subscribers. Returns true if they were added.
     pub(super) fn note_messages(&self, messages: PublishedMessages) -> bool {
         let mut backlog = self.backlog();
         backlog.add(messages);
@@ -243,7 +243,8 @@ impl State {
         }
     }
 
-    /// Disconnects the subscribers that began before a message, so that they notice that earlier ones were lost.
+    /// Disconnects the clients that subscribed before message `number`, so that they notice that earlier messages were
+    /// lost.
     fn disconnect_before(&mut self, number: u64) {
         let affected = self.all.values_mut().filter(|subscriber| subscriber.first < number);
         affected.for_each(|subscriber| subscriber.sender = None);

@@ -40,7 +40,7 @@ impl Waiters {
         !self.subscribers.is_empty() || !self.invalidations.is_empty()
     }
 
-    /// Waits until idle clients were sent the invalidations for all entries that the node has applied.
+    /// Waits until the invalidations for all applied entries have been sent to the idle clients.
     pub(super) async fn send_invalidations(self: Arc<Self>, node: &LocalNode) {
         let concerning_entries = self.invalidations.concerning_entries();
         let (Ok(view), waiters) = (node.local_view().await, Arc::clone(&self)) else {
@@ -62,7 +62,8 @@ impl ChangeListener for Waiters {
         if changes.has_changed_all() {
             self.wakeups.check_all_keys();
         } else {
-            // The pops in the entry of a push often take all its items. Only a consumer group minds a missing key.
+            // Pops in the same entry as a push often take all the pushed items. A key that no longer exists matters
+            // only to consumer groups.
             self.wakeups.check_hashes(changes.key_hashes(), |(database, key)| {
                 self.pops.has_groups() || changes.leaves_key(*database, key)
             });

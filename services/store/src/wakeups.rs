@@ -77,14 +77,14 @@ impl Wakeups {
         }
     }
 
-    /// Lets the service look at these keys, if clients are blocked on them.
+    /// Asks the service to check these keys, if clients are blocked on them.
     pub(super) fn check_keys(&self, keys: &[DatabaseKey]) {
         if self.has_keys() {
             self.check_hashes(&keys.iter().map(hash_of).collect::<Vec<_>>(), |_| true);
         }
     }
 
-    /// As [`Wakeups::check_keys`], for those of the keys that `may_serve` a client.
+    /// Like [`Wakeups::check_keys`], but only for keys for which `may_serve` returns true.
     pub(super) fn check_hashes(
         &self,
         hashes: &[KeyHash],
@@ -104,7 +104,7 @@ impl Wakeups {
         }
     }
 
-    /// Lets the service look at all keys that clients are blocked on.
+    /// Asks the service to check all keys that clients are blocked on.
     pub(super) fn check_all_keys(&self) {
         if self.has_keys() {
             self.state().has_changed_all = true;

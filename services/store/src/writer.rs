@@ -18,8 +18,8 @@ use super::{
 /// The most writes in an entry, and their total size in bytes.
 const WRITES_MAX: (usize, usize) = (1024, 512 << 10);
 
-/// A published message counts as so many more bytes. An entry then has a fifth of those that a member of an
-/// earlier version keeps for its subscribers at most.
+/// The extra bytes charged for each published message. This limits an entry to a fifth of the messages that a member of
+/// an earlier version can keep for its subscribers.
 const MESSAGE_BYTES: usize = 128;
 
 /// How long a write waits at most while the subscribers of its node are behind, and how often it checks that.
@@ -98,8 +98,9 @@ impl Writer {
         })
     }
 
-    /// Delays the replies to writes until their invalidations are sent, and while they publish faster than subscribers
-    /// are served. `invalidating` is the number of entries that had concerned caches before the writes.
+    /// Delays the replies to writes until their invalidations are sent, and while messages are published faster than
+    /// subscribers are served. `invalidating` is the number of entries that had affected client-side caches before
+    /// these writes.
     async fn wait_for_receivers(self, invalidating: u64) {
         let Self { node, waiters } = self;
         let has_invalidations = waiters.invalidations.concerning_entries() != invalidating;
@@ -169,9 +170,9 @@ fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
 
 const NEEDS_SPACE: RequestError = RequestError::Refused(Refusal::DiskFull);
 
-/// Submits the writes of several clients as one entry. If together they are too much for an entry or for the disk, they
-/// are submitted one by one, so that no client is refused because of another. Their replies are passed on together, so
-/// once these are long, the remaining writes have to be retried.
+/// Submits the writes of several clients as one entry. If together they exceed the limits of an entry or the disk, they
+/// are submitted one by one, so that no client is refused because of another. All replies are returned together, so
+/// once they grow too large, the remaining writes are refused as busy and must be retried.
 fn submit(
     node: &LocalNode,
     writes: Vec<Write>,

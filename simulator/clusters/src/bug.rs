@@ -35,8 +35,8 @@ pub struct Bug {
     pub found_in_commit: String,
     /// True if the bug is fixed.
     pub is_fixed: bool,
-    /// Names of counters that must not be zero in a run that shows the bug. After a change of the simulator, the same
-    /// seed gives another run. These names tell whether it still comes near the bug.
+    /// Names of counters that must be non-zero in a run that shows the bug. After a change to the simulator, the same
+    /// seed produces a different run. These counters show whether that run still exercises the conditions of the bug.
     pub required_counters: Vec<String>,
 }
 
@@ -138,7 +138,7 @@ impl fmt::Display for Bug {
     }
 }
 
-/// The name of a field, given that name or the one that earlier versions wrote.
+/// Maps a field's current or legacy name to its current name.
 fn current_field_name(name: &str) -> &str {
     match name {
         "words" => "message",
@@ -200,7 +200,7 @@ needs: elections, crashes
     }
 
     #[test]
-    fn needs_that_a_run_did_not_meet_are_listed() {
+    fn required_counters_that_stayed_zero_are_listed() {
         let mut bug = Bug::parse(TEXT).expect("it is a bug");
         let counters = Counters { crashes: 2, ..Counters::default() };
         assert_eq!(bug.missing_counters(&counters.each()), Ok(vec!["elections"]));

@@ -2,7 +2,7 @@
 
 use std::array;
 
-/// The refusal of something that cannot be done, if the response does not say why.
+/// The caption for a refusal whose response gives no reason.
 pub(crate) const REFUSED: [&str; 2] = ["refused", "refusé"];
 
 /// A few words in English and French.
@@ -22,12 +22,12 @@ impl Caption {
         self.0.each_ref().map(String::as_str)
     }
 
-    /// A change that was made.
+    /// The caption for a successful change.
     pub(crate) fn done() -> Self {
         Self::new(["done", "fait"], &[])
     }
 
-    /// A number of things. Each language has a text for one and a text for many. In French, zero is singular.
+    /// A caption with a count. Each language has a singular and a plural text. In French, zero is singular.
     pub(crate) fn count(number: usize, one: [&str; 2], many: [&str; 2]) -> Self {
         let is_one = [number == 1, number < 2];
         let text = |language: usize| if is_one[language] { one[language] } else { many[language] };
@@ -63,7 +63,7 @@ mod tests {
     use super::Caption;
 
     #[test]
-    fn no_tasks_are_plural_in_english_and_singular_in_french() {
+    fn a_count_of_zero_is_plural_in_english_and_singular_in_french() {
         let count = |number| {
             Caption::count(number, ["{0} task", "{0} tâche"], ["{0} tasks", "{0} tâches"]).0
         };

@@ -1,4 +1,4 @@
-//! The names that counters had in earlier versions. Files of bugs and the field `counters` of JSON still have them.
+//! The names that counters had in earlier versions. Bug files and the JSON field `counters` still use them.
 
 /// Each counter that was renamed: its name, and its former name.
 const RENAMED: &[(&str, &str)] = &[

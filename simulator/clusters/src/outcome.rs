@@ -111,7 +111,7 @@ pub struct RunOutcome {
     pub bug: Option<FoundBug>,
     /// A hash of all events. Equal runs have equal hashes.
     pub hash: u64,
-    /// What happened how often.
+    /// The event counters.
     pub counters: Counters,
     /// When the run ended, in nanoseconds of virtual time.
     pub ended_ns: u64,
@@ -128,13 +128,13 @@ pub struct RunOutcome {
 /// The operations of the clients and their results.
 #[derive(Clone, Debug)]
 pub enum ClientHistory {
-    /// Of the key/value store and the Redis-compatible store.
+    /// The history of the key/value store or the Redis-compatible store.
     Registers(History),
-    /// Of the work queue.
+    /// The history of the work queue.
     Queues(QueueHistory),
     /// Of the chat.
     Chats(ChatHistory),
-    /// Of the shop and the bank.
+    /// The history of the shop and the bank.
     Market(MarketHistory),
 }
 
@@ -284,7 +284,7 @@ mod tests {
     use super::{BugKind, FoundBug};
 
     #[test]
-    fn findings_are_alike_whatever_their_numbers_are() {
+    fn findings_that_differ_only_in_numbers_are_the_same_bug() {
         let bug = |kind, what: &str| FoundBug { kind, description: what.to_owned() };
         let original = bug(BugKind::Safety, "1.2 and 3.1 lead in term 17\nmore");
         assert!(original.is_same_bug(&bug(BugKind::Safety, "2.10 and 3.11 lead in term 4\nother")));

@@ -13,7 +13,8 @@ thread_local! {
     static PANIC_MESSAGE: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Calls `run`. In a program that a panic ends, such as the cluster for browsers, it is not caught.
+/// Calls `run` and catches a panic. Panics are not caught in programs that abort on panic, such as the browser build of
+/// the cluster.
 ///
 /// # Errors
 /// The message and location of a panic.

@@ -4,12 +4,12 @@ use kernel::{Bytes, DiskSpace, Effects, Entry, Index, Input, Instant, Node, Node
 use mutants::{Mutant, raft::Raft as MutatedRaft};
 use raft::{Boot, Config, Message, Raft, Request, Status, StepDownReason, VoteDecision};
 
-/// The node of production, or its copy with a mutant. Both have the same messages.
+/// The production Raft node, or a copy of it with a mutant. Both use the same messages.
 #[derive(Clone, Debug)]
 pub enum RaftNode {
-    /// The node of production.
+    /// The production node.
     Correct(Raft),
-    /// The copy, and its bug.
+    /// The mutated copy of the node, and its bug.
     Mutated(MutatedRaft, &'static Mutant),
 }
 
@@ -38,8 +38,8 @@ impl RaftNode {
         }
     }
 
-    /// How the node should respond to `message` at `now`. A mutant may respond differently. `None` if it is no vote or
-    /// pre-vote request.
+    /// How the node should respond to `message` at `now`. A mutant may respond differently. `None` if the message is
+    /// not a vote or pre-vote request.
     #[must_use]
     pub fn vote_decision(
         &self,
@@ -50,13 +50,14 @@ impl RaftNode {
         call!(self, raft => raft.vote_decision(now, from, message))
     }
 
-    /// Why the leader should step down at `now`. A mutant may stay. `None` if it should not, or does not lead.
+    /// Why the leader should step down at `now`. A mutant may fail to step down. `None` if there is no reason to, or if
+    /// the node is not the leader.
     #[must_use]
     pub fn step_down_reason(&self, now: Instant) -> Option<StepDownReason> {
         call!(self, raft => raft.step_down_reason(now))
     }
 
-    /// The last entry that a quorum has although it is not committed, because it is of an earlier term.
+    /// The last entry that is stored on a quorum but is not committed, because it is from an earlier term.
     #[must_use]
     pub fn uncommitted_quorum_index(&self) -> Option<Index> {
         call!(self, raft => raft.uncommitted_quorum_index())

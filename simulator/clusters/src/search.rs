@@ -60,7 +60,7 @@ pub struct FinishedRun {
 pub struct SearchTotals {
     /// The number of finished runs.
     pub seeds: u64,
-    /// What happened how often.
+    /// The event counters, summed over all runs.
     pub counters: Counters,
     /// Further counters by name, which only this system has.
     pub system_counters: BTreeMap<&'static str, u64>,

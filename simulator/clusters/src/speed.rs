@@ -26,7 +26,7 @@ pub struct Speed {
     pub nodes: u64,
     /// The number of runs.
     pub runs: u64,
-    /// What happened in all runs.
+    /// The event counters, summed over all runs.
     pub counters: Counters,
     /// How long it took, including setup and the check of the histories. This is CPU time where the system reports it,
     /// so that other processes do not matter.

@@ -21,7 +21,7 @@ pub trait System {
     /// A system whose settings are drawn from `seed`.
     fn draw(seed: u64) -> Self;
 
-    /// A system for a run that people watch: without rare settings and extra requests.
+    /// A system for a run meant for viewing, without rare settings or extra requests.
     #[must_use]
     fn fault_free(seed: u64) -> Self
     where
@@ -30,7 +30,7 @@ pub trait System {
         Self::draw(seed)
     }
 
-    /// The same system with a known bug. Only systems that have mutants get one.
+    /// The same system with a known bug. Only called for systems that have mutants.
     #[must_use]
     fn with_mutant(self, mutant: &'static Mutant) -> Self
     where
@@ -62,17 +62,17 @@ pub trait System {
     /// Decodes the response to `call`.
     ///
     /// # Errors
-    /// What is wrong with the response, if `call` cannot get it.
+    /// A description of the problem, if the response is not valid for `call`.
     fn decode_response(
         &self,
         call: &<Self::Workload as Workload>::Call,
         response: Bytes,
     ) -> Result<<Self::Workload as Workload>::Response, String>;
 
-    /// What a client does with `call`, for readers. The client is the subject: `reads key1`.
+    /// The caption of `call`, with the client as the implied subject: `reads key1`.
     fn caption_call(call: &<Self::Workload as Workload>::Call) -> Caption;
 
-    /// What a client learns from the response to `call`, for readers: `done`.
+    /// The caption of the response to `call`: `done`.
     fn caption_response(
         call: &<Self::Workload as Workload>::Call,
         response: &<Self::Workload as Workload>::Response,
@@ -96,8 +96,8 @@ pub trait System {
         None
     }
 
-    /// A request that must come before `call` when a scripted action makes it. `view` returns the tables of the node
-    /// that is called, if it runs.
+    /// A request that must precede `call` when a scripted action makes the call. `view` returns the tables of the
+    /// called node, if that node is running.
     fn request_before(
         &self,
         _call: &<Self::Workload as Workload>::Call,

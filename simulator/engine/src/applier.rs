@@ -165,7 +165,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
         self.compare_digest(node)?;
         self.counters.snapshots += 1;
-        // The node first learns how far the tables are, then that the snapshot is installed.
+        // The node is first told the applied index of the tables, and then that the snapshot is installed.
         let index = meta.last.index;
         let outputs_now = core::mem::take(outputs);
         outputs_now.into_iter().try_for_each(|output| self.applier_output(node, output))?;
@@ -199,8 +199,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.plan_crash_in_flush(peer, wait);
     }
 
-    /// If the computer is to crash during a write, that may happen in this flush, provided that it has more than one
-    /// step.
+    /// If the computer is set to crash during its next write, the crash may be scheduled in this flush. This applies
+    /// only to a real storage engine, whose flush takes several steps.
     fn plan_crash_in_flush(&mut self, peer: PeerId, wait_ns: u64) {
         let computer = &mut self.computers[peer.node];
         if computer.crashes_in_next_write
@@ -261,7 +261,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let peer = process.me;
         let had_failed = process.has_failed_tables;
         let has_failed = tables.take_injected_failure();
-        // A flipped bit that is detected ends the process too: the disk has the right entry.
+        // A detected bit flip in memory also ends the process; the entry on disk is intact.
         if !has_failed && !process.has_flipped_bit && !had_failed {
             return Err(Violation::ApplierStopped(node, format!("{error}")).into());
         }
@@ -295,10 +295,11 @@ impl<C: SimulatedSystem> Simulation<C> {
     }
 }
 
-/// How often a flush without room is tried again, in nanoseconds.
+/// The interval at which a flush is retried while the disk is full, in nanoseconds.
 const ROOM_POLL_NS: u64 = 100_000_000;
 
-/// Work that a host does on its consensus thread. Here it is small, so that many entries exceed it.
+/// The limit on work that a host does on its consensus thread. The simulated limit is small, so that many entries
+/// exceed it.
 const SHORT_WORK_MAX: u64 = 256;
 
 /// Applies entries as a host does: short ones at once, and the rest with the usual limit.
@@ -312,7 +313,7 @@ fn apply<S: StateMachine>(
     if progress.is_complete {
         return Ok(());
     }
-    // The node hears of all entries at once.
+    // The node gets a single `Applied` notification for all entries.
     outputs.pop_if(|output| matches!(output, ApplierOutput::Applied { .. }));
     applier.apply(&entries[progress.applied..], outputs)
 }

@@ -1,4 +1,4 @@
-//! Disks with a capacity, which the segments of a node's log and the pairs of its tables use up.
+//! Disks of limited capacity, which is used up by a node's log segments and table data.
 //!
 //! A segment that does not fit is not created, and a flush that does not fit is merged with later writes. The node gets
 //! the same levels of space and limits as on a host, from the same [`SpaceGauge`].
@@ -14,7 +14,7 @@ use crate::{
     settings::DiskSettings, simulated_system::SimulatedSystem, simulation::Simulation,
 };
 
-/// The reserve of a simulated node, in segments. That of a host has two, too.
+/// The space reserve of a simulated node, in segments. A real host also reserves two.
 const RESERVE_SEGMENTS: u64 = 2;
 
 /// The gauge of a process that has just started.
@@ -28,7 +28,7 @@ fn new_bytes(flush: &Flush) -> u64 {
 }
 
 impl<C: SimulatedSystem> Simulation<C> {
-    /// What a node's files use. `None` if disks have no capacity.
+    /// The disk space that a node's files use. `None` if disks are unlimited.
     pub fn disk_use(&self, node: NodeId) -> Option<DiskUse> {
         let disk = &self.settings.disk;
         let computer = self.computers.get(node)?;
@@ -68,15 +68,16 @@ impl<C: SimulatedSystem> Simulation<C> {
             .try_for_each(|status| self.push_input(node, Input::DiskStatus(status)))
     }
 
-    /// Gives a running node these limits, in a simulation whose disks have no capacity.
+    /// Sets the limits of a running node, in a simulation with unlimited disks.
     ///
     /// # Errors
-    /// What the simulation finds meanwhile.
+    /// Any finding that the simulation makes meanwhile.
     pub fn set_disk_limits(&mut self, node: NodeId, limits: DiskLimits) -> Result<(), Finding> {
         self.push_input(node, Input::DiskStatus(LogDiskStatus::Limits(limits)))
     }
 
-    /// Counts the bytes of a node's durable pairs. If their disk fails, the process ends at its next use of it.
+    /// Counts the bytes of a node's durable pairs. If the disk of the tables fails, the process ends the next time it
+    /// uses that disk.
     fn count_tables(&mut self, node: NodeId) {
         let computer = self.computer(node);
         let view = computer.process().map(|process| computer.tables.read_view(process.generation));
@@ -100,7 +101,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.disk_use(node).is_none_or(|disk| !disk.is_flush_waiting)
     }
 
-    /// Replaces a flush that does not fit by one that includes the writes since. False if there are none.
+    /// Replaces a flush that does not fit with a flush that also includes the later writes. False if there are no later
+    /// writes.
     pub(crate) fn merge_flush(&mut self, node: NodeId) -> bool {
         let process = self.running_process(node);
         let applied = process.applier.applied();

@@ -11,13 +11,13 @@ use kernel::{
 
 use crate::tables_disk::{InterruptedWork, TablesDisk};
 
-/// A key after all others: no table has this number.
+/// A key that sorts after all other keys, because no table uses this id.
 const END: &[u8] = &[255];
 
 /// All generations of the tables of one computer.
 ///
-/// A transaction is durable as a whole or not at all. So the metadata of a generation at a start must be those of the
-/// last transaction, or of one that was interrupted by a crash or a failure. The digest in them must be that of the
+/// A transaction is durable as a whole or not at all. So at startup, a generation's metadata must come from the last
+/// transaction, or from a transaction that a crash or a failure interrupted. The digest in the metadata must match the
 /// stored pairs.
 #[derive(Debug)]
 pub(crate) struct CheckedTables {
@@ -142,7 +142,7 @@ impl CheckedTables {
         self.disk.is_storage_engine()
     }
 
-    /// Makes one of the next operations fail. False if the disk cannot.
+    /// Makes one of the next operations fail. False if the disk does not support injected failures.
     pub(crate) fn inject_failure(&mut self, rng: &mut Rng) -> bool {
         self.disk.inject_failure(rng)
     }
@@ -157,14 +157,14 @@ impl CheckedTables {
         self.disk.take_injected_failure()
     }
 
-    /// Adds the metadata of a transaction that begins to the possible ones.
+    /// Adds the metadata of a new transaction to `possible_metas`.
     fn begin_transaction(&mut self, generation: Generation, meta: &TablesMeta) {
         if let Some(metas) = self.possible_metas.get_mut(&generation) {
             metas.push(meta.clone());
         }
     }
 
-    /// Makes the metadata of the last transaction the only possible ones.
+    /// Leaves only the metadata of the last transaction in `possible_metas`.
     fn commit_transaction(&mut self, generation: Generation) {
         if let Some(metas) = self.possible_metas.get_mut(&generation) {
             metas.drain(..metas.len() - 1);

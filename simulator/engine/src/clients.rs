@@ -24,10 +24,12 @@ use crate::{
 /// The number of attempts under a session before an operation counts as unknown.
 const ATTEMPTS_MAX: u32 = 6;
 
-/// The longest time that a client thinks between operations, in nanoseconds: at the end all of them are needed.
+/// The longest think time between a client's operations, in nanoseconds. It is capped because all clients are needed at
+/// the end of a run.
 const THINK_NS_MAX: u64 = 2_000_000_000;
 
-/// The mean time between the turns of an idle client, in nanoseconds. It uses none of them before the end.
+/// The mean time between the turns of an idle client, in nanoseconds. An idle client skips its turns until the end of
+/// the run.
 const IDLE_NS: u64 = 100_000_000_000;
 
 /// The result of one attempt.
@@ -35,7 +37,7 @@ const IDLE_NS: u64 = 100_000_000_000;
 pub(crate) enum AttemptResult {
     Answered(Bytes),
     Refused,
-    /// The request was more work than is allowed. With the same serial it would always be refused.
+    /// The request exceeded the work limit. A retry with the same serial would always be refused.
     RolledBack,
     Unknown,
 }
@@ -57,11 +59,11 @@ pub(crate) type AssignedFinalCall<W> = (NodeId, <W as Workload>::FinalCall);
 struct Client<W: Workload> {
     process: u64,
     has_session: bool,
-    /// The node that it calls as long as that one runs.
+    /// The node that the client calls for as long as that node is running.
     home_node: Option<NodeId>,
     serial: u64,
     in_flight: Option<CallInFlight<W>>,
-    /// Its next turn is planned.
+    /// True if the client's next turn is scheduled.
     is_planned: bool,
 }
 
@@ -73,7 +75,7 @@ struct CallInFlight<W: Workload> {
     attempts: u32,
     /// An earlier attempt may have taken effect.
     may_have_taken_effect: bool,
-    /// The final call that it makes, if it is one.
+    /// Set if this operation is one of the final calls.
     final_call: Option<AssignedFinalCall<W>>,
     /// The node that a scripted action names.
     requested_node: Option<NodeId>,
@@ -114,7 +116,7 @@ impl<W: Workload> Clients<W> {
         self.list[client].in_flight.is_none()
     }
 
-    /// Describes the operations in flight for people.
+    /// Describes the operations in flight as human-readable text.
     pub(crate) fn describe_calls(&self) -> impl Iterator<Item = String> {
         self.list.iter().filter_map(|client| {
             let in_flight = client.in_flight.as_ref()?;
@@ -125,7 +127,7 @@ impl<W: Workload> Clients<W> {
         })
     }
 
-    /// Describes the operation of a client for people.
+    /// Describes the operation of a client as human-readable text.
     fn describe_operation(&self, client: usize) -> String {
         let Some(in_flight) = &self.list[client].in_flight else {
             return "nothing".into();
@@ -368,7 +370,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         if let (Some(final_calls), Some(final_call)) =
             (&mut self.clients.final_calls, in_flight.final_call)
         {
-            // Without a session it cannot be retried, so another call of the same kind replaces it.
+            // Without a session the call cannot be retried, so a new call of the same kind replaces it.
             final_calls.push(final_call);
         }
         self.plan_client(client);

@@ -7,8 +7,8 @@ const MILLION: u128 = 1_000_000;
 /// The time of day at which a run begins, in milliseconds since 1970.
 pub(crate) const START_MS: u64 = 1_700_000_000_000;
 
-/// Draws what a wall clock shows at the beginning of a run: in half of the cases [`START_MS`], or else a time that is
-/// wrong by years. Some of those are plausible, and some overflow nanoseconds in 64 bits, with or without a sign.
+/// Draws the initial time of a wall clock: [`START_MS`] in half of the cases, and otherwise a time that is wrong by
+/// years. Some wrong times are plausible, and some overflow a signed or unsigned 64-bit count of nanoseconds.
 pub(crate) fn draw_absurd_start_ms(rng: &mut Rng) -> u64 {
     const YEAR_MS: u64 = 31_557_600_000;
     let years: [i64; 8] = [-100, -30, -3, 1, 70, 300, 600, 500_000_000];
@@ -32,7 +32,7 @@ pub(crate) struct Clock {
     jumped_ns: u64,
     /// How far the wall clock is ahead of virtual time, in milliseconds.
     pub(crate) wall_ahead_ms: u64,
-    /// What the wall clock shows at virtual time 0, apart from that.
+    /// The wall-clock time at virtual time 0, not counting `wall_ahead_ms`.
     pub(crate) wall_start_ms: u64,
 }
 

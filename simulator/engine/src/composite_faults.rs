@@ -77,9 +77,9 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
     }
 
-    /// Crashes the leader when its last entries are on the disk of one follower but not on its own. It is then helped
-    /// to lead again, without these entries and without that follower, and isolated when it does. Now the earlier
-    /// acknowledgements arrive. They must not count.
+    /// Crashes the leader when its last entries are on one follower's disk but not on its own. The old leader is then
+    /// helped to lead again, without these entries and without that follower, and is isolated as soon as it does. Only
+    /// then do the earlier acknowledgements arrive. They must not count.
     pub(crate) fn crash_unflushed_leader(&mut self) {
         let Some(leader) = self.latest_leader() else {
             return;
@@ -139,9 +139,9 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.transfer_to(node, Some(Trigger::BecomesCandidate))
     }
 
-    /// Delays a leader's heartbeats to so many members that they form a majority with it. They arrive when it has
-    /// transferred leadership and got it back. Then it transfers leadership once more, and is perhaps isolated before
-    /// it learns of the new leader. The late responses must not confirm that it still leads.
+    /// Delays a leader's heartbeats to enough members to form a majority with the leader. The heartbeats arrive after
+    /// the leader has transferred leadership and regained it. The leader then transfers leadership once more, and may
+    /// be isolated before it learns of the new leader. The late responses must not confirm that it still leads.
     pub(crate) fn delay_heartbeats(&mut self) {
         let Some(leader) = self.latest_leader() else {
             return;

@@ -21,15 +21,15 @@ pub(crate) struct Computer<C: SimulatedSystem> {
     pub(crate) identity: Identity,
     pub(crate) log_disk: LogDisk,
     pub(crate) tables: CheckedTables,
-    /// The size of their durable pairs. It is only counted if the disk has a capacity.
+    /// The size of the tables' durable pairs. It is only counted if the disk's capacity is limited.
     pub(crate) tables_bytes: u64,
     pub(crate) clock: Clock,
     pub(crate) power: Power<C>,
     /// The events that arrive while the process is paused.
     pub(crate) backlog: Option<Vec<Event<MessageOf<C>>>>,
-    /// It has been started at least once.
+    /// True if the computer has been started at least once.
     pub(crate) was_started: bool,
-    /// The disk stands still until this time.
+    /// The disk is stalled until this time.
     pub(crate) stalled_until_ns: u64,
     /// The disk has no room for new files.
     pub(crate) is_full: bool,

@@ -7,7 +7,7 @@ use kernel::NodeId;
 
 use crate::{computer::Computer, simulated_system::SimulatedSystem};
 
-/// A map without searching, because each event looks up several computers.
+/// A map from node to computer with direct indexing, because each event looks up several computers.
 pub(crate) struct Computers<C: SimulatedSystem>(Vec<Computer<C>>);
 
 impl<C: SimulatedSystem> Computers<C> {

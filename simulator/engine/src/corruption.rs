@@ -1,7 +1,7 @@
 //! Corruption: bits that flip on disk or in memory, files that vanish, and disks that are replaced by empty ones.
 //!
-//! Every run stays repairable: at any time at most one replica, the victim, has lost data that it once acknowledged. It
-//! is damaged again only when it has all its data back.
+//! Every run stays repairable: at any time at most one replica, the victim, has lost data that it once acknowledged.
+//! The victim is damaged again only after it has recovered all its data.
 
 use alloc::vec::Vec;
 

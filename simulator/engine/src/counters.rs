@@ -66,7 +66,7 @@ counters! {
     disk_failures: "disk failures",
     /// Disks that were full for a while.
     full_disks: "full disks",
-    /// Disks that stood still for a while.
+    /// Disks that stalled for a while.
     disk_stalls: "disk stalls",
     /// Batches that a crash cut short and recovery removed.
     torn_tails: "torn writes",
@@ -96,7 +96,7 @@ counters! {
     delayed_links: "reorderings",
     /// Times that leadership was transferred again and again.
     transfer_storms: "transfer storms",
-    /// Times that a follower was to crash as a candidate, with unflushed data.
+    /// Times that a follower was set up to crash as a candidate, with unflushed data.
     unflushed_candidates: "lost votes",
     /// Leaders that crashed when a follower had entries that their own disk lacked.
     unflushed_leaders: "stale acks",
@@ -124,7 +124,7 @@ counters! {
     minority_trials: "majority checks",
     /// State machines whose fields were dropped and rebuilt.
     rebuilds: "state machines rebuilt",
-    /// Commands that were more work than they were allowed, and were rolled back.
+    /// Commands that exceeded their work limit and were rolled back.
     rolled_back: "commands rolled back",
     /// Reads with a response.
     reads: "reads",

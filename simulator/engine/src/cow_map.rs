@@ -13,8 +13,8 @@ type Pair = (Key, Bytes);
 /// The most pairs in a chunk.
 const CHUNK_MAX: usize = 64;
 
-/// Keys and values in the order of the keys. They are in chunks, which clones share until they change, so a flush
-/// copies only a few of them.
+/// A copy-on-write ordered map. The pairs are stored in chunks, which clones share until they are modified, so a flush
+/// copies only a few chunks.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CowMap {
     /// The chunks in order. None is empty.
@@ -57,7 +57,7 @@ impl CowMap {
         }
     }
 
-    /// The index of the chunk that has a key or would have it.
+    /// The index of the chunk that contains a key, or into which the key would be inserted.
     fn chunk_of(&self, key: &KeyRef<'_>) -> usize {
         self.chunks.partition_point(|chunk| chunk[0].0.compare(key).is_le()).saturating_sub(1)
     }
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_map_equals_an_ordered_map_and_a_clone_stays_as_it_was() {
+    fn the_map_behaves_like_an_ordered_map_and_changes_do_not_affect_clones() {
         let rng = &mut Rng::new(7);
         let mut pairs = CowMap::default();
         let mut model = BTreeMap::new();

@@ -32,7 +32,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.handle_inputs(node)
     }
 
-    /// Gives a node its waiting inputs, unless that is already happening.
+    /// Feeds a node its pending inputs, unless the node is already handling inputs.
     pub(crate) fn handle_inputs(&mut self, node: NodeId) -> Result<(), Finding> {
         if self.process(node).is_none_or(|process| process.is_handling_inputs) {
             return Ok(());
@@ -58,7 +58,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let me = self.running_process(node).me;
         self.trace_input(me, &input);
         let now = self.local_now(node);
-        // One buffer serves all inputs, unless the effects of one lead to another.
+        // All inputs reuse one effects buffer, except when the effects of one input cause a nested input.
         let mut effects = core::mem::take(&mut self.effects);
         let reading = self.read_wall_clock(node, &input);
         let process = self.running_process(node);
@@ -191,8 +191,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
     }
 
-    /// Plans the end of a read. A node that is isolated or no longer a member may never apply the entry that the read
-    /// waits for.
+    /// Schedules the timeout of a read. A node that is isolated or no longer a member may never apply the entry that
+    /// the read waits for.
     pub(crate) fn plan_read_timeout(&mut self, peer: PeerId, ticket: Ticket) {
         const READ_TIMEOUT_NS: u64 = 3_000_000_000;
         let event = ProcessEvent::ReadTimeout(ticket);

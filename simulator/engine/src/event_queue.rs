@@ -11,7 +11,8 @@ pub(crate) struct EventQueue<Event> {
     heap: BinaryHeap<Reverse<(u64, u64, usize)>>,
     events: Vec<Option<Event>>,
     free: Vec<usize>,
-    /// The number of planned events, from 1. Events that come before all others of their time have 0.
+    /// The sequence number of scheduled events, starting at 1. Events that precede all other events with the same time
+    /// use 0.
     planned_count: u64,
 }
 
@@ -26,7 +27,7 @@ impl<Event> EventQueue<Event> {
         self.put(at_ns, order, event);
     }
 
-    /// Plans an event before all others of its time.
+    /// Schedules an event ahead of all other events with the same time.
     pub(crate) fn plan_first(&mut self, at_ns: u64, event: Event) {
         self.put(at_ns, 0, event);
     }
@@ -41,7 +42,7 @@ impl<Event> EventQueue<Event> {
         self.heap.push(Reverse((at_ns, order, slot)));
     }
 
-    /// Removes and returns the first event for which `is_wanted` is true, with its time. This inspects all of them.
+    /// Removes and returns the first event for which `is_wanted` is true, with its time. This scans the whole queue.
     pub(crate) fn take(&mut self, is_wanted: impl Fn(u64, &Event) -> bool) -> Option<(u64, Event)> {
         let is_match = |at_ns: u64, slot: usize| {
             self.events[slot].as_ref().is_some_and(|event| is_wanted(at_ns, event))

@@ -73,8 +73,8 @@ impl ExpectedLog {
         usize::try_from(position).expect("a simulated log is short")
     }
 
-    /// True if a crash during the writes `changes` can leave the log `recovered`: the entries of some moment, and the
-    /// term and vote of that moment or a later one.
+    /// True if a crash during the writes `changes` can leave the log in the state `recovered`. The entries must match
+    /// some point in those writes, and the term and vote must match that point or a later one.
     pub(crate) fn may_recover_as<'a>(
         &self,
         recovered: &Self,

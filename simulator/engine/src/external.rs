@@ -1,5 +1,5 @@
-//! What code outside a [`Simulation`] needs to act as the upper half of its processes: it submits requests, collects
-//! their results, and reads the clocks. The services of a node are simulated in this way.
+//! The interface through which code outside a [`Simulation`] acts as the upper layer of the simulated processes: it
+//! submits requests, collects their results, and reads the clocks. The services of a node are simulated this way.
 
 use alloc::{string::String, vec::Vec};
 
@@ -15,11 +15,11 @@ use crate::{
 /// How an external request has ended.
 #[derive(Debug)]
 pub enum ExternalResult {
-    /// It got a response.
+    /// The request got a response.
     Response(Bytes),
-    /// It was a read, and may use this view.
+    /// The request was a read, and may use this view.
     View(ReadView),
-    /// It was refused, or its outcome is unknown.
+    /// The request was refused, or its outcome is unknown.
     Failed(RequestError),
 }
 
@@ -28,17 +28,17 @@ pub enum ExternalResult {
 pub struct ProcessStatus<'a> {
     /// The node, with its incarnation.
     pub me: PeerId,
-    /// False while it is paused, or about to end because its tables have failed.
+    /// False while the process is paused, or about to end because its tables have failed.
     pub can_run: bool,
-    /// The leader that it knows.
+    /// The current leader, according to this node.
     pub leader: Option<NodeId>,
     /// The term of the last entry that it has applied.
     pub term: Term,
-    /// The members that it knows.
+    /// The membership, according to this node.
     pub membership: &'a Membership,
     /// The last entry that it has applied.
     pub applied: Index,
-    /// The cluster time of that entry.
+    /// The cluster time of the last applied entry.
     pub cluster_time: ClusterTime,
     /// Its monotonic clock.
     pub now: Instant,
@@ -76,7 +76,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// first.
     ///
     /// # Errors
-    /// A [`Finding`] if the node violates something.
+    /// A [`Finding`] if the node violates a guarantee.
     pub fn submit_external(
         &mut self,
         node: NodeId,

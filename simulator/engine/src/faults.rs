@@ -21,13 +21,13 @@ use crate::{
 
 const MILLISECOND: u64 = 1_000_000;
 
-// Faults that can end because of what happens to their node.
+// The trace names of faults that can be ended by an event at their node.
 pub(crate) const DISK_FAILURE: &str = "failing write";
 pub(crate) const CRASH_IN_WRITE: &str = "crash at the next write";
 pub(crate) const PAUSE: &str = "pause";
 
 impl Fault {
-    /// True if it cuts links.
+    /// True if this kind of fault cuts links.
     const fn cuts(self) -> bool {
         matches!(
             self,
@@ -363,7 +363,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.send_request(node, request, PendingRequest::Change)
     }
 
-    /// Requests several membership changes at once, also from nodes that only believe that they lead.
+    /// Requests several membership changes at once, including from deposed nodes that still act as leaders.
     fn change_often(&mut self) -> Result<(), Finding> {
         self.counters.change_bursts += 1;
         for _ in 0..self.rngs.faults.between(2, 4) {
@@ -474,7 +474,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// Ends all faults, now or soon: the second phase begins.
     ///
     /// # Errors
-    /// A [`Finding`] if a process that continues violates something.
+    /// A [`Finding`] if a resumed process violates a guarantee.
     pub fn heal(&mut self) -> Result<(), Finding> {
         self.trace_all_fault_ends();
         self.trace(|_| TraceEvent::Healed);

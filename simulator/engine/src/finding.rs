@@ -12,20 +12,20 @@ pub enum Finding {
     Safety(Arc<Violation>),
     /// The cluster made no progress although there were no faults.
     Liveness(Arc<Violation>),
-    /// A node violated an invariant that it asserts. Only a caller that catches the panic knows that.
+    /// An assertion in a node failed. Only a caller that catches the panic can report this finding.
     Assertion(String),
     /// The simulator has a bug.
     Simulator(String),
 }
 
 impl Finding {
-    /// A violation of safety that has only a text.
+    /// A safety violation that is described only by a message.
     #[must_use]
     pub fn safety(text: String) -> Self {
         Violation::Other(text).into()
     }
 
-    /// The same for liveness.
+    /// A liveness violation that is described only by a message.
     #[must_use]
     pub fn liveness(text: String) -> Self {
         Self::Liveness(Arc::new(Violation::Other(text)))

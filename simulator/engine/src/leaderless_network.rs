@@ -42,7 +42,7 @@ use crate::{
 
 const GENERATION: Generation = Generation(1);
 
-/// A real node drops a longer message.
+/// The maximum message size. A real node drops longer messages.
 const FRAME_BYTES_MAX: usize = 16 << 20;
 
 /// The mean time of a write, in nanoseconds.
@@ -69,7 +69,7 @@ pub struct LeaderlessBoot {
 
 /// The cluster.
 pub struct LeaderlessNetwork<N: Node, S> {
-    /// True while half of the requests meet a wall clock that is wrong by years.
+    /// True while half of the requests see a wall clock that is wrong by years.
     pub has_absurd_clocks: bool,
     now_ns: u64,
     events: EventQueue<PlannedEvent<N::Message>>,
@@ -98,7 +98,7 @@ pub struct HandledInput<Message, Request> {
     pub node: NodeId,
     /// The input.
     pub input: Input<Message, Request>,
-    /// What the node wants to be done.
+    /// The effects that the node returned.
     pub effects: Vec<Effect<Message>>,
 }
 
@@ -111,7 +111,7 @@ pub enum NetworkStep {
     Ended(EndedRequest),
     /// An event has happened.
     Event,
-    /// Nothing happens until the given time, which is now.
+    /// No event occurred before the given time, and the clock has advanced to that time.
     Idle,
 }
 
@@ -134,7 +134,7 @@ pub struct DiskCopy {
     tables: MapDisk,
 }
 
-/// What survives a crash, and the process that does not.
+/// A computer: its disk, which survives a crash, and its process, which does not.
 #[derive(Debug)]
 struct Computer<N: Node, S> {
     incarnation: Incarnation,
@@ -258,10 +258,10 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         })
     }
 
-    /// Puts a copy in place of the disk of a computer. Its next start repeats an incarnation.
+    /// Replaces the disk of a computer with a copy. The node's next start reuses an earlier incarnation number.
     ///
     /// # Panics
-    /// If its node runs.
+    /// If the computer's node is running.
     pub fn restore_disk(&mut self, node: NodeId, copy: DiskCopy) {
         assert!(!self.is_running(node), "the node does not run");
         let computer = self.computers.get_mut(&node).expect("the computer exists");
@@ -271,7 +271,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         computer.entries = entries;
         computer.membership = membership;
         computer.tables = tables;
-        // These events of earlier processes would be taken for those of the next one.
+        // Events of earlier processes would be mistaken for events of the next process.
         let is_own = |_, event: &PlannedEvent<_>| match event {
             PlannedEvent::Wake(peer)
             | PlannedEvent::Written(peer)
@@ -284,7 +284,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
     /// Starts a node that has crashed.
     ///
     /// # Panics
-    /// If it runs, or its disk cannot be read.
+    /// If the node is running, or its disk cannot be read.
     pub fn start(&mut self, node: NodeId) {
         let computer = self.computers.get_mut(&node).expect("the computer exists");
         assert!(computer.process.is_none(), "the node does not run");
@@ -335,7 +335,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         self.report(|| TraceEvent::Crashed { node });
     }
 
-    /// Lets the next write of a node's log hang for so many nanoseconds, or until the node crashes.
+    /// Makes the next write to a node's log hang for `time_ns` nanoseconds, or until the node crashes.
     pub fn hang_disk(&mut self, node: NodeId, time_ns: u64) {
         if let Some(process) =
             self.computers.get_mut(&node).and_then(|computer| computer.process.as_mut())
@@ -393,7 +393,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         self.links.link_faults()
     }
 
-    /// Sends a request to a node. Nothing if the node does not run.
+    /// Sends a request to a node. Returns `None` if the node is not running.
     pub fn request(&mut self, node: NodeId, request: N::Request) -> Option<Ticket> {
         if !self.is_running(node) {
             return None;
@@ -467,7 +467,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         self.now_ns
     }
 
-    /// What has happened so far.
+    /// The event counters so far.
     #[must_use]
     pub const fn counters(&self) -> Counters {
         Counters { virtual_ms: self.now_ns / 1_000_000, ..self.counters }
@@ -613,7 +613,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         }
     }
 
-    /// Writes everything that waits, in one batch, unless a batch is being written.
+    /// Writes all pending records in one batch, unless a batch is already being written.
     fn start_write(&mut self, me: PeerId) {
         let now_ns = self.now_ns;
         let wait = wait_ns(&mut self.rngs.disk, 0, WRITE_MEAN_NS);

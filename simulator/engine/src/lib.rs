@@ -23,8 +23,8 @@
 //!   LeaderlessNetwork    the same, for nodes with disks but no leader     leaderless_network
 //! ```
 //! In the first phase, any fault may happen, and the oracle checks safety. Then all faults end, and the cluster must
-//! make progress within a bound of virtual time (liveness): first all of it, then a majority while the other nodes have
-//! faults. At the end the history of the clients is checked.
+//! make progress within a bound of virtual time (liveness): first the whole cluster, then a majority while the other
+//! nodes are faulty. At the end the history of the clients is checked.
 //!
 //! The same seed gives the same run, event for event, with the same [`Report::hash`]. The simulator knows no consensus
 //! protocol and no system; a [`SimulatedSystem`] provides both.

@@ -11,8 +11,8 @@ use crate::{
 };
 
 impl<C: SimulatedSystem> Simulation<C> {
-    /// The entry that a node must have applied before it serves such a read. `None` if it has to ask its leader, or is
-    /// paused.
+    /// The entry that a node must have applied before it serves a local read with this freshness. `None` if the node
+    /// has to ask its leader, or is paused.
     pub(crate) fn local_read_index(&self, node: NodeId, freshness: Freshness) -> Option<Index> {
         let computer = self.computers.get(node).filter(|computer| computer.backlog.is_none())?;
         match computer.process()?.last_read_index.read_path(freshness, self.local_now(node)) {

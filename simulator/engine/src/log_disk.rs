@@ -19,7 +19,7 @@ pub(crate) struct LogDisk {
 struct File {
     /// The content as a running system reads it.
     bytes: Vec<u8>,
-    /// The flushed content of each sector that was written since. `None` stands for zeros.
+    /// The last flushed content of each sector that was written since the last flush. `None` stands for zeros.
     before: BTreeMap<usize, Option<Vec<u8>>>,
 }
 
@@ -63,8 +63,8 @@ impl LogDisk {
         }
     }
 
-    /// Performs the part of a list of operations that happens before a crash: all up to a random one, and the writes
-    /// after it until the next flush.
+    /// Performs the operations that happen before a crash: a random prefix of the list, plus the following writes up to
+    /// the next flush.
     pub(crate) fn perform_interrupted(&mut self, operations: &[DiskOperation], rng: &mut Rng) {
         let completed = to_usize(rng.between(0, operations.len() as u64));
         for operation in &operations[..completed] {
@@ -78,8 +78,8 @@ impl LogDisk {
         }
     }
 
-    /// Simulates a power failure: each unflushed sector has its old content, its new one or, one in `garbled_one_in`
-    /// times, neither.
+    /// Simulates a power failure: each unflushed sector ends up with its old or its new content, or is garbled with a
+    /// chance of one in `garbled_one_in`.
     pub(crate) fn crash(&mut self, garbled_one_in: Option<u64>, rng: &mut Rng) {
         // Some crashes lose everything, some nothing, most something. If sectors are garbled, little else is lost;
         // otherwise hardly any batch would be left whose first sector is intact.
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_after_a_flush_is_done_before_it() {
+    fn no_write_overtakes_an_earlier_flush() {
         for seed in 0..200 {
             let mut disk = LogDisk::default();
             disk.perform(&DiskOperation::Create { segment: ONE, bytes_len: 2_048 });

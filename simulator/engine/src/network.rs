@@ -33,9 +33,9 @@ pub(crate) struct Network {
     cuts: BTreeMap<Link, u32>,
     /// The number of cuts that have not ended.
     active_cuts: usize,
-    /// The number of delays on each link. There, some messages take much longer.
+    /// The number of active delay faults on each link. On such a link, some messages take much longer.
     delays: BTreeMap<Link, u32>,
-    /// Messages that leave on a link before the first time arrive at the second one, or soon after.
+    /// For each held link, `(before_ns, at_ns)`: messages sent before `before_ns` arrive at `at_ns`, or soon after.
     held_links: BTreeMap<Link, (u64, u64)>,
     /// The faults that scripted actions put on each link.
     link_faults: BTreeMap<Link, LinkFault>,
@@ -56,7 +56,7 @@ struct LinkFault {
 pub(crate) enum Transit {
     /// The link is cut.
     Cut,
-    /// It arrives at these times: once, twice, or not at all.
+    /// The message arrives at these times: once, twice, or not at all.
     Arrives([Option<u64>; 2]),
 }
 

@@ -21,7 +21,7 @@ use crate::{
     simulated_system::SimulatedSystem,
 };
 
-/// The one group of every log.
+/// The single group that every log belongs to.
 pub(crate) const GROUP: GroupId = GroupId(1);
 
 pub(crate) struct NodeProcess<C: SimulatedSystem> {
@@ -39,7 +39,7 @@ pub(crate) struct NodeProcess<C: SimulatedSystem> {
     /// A write has failed: the node must stop.
     pub(crate) is_poisoned: bool,
     pub(crate) background: Option<DiskOperation>,
-    /// There was no room for a new file. Making it is tried again after a while.
+    /// True if there was no room for a new file. Creating the file is retried after a while.
     pub(crate) awaits_room: bool,
     pub(crate) has_reported_full: bool,
     pub(crate) gauge: SpaceGauge,
@@ -81,8 +81,8 @@ impl<C: SimulatedSystem> NodeProcess<C> {
         if self.has_failed_tables { None } else { self.applier_work.pop_front() }
     }
 
-    /// Begins a flush of all changes, so that a crash can interrupt it. Flushes are short and rare, so otherwise hardly
-    /// any crash would.
+    /// Begins a flush of all changes, so that a crash can interrupt it. Flushes are short and rare, so otherwise
+    /// crashes would hardly ever hit a flush.
     pub(crate) fn begin_flush(&mut self) {
         if self.flush.is_none() {
             let generation = self.generation;
@@ -111,7 +111,7 @@ pub(crate) enum ApplierWork {
     Rebuild,
 }
 
-/// A request without a response yet, by its sender.
+/// A request that awaits its response, classified by who sent it.
 #[derive(Debug)]
 pub(crate) enum PendingRequest {
     /// A client. If the request is a read, it has a query for the tables.

@@ -21,7 +21,7 @@ use crate::{
     trace_event::{MessageSource, Observer, TraceEvent},
 };
 
-/// The observer, and the faults of which it has seen only the beginning.
+/// The observer, and the faults whose end has not been reported to it yet.
 pub(crate) struct ObserverFeed {
     observer: Box<dyn Observer>,
     faults_begun: u64,
@@ -76,7 +76,7 @@ impl ObserverFeed {
 }
 
 impl<C: SimulatedSystem> Simulation<C> {
-    /// Passes an event to the observer, if there is one. Only then `make` is called.
+    /// Passes an event to the observer, if there is one. `make` is called only in that case.
     pub(crate) fn trace(&mut self, make: impl FnOnce(&C) -> TraceEvent) {
         if let Some(feed) = &mut self.observer_feed {
             feed.observe(self.now_ns, &make(&self.system));

@@ -95,7 +95,7 @@ pub enum NetworkEvent<R> {
 pub struct RequestEnd {
     /// When, in nanoseconds of virtual time.
     pub at_ns: u64,
-    /// The node that got it.
+    /// The node that received the request.
     pub node: NodeId,
     /// The request.
     pub ticket: Ticket,
@@ -258,7 +258,7 @@ impl<N: Node<Message = Datagram>> OpenNetwork<N> {
         self.network_nodes.iter().map(|(at, network_node)| (*at, &network_node.node))
     }
 
-    /// What has happened so far.
+    /// The event counters so far.
     #[must_use]
     pub const fn counters(&self) -> Counters {
         Counters { virtual_ms: self.now_ns / 1_000_000, ..self.counters }
@@ -291,7 +291,7 @@ impl<N: Node<Message = Datagram>> OpenNetwork<N> {
         }
     }
 
-    /// Lets a node's timer fire if its deadline is still the one for which this was planned.
+    /// Fires a node's timer, unless its deadline has changed since this wake-up was scheduled.
     fn wake(&mut self, at_ns: u64, peer: PeerId) {
         let Some(network_node) = self.network_nodes.get_mut(&peer.node) else {
             return;

@@ -78,7 +78,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         Some((*lost, leader.membership.clone()))
     }
 
-    /// The spare computer that replaces it: one without a vote of its own.
+    /// The spare computer that replaces the lost member. It must not be a voter already, except during joint consensus.
     fn successor(&self, membership: &Membership) -> Option<NodeId> {
         let founders = self.settings.nodes;
         let is_free = |node: &NodeId| !membership.is_voter(*node) || membership.is_joint();

@@ -40,14 +40,14 @@ pub(crate) struct Oracle {
     leaders: BTreeMap<Term, PeerId>,
     /// The durable votes of each replica.
     votes: BTreeMap<(Term, NodeId), NodeId>,
-    /// For each entry the one before it, and its checksum.
+    /// For each entry, the id of the preceding entry and the entry's checksum.
     entries: BTreeMap<EntryId, (EntryId, u32)>,
     /// The entries that are configurations.
     configurations: BTreeMap<EntryId, Membership>,
     /// By index from 1: each entry that some node has applied, and a term in which it was committed.
     committed: Vec<(EntryId, Term)>,
     committed_origins: BTreeSet<Origin>,
-    /// When the terms began, in cluster time, as their first entries say.
+    /// The cluster time at which each term began, taken from the term's first entry.
     terms: Vec<ClusterTime>,
     digests: BTreeMap<Index, u128>,
     replicas: BTreeMap<NodeId, Replica>,
@@ -57,9 +57,9 @@ pub(crate) struct Oracle {
 /// What one replica's log should contain.
 #[derive(Debug, Default)]
 struct Replica {
-    /// With everything that the node has written.
+    /// The log including every write that the node has issued.
     issued: ExpectedLog,
-    /// With everything that is durable.
+    /// The log including only durable writes.
     durable: ExpectedLog,
     /// The writes that are not durable yet.
     pending: VecDeque<(PersistNumber, Vec<LogChange>)>,
@@ -101,7 +101,7 @@ impl Oracle {
         self.committed.len() as u64
     }
 
-    /// When the terms began that have committed an entry, in cluster time.
+    /// The cluster time at which each term with a committed entry began.
     pub(crate) fn terms(&self) -> &[ClusterTime] {
         &self.terms
     }
@@ -175,13 +175,13 @@ impl Oracle {
             changes.push(change);
         }
         replica.pending.push_back((number, changes));
-        // The first node that writes a configuration has made it.
+        // The first node that writes a configuration is the node that created it.
         new_configurations
             .into_iter()
             .try_for_each(|(before, entry)| self.check_configuration(node, before, entry))
     }
 
-    /// A node makes a configuration, right after entry `before`.
+    /// Checks a configuration that a node creates right after entry `before`.
     fn check_configuration(
         &mut self,
         node: NodeId,
@@ -312,7 +312,7 @@ impl Oracle {
         Ok(())
     }
 
-    /// True if the entry is durable there, or was before that disk was damaged.
+    /// True if the entry is durable on `node`, or was durable before that node's disk was damaged.
     fn has_persisted(&self, node: NodeId, id: EntryId) -> bool {
         self.replicas.get(&node).is_some_and(|replica| {
             let before = replica.acknowledged.as_ref();

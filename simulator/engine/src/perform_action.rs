@@ -20,7 +20,7 @@ const MILLISECOND: u64 = 1_000_000;
 /// By how much a delayed event is late, in nanoseconds.
 pub(crate) const DELAY_NS: u64 = 1_000 * MILLISECOND;
 
-/// The longest time that a disk stands still.
+/// The longest time that a disk stalls.
 const STALL_NS: u64 = 10_000 * MILLISECOND;
 
 /// How far a clock jumps: further than any node waits for a leader.
@@ -56,10 +56,10 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// Performs an action now, also after the faults have ended.
     ///
     /// # Errors
-    /// A [`Finding`] if the node violates something.
+    /// A [`Finding`] if the node violates a guarantee.
     pub fn act_on_node(&mut self, action: NodeAction, node: NodeId) -> Result<(), Finding> {
         if action == NodeAction::Pause {
-            // The pause lasts, and also ends with the process.
+            // The pause has no fixed duration. It also ends if the process ends.
             self.trace_action(PAUSE, &[node], FaultDuration::UntilReported, String::new());
         } else {
             self.trace_action(action.name(), &[node], FaultDuration::Momentary, String::new());

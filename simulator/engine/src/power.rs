@@ -125,8 +125,8 @@ impl<C: SimulatedSystem> Simulation<C> {
                 Ok(Some(recovered))
             }
             Err(error) => {
-                // This includes proven losses: a process starts by writing the last batch again, which may garble data
-                // that was acknowledged long ago.
+                // Damage includes provable data loss: a process rewrites the last batch at startup, which may garble
+                // data that was acknowledged long ago.
                 let is_damage = matches!(error, RecoveryError::Damaged(_));
                 if !(computer.is_corrupted || garbles && is_damage) {
                     let text = format!("{node} cannot recover its log: {error}");
@@ -284,7 +284,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         }))
     }
 
-    /// Sends a request to a node. Its end is passed on as `pending` says.
+    /// Sends a request to a node. `pending` determines who receives the result.
     pub(crate) fn send_request(
         &mut self,
         node: NodeId,
@@ -337,7 +337,7 @@ fn read_log<C: SimulatedSystem>(
     recovery.finish()
 }
 
-/// Describes a recovered log for people.
+/// Describes a recovered log as human-readable text.
 fn describe(recovered: &Recovered) -> String {
     let last = recovered.entries.last().map_or(recovered.base, kernel::Entry::id);
     let trust = match recovered.integrity {

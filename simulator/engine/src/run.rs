@@ -75,8 +75,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         result
     }
 
-    /// Checks what clients have seen so far. [`Simulation::run`] does so at the end, so only those who run the
-    /// simulation step by step call it.
+    /// Checks what clients have seen so far. [`Simulation::run`] does this at the end, so only callers that step
+    /// through the simulation need it.
     ///
     /// # Errors
     /// The guarantee that is already broken.
@@ -129,8 +129,8 @@ impl<C: SimulatedSystem> Simulation<C> {
     }
 
     /// The additional time in which a member may catch up while clients pause. Simulated chunks can be so small that a
-    /// snapshot takes longer than the recovery timeout. Only the longest one counts, so a member that gets one snapshot
-    /// after another is still found.
+    /// snapshot takes longer than the recovery timeout. Only the longest snapshot counts, so a member that keeps
+    /// receiving snapshots is still detected.
     const fn snapshot_allowance_ns(&self) -> u64 {
         self.highest_chunk.saturating_sub(CHUNKS_WITHIN_TIMEOUT) * CHUNK_NS
     }

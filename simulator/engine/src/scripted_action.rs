@@ -84,7 +84,7 @@ macro_rules! named_actions {
 named_actions! {
     /// An action on a node.
     NodeAction {
-        /// Its process crashes and stays down.
+        /// The node's process crashes and stays down.
         Kill, "kill" | "stop";
         /// Its process starts.
         Start, "start";
@@ -92,17 +92,17 @@ named_actions! {
         Pause, "pause";
         /// Its process continues.
         Resume, "resume";
-        /// Its clock jumps ahead by more than it waits for a leader.
+        /// The node's clock jumps ahead by more than its election timeout.
         JumpClock, "expire-timer" | "rush";
         /// Its timer fires a second later, unless it is set again before.
         DelayTimer, "delay-timer" | "doze";
-        /// The power fails during its next write. Then it starts again.
+        /// The power fails during the node's next write. The node then restarts.
         CrashInWrite, "torn-write" | "tear";
-        /// Its next write fails. Then it starts again.
+        /// The node's next write fails. The node then restarts.
         FailWrite, "fail-write" | "fail";
-        /// Its current writes are done a second later.
+        /// The node's writes in flight complete a second later.
         DelayWrites, "delay-writes" | "lag";
-        /// Its disk stands still.
+        /// The node's disk stalls.
         StallDisk, "stall-disk" | "stall";
         /// Its disk has no room for new files.
         FillDisk, "fill-disk" | "fill";
@@ -122,7 +122,7 @@ named_actions! {
         Delay, "slow";
         /// Every second message is lost.
         Lossy, "lossy";
-        /// All their faults end.
+        /// All faults on the links end.
         Heal, "heal" | "mend";
     }
 }
@@ -130,11 +130,11 @@ named_actions! {
 named_actions! {
     /// An action on a message in flight.
     MessageAction {
-        /// It arrives a second later.
+        /// The message arrives a second later.
         Delay, "delay" | "hold";
-        /// It arrives now.
+        /// The message arrives now.
         DeliverNow, "deliver" | "hurry";
-        /// It is lost.
+        /// The message is lost.
         Drop, "drop" | "lose";
     }
 }
@@ -216,7 +216,7 @@ impl fmt::Display for ScheduledAction {
     }
 }
 
-/// The error for a text that is no action.
+/// The error for a text that is not a valid action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownAction(String);
 
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_names_the_text_that_is_no_action() {
+    fn an_error_quotes_the_invalid_action() {
         for text in [
             "",
             "kill:1",

@@ -17,7 +17,7 @@ const MILLISECOND: u64 = 1_000_000;
 pub struct Settings {
     /// The seed.
     pub seed: u64,
-    /// The number of nodes that found the cluster.
+    /// The number of founding nodes of the cluster.
     pub nodes: u64,
     /// The number of spare computers, which may join later.
     pub spares: u64,
@@ -43,7 +43,8 @@ pub struct Settings {
     pub applier_lag_ns_max: u64,
     /// How late a node's timer may be handled, in nanoseconds.
     pub thread_lag_ns_max: u64,
-    /// The most entries that the applier applies at once. The digests of replicas are compared after each time.
+    /// The most entries that the applier applies in one batch. The digests of the replicas are compared after each
+    /// batch.
     pub apply_at_once_max: usize,
     /// The number of bytes of writes that start a flush of the tables.
     pub flush_bytes: u64,
@@ -53,17 +54,17 @@ pub struct Settings {
     pub wire: bool,
     /// True if nodes learn that a peer is unreachable.
     pub reports_unreachable: bool,
-    /// The largest chunk of a snapshot, in bytes. The smallest setting holds some rows: only a window of chunks is in
-    /// flight at a time, and thousands of them would take too long in the last phase.
+    /// The largest chunk of a snapshot, in bytes. Even the smallest setting holds several rows, because only a window
+    /// of chunks is in flight at a time, and thousands of chunks would take too long in the last phase.
     pub snapshot_chunk_bytes: usize,
-    /// One in so many batches of entries gets a flipped bit in memory, on its way from the node to the applier.
+    /// One in this many batches of entries gets a flipped bit in memory, on its way from the node to the applier.
     pub memory_flips_one_in: Option<u64>,
     /// Wall clocks are set wrong by years or centuries when they jump and when a process starts, until all faults end.
     /// No seed draws this.
     pub has_absurd_clocks: bool,
-    /// Any disks are erased, and their nodes return with the same ids. No seed draws this.
+    /// True if arbitrary disks are erased, and their nodes return with the same ids. No seed enables this.
     pub erases_disks: bool,
-    /// One in so many commands may do only very little work, and is rolled back if it does more.
+    /// One in this many commands gets a very low work limit, and is rolled back if it exceeds the limit.
     pub small_bounds_one_in: Option<u64>,
     /// The time between a leader's heartbeats, in nanoseconds.
     pub heartbeat_ns: u64,
@@ -104,9 +105,9 @@ pub struct DiskSettings {
     pub batch_mean_ns: u64,
     /// The mean time of a flush of the tables, in nanoseconds.
     pub flush_mean_ns: u64,
-    /// On one computer, a crash garbles one in so many unflushed sectors.
+    /// On one computer, a crash garbles one in this many unflushed sectors.
     pub garbled_one_in: Option<u64>,
-    /// One in so many reads of the log fails once.
+    /// One in this many reads of the log fails once.
     pub failed_read_one_in: u64,
     /// Sizes of the log's files and batches.
     pub log: Limits,
@@ -119,11 +120,11 @@ pub struct DiskSettings {
 pub struct ClientSettings {
     /// The number of clients.
     pub count: u64,
-    /// The mean time that they think between operations, in nanoseconds.
+    /// The mean think time between a client's operations, in nanoseconds.
     pub think_ns: u64,
-    /// True if they only do what actions say, until the checks at the end.
+    /// True if clients perform only scripted actions, until the checks at the end.
     pub are_idle: bool,
-    /// True if other clients replace these: they wait in the services of the nodes.
+    /// True if the regular clients are replaced by clients that wait in the services of the nodes.
     pub use_services: bool,
     /// The number of keys.
     pub keys: u64,
@@ -138,7 +139,7 @@ pub struct ClientSettings {
 }
 
 impl Settings {
-    /// The memory for hot rows: none, enough for two, or plenty. It differs from node to node and from start to start,
+    /// The memory for hot rows: none, enough for two rows, or plenty. It varies between nodes and between restarts,
     /// because no result may depend on it.
     pub(crate) const fn hot_bytes_max(&self, peer: kernel::PeerId) -> usize {
         let turn = self.seed.wrapping_add(peer.node.0).wrapping_add(peer.incarnation.0);
@@ -200,7 +201,7 @@ impl Settings {
         Self {
             seed,
             nodes: 3,
-            // They replace replicas that are lost.
+            // Spares replace lost replicas.
             spares: 2,
             chaos_ns: 30_000 * MILLISECOND,
             progress_ns_max: 30_000 * MILLISECOND,
@@ -321,7 +322,7 @@ impl NetworkSettings {
     }
 }
 
-/// One in so many runs has a node that is far away.
+/// One in this many runs has a distant node.
 const FAR_ONE_IN: u64 = 8;
 
 /// Draws the distance of the far node. A round trip then takes longer than the time between heartbeats, or longer than

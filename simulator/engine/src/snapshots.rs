@@ -152,7 +152,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         Ok(())
     }
 
-    /// Handles that a received snapshot is durable.
+    /// Called when a received snapshot has become durable.
     pub(crate) fn snapshot_persisted(&mut self, node: NodeId) -> Result<(), Finding> {
         let (process, tables) = self.computer(node).process_and_tables();
         let received = process.receiving.take().expect("a snapshot was being made durable");
@@ -166,8 +166,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         if self.process(node).is_some() { self.run_receiver(node) } else { Ok(()) }
     }
 
-    /// Gives up a snapshot that cannot be stored. As on a host, that is no fatal error, because the tables are as they
-    /// were. A new receiver acknowledges nothing of the stream, so the sender starts again.
+    /// Aborts a snapshot that cannot be stored. As on a host, this is not a fatal error, because the tables are
+    /// unchanged. A new receiver acknowledges no part of the stream, so the sender starts again.
     fn abort_receiving(
         &mut self,
         node: NodeId,

@@ -1,4 +1,4 @@
-//! Describes clients and nodes for people, in the report of a run that makes no progress.
+//! Describes clients and nodes as human-readable text, for the report of a run that makes no progress.
 
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 

@@ -76,7 +76,7 @@ pub trait TablesDisk: Debug {
         false
     }
 
-    /// Makes one of the next operations fail. False if the disk cannot.
+    /// Makes one of the next operations fail. False if the disk does not support injected failures.
     fn inject_failure(&mut self, _rng: &mut Rng) -> bool {
         false
     }

@@ -30,8 +30,8 @@ impl<W: Observer> Observer for Rc<RefCell<W>> {
 
 /// An event that observers see.
 ///
-/// After an input of a node ([`TraceEvent::MessageArrived`] or [`TraceEvent::InputHandled`]) come its effects
-/// ([`TraceEvent::EffectEmitted`]) and what they cause at once. Texts are lines for people, made by the
+/// An input of a node ([`TraceEvent::MessageArrived`] or [`TraceEvent::InputHandled`]) is followed by its effects
+/// ([`TraceEvent::EffectEmitted`]) and their immediate consequences. Texts are human-readable lines, formatted by the
 /// [`SimulatedSystem`](crate::SimulatedSystem).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TraceEvent {
@@ -39,7 +39,7 @@ pub enum TraceEvent {
     SimulationBegins {
         /// Its seed.
         seed: u64,
-        /// The computers that found the cluster.
+        /// The founding members of the cluster.
         founders: Vec<NodeId>,
         /// The computers that may join later.
         spares: Vec<NodeId>,
@@ -63,7 +63,7 @@ pub enum TraceEvent {
         /// Whether it will arrive.
         fate: SendOutcome,
     },
-    /// A message arrives. One that the network has copied arrives twice.
+    /// A message arrives. A message that the network has duplicated arrives twice.
     MessageArrived {
         /// The id of the message.
         message: u64,
@@ -76,7 +76,7 @@ pub enum TraceEvent {
         /// False if the receiver is down.
         is_received: bool,
     },
-    /// A node handles an input that is no message.
+    /// A node handles an input other than a message.
     InputHandled {
         /// The node.
         node: PeerId,
@@ -92,7 +92,7 @@ pub enum TraceEvent {
         node: PeerId,
         /// The receiver, if it is a message.
         to: Option<NodeId>,
-        /// A line for people.
+        /// A human-readable line.
         text: String,
     },
     /// A node's role, term or leader has changed.
@@ -103,7 +103,7 @@ pub enum TraceEvent {
         role: Role,
         /// Its term.
         term: Term,
-        /// The leader that it knows.
+        /// The current leader, according to this node.
         leader: Option<NodeId>,
     },
     /// A node's state machine has applied all entries through this one.
@@ -143,7 +143,7 @@ pub enum TraceEvent {
         fault: u64,
         /// The name of its kind.
         kind: &'static str,
-        /// The nodes that have it.
+        /// The nodes that the fault affects.
         nodes: Vec<NodeId>,
         /// Details. It may be empty.
         text: String,
@@ -153,7 +153,7 @@ pub enum TraceEvent {
         /// The id of the fault.
         fault: u64,
     },
-    /// A client begins an operation. It has one at a time.
+    /// A client begins an operation. Each client runs one operation at a time.
     Invoked {
         /// The client.
         client: usize,
@@ -215,7 +215,7 @@ pub enum SendOutcome {
 /// The result of a client's operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OperationResult {
-    /// It was done, or a compare-and-set found another value.
+    /// The operation succeeded, or a compare-and-set found an unexpected value.
     Done,
     /// It had no effect and never will.
     Refused,

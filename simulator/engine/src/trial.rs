@@ -1,5 +1,5 @@
-//! The trials of a cluster after all faults have ended: a majority must work without the other nodes, leadership must
-//! reach the node that it is transferred to, a leader without room must transfer it, and a result that does not fit
+//! The trials of a cluster after all faults have ended: a majority must work without the other nodes, a leadership
+//! transfer must reach its target, a leader with a full disk must transfer leadership, and a result that does not fit
 //! must be refused.
 
 use alloc::{collections::BTreeSet, format, vec, vec::Vec};
@@ -27,10 +27,10 @@ const MILLISECOND: u64 = 1_000_000;
 /// How long a majority may take to elect a leader and to execute a call.
 const TRIAL_TIMEOUT_NS: u64 = 10_000 * MILLISECOND;
 
-/// How long the leader must then stay the same.
+/// How long the elected leader must then remain the leader.
 const STABLE_NS: u64 = 2_000 * MILLISECOND;
 
-/// How long a disk stands still: longer than a trial lasts.
+/// How long a disk stalls: longer than a trial lasts.
 const STALL_NS: u64 = 30_000 * MILLISECOND;
 
 /// The number of transfers of leadership, and how many attempts may fail.
@@ -43,14 +43,14 @@ const BEHIND_MAX: u64 = 100;
 /// The size of a result that does not fit, in bytes. All other requests of a trial together add far less.
 const LARGE_RESULT_BYTES: u64 = 1 << 20;
 
-/// The fault of a node in the minority. None of them can win an election.
+/// The fault of a node in the minority. No node with one of these faults can win an election.
 #[derive(Clone, Copy, Debug)]
 enum MinorityFault {
     Down,
     CutOff,
-    /// The majority does not get its messages.
+    /// The node's messages do not reach the majority.
     CannotSend,
-    /// It gets no messages from the majority.
+    /// The node receives no messages from the majority.
     CannotReceive,
     Stalled,
     Paused,
@@ -85,12 +85,12 @@ impl<C: SimulatedSystem> Simulation<C> {
         while !self.clients.is_finished() {
             let answered = self.answered_calls();
             self.step_before(deadline_ns, Stall::NoService)?;
-            // Each call has its own time: if the majority needs a far node, all calls together take seconds.
+            // Each call gets its own timeout: if the majority needs a distant node, all calls together take seconds.
             if self.answered_calls() > answered {
                 deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
             }
         }
-        // A node whose disk stands still can lead for a while, because the disks of the others suffice.
+        // A node with a stalled disk can lead for a while, because the other nodes' disks suffice.
         while self.latest_leader().is_none() {
             self.step_before(deadline_ns, Stall::NoElection)?;
         }
@@ -177,7 +177,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     fn recover_from_trial(&mut self, minority: &[NodeId]) -> Result<(), Finding> {
         for node in minority {
             if self.computer(*node).stalled_until_ns > self.now_ns {
-                // Otherwise its current write would still take that long.
+                // Otherwise the node's write in flight would hang until the stall ends.
                 self.crash(*node);
             }
         }

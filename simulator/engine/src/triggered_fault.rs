@@ -10,21 +10,21 @@ use crate::{
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// What a node does when the fault begins.
+/// The node action that triggers a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trigger {
-    /// It becomes a candidate.
+    /// The node becomes a candidate.
     BecomesCandidate,
-    /// It becomes the leader.
+    /// The node becomes the leader.
     BecomesLeader,
-    /// It writes to its log.
+    /// The node writes to its log.
     WritesLog,
-    /// It commits an entry.
+    /// The node commits an entry.
     Commits,
 }
 
 impl Trigger {
-    /// The trigger in a sentence with its node as the subject.
+    /// The trigger as a verb phrase whose subject is the node.
     const fn name(self) -> &'static str {
         match self {
             Self::BecomesCandidate => "becomes a candidate",
@@ -39,7 +39,7 @@ impl Trigger {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TriggeredFault {
     trigger: Trigger,
-    /// How often the trigger fires without effect before.
+    /// How many occurrences of the trigger are skipped before the fault is injected.
     skips: u64,
     fault: Fault,
 }
@@ -93,7 +93,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.computer(node).triggered_fault = Some(TriggeredFault { trigger, skips, fault });
     }
 
-    /// Handles something that a node does. If its trigger waits for that, the fault is planned.
+    /// Reports an action of a node. If the node's armed trigger matches the action, the fault is scheduled.
     pub(crate) fn fire_trigger(&mut self, node: NodeId, trigger: Trigger) {
         let Some(triggered) = &mut self.computer(node).triggered_fault else {
             return;
@@ -125,7 +125,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             return Ok(());
         }
         match fault {
-            // Half of the time, responses to its last messages come late.
+            // Half of the time, responses to the node's last messages are delayed.
             Fault::Crash => {
                 let delays_links = self.rngs.faults.ratio(1, 2);
                 if delays_links {

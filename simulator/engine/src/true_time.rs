@@ -27,8 +27,8 @@ pub struct TrueTime {
 }
 
 impl<C: SimulatedSystem> Simulation<C> {
-    /// The reading of the wall clock that a node gets before `input`. Only runs with services have one: the histories
-    /// of the others are judged in cluster time.
+    /// The wall-clock reading that a node gets before `input`. Only runs with services get readings, because the
+    /// histories of other runs are checked in cluster time.
     pub(crate) fn read_wall_clock(
         &mut self,
         node: NodeId,

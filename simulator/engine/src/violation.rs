@@ -6,16 +6,17 @@ use core::fmt;
 use history_checker::{Counterexample, chat, queue};
 use kernel::{EntryId, Index, NodeId, Origin, PeerId, Refusal, Term};
 
-/// A broken guarantee, with what shows it. The first line of its text is a summary.
+/// A violated guarantee, with the evidence. The first line of its text is a summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Violation {
     /// The first and the second leader of a term.
     TwoLeaders(PeerId, PeerId, Term),
-    /// A leader has only so many durable votes, of so many voters.
+    /// A leader has too few durable votes. The numbers are the votes and the voters.
     TooFewVotes(PeerId, Term, usize, usize),
     /// The leader of the first term lacks an entry that was committed in the second.
     IncompleteLeader(PeerId, Term, EntryId, Term),
-    /// A node treats an entry as committed that is durable on only so many of so many voters.
+    /// A node treats an entry as committed although it is durable on too few voters. The numbers are the durable copies
+    /// and the voters.
     TooFewCopies(NodeId, EntryId, usize, usize),
     /// A node applies the first entry where another node has applied the second.
     OtherEntryApplied(NodeId, EntryId, EntryId),
@@ -23,15 +24,16 @@ pub enum Violation {
     StaleRead(NodeId, Index, Index),
     /// A node writes the first entry after the second. In another log it follows the third, or has other data.
     LogMismatch(NodeId, EntryId, EntryId, EntryId),
-    /// A recovered log, which ends at the first entry, was never like this. The second entry was durable.
+    /// A recovered log matches no state that the log was ever in. The first entry is where the recovered log ends; the
+    /// second entry was durable.
     WrongRecovery(NodeId, EntryId, EntryId),
     /// The entry of a refused request is committed.
     CommittedAfterRefusal(EntryId, Origin),
-    /// A request has a second entry.
+    /// A request is committed in a second entry.
     CommittedTwice(EntryId, Origin),
     /// A request is refused after it was executed.
     RefusedAfterExecution(Origin, Refusal),
-    /// The first node makes the second a voter, although its log is empty.
+    /// The first node makes the second node a voter, although the second node's log is empty.
     EmptyVoter(NodeId, NodeId),
     /// A node's tables differ from those of another replica at the same index.
     TablesDiffer(NodeId, Index),
@@ -41,7 +43,8 @@ pub enum Violation {
     CannotStart(PeerId, String),
     /// A node's applier has stopped with this error, although no fault was injected.
     ApplierStopped(NodeId, String),
-    /// No progress, with the state of clients and nodes. Each of its lines begins with a line break.
+    /// The cluster makes no progress. The text describes the state of clients and nodes, with a line break before each
+    /// line.
     Stalled(Stall, String),
     /// No order explains what clients saw of a key.
     NotLinearizable(Box<Counterexample>),
@@ -49,9 +52,9 @@ pub enum Violation {
     Queue(queue::Rule, String, Vec<(usize, queue::Operation)>),
     /// A rule of the chat is broken by these operations. Each begins with a line break.
     Chat(chat::Rule, String),
-    /// The same for what one user was shown.
+    /// The messages shown to one user break a rule of the chat.
     ChatDisplay(chat::DisplayError, String),
-    /// Anything that only developers read, in English.
+    /// Any other violation, as an English message meant only for developers.
     Other(String),
 }
 

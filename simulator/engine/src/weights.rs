@@ -57,7 +57,7 @@ macro_rules! faults {
                 }
             }
 
-            /// The weight of a kind, for changes.
+            /// A mutable reference to the weight of a kind.
             pub const fn of_mut(&mut self, fault: Fault) -> &mut u64 {
                 match fault {
                     $(Fault::$kind => &mut self.$field,)*
@@ -87,7 +87,7 @@ faults! {
     isolate_leader: IsolateLeader, "partition-leader" | "harass", 20;
     /// Random links are cut in one direction.
     one_way: OneWay, "one-way", 6;
-    /// One disk stands still for a while.
+    /// One disk stalls for a while.
     disk_stall: DiskStall, "disk-stall" | "stall", 4;
     /// One disk has no room for new files for a while.
     disk_full: DiskFull, "disk-full" | "full", 3;
@@ -119,11 +119,11 @@ faults! {
     delay_all: DelayAll, "reorder-all" | "fog", 8;
     /// Leadership is transferred again and again.
     transfer_storm: TransferStorm, "transfer-storm" | "storm", 8;
-    /// A follower's disk stands still, and the leader crashes. When the follower becomes a candidate, it crashes too
-    /// and loses its unflushed data.
+    /// A follower's disk stalls, and the leader crashes. When the follower becomes a candidate, it crashes too and
+    /// loses its unflushed data.
     unflushed_candidate: UnflushedCandidate, "lost-vote" | "amnesia", 8;
-    /// A leader's disk stands still. Only one follower gets its messages, and the leader crashes before its own disk
-    /// has these entries. The follower's acknowledgements come late.
+    /// A leader's disk stalls. Only one follower receives the leader's entries, and the leader crashes before they are
+    /// on its own disk. The follower's acknowledgements arrive late.
     unflushed_leader: UnflushedLeader, "stale-ack" | "ghost", 8;
     /// Leadership is transferred to a node, which is isolated when it becomes a candidate.
     isolate_candidate: IsolateCandidate, "isolate-candidate" | "estrange", 8;
@@ -182,7 +182,7 @@ impl FromStr for Fault {
     }
 }
 
-/// The error for a name that no kind of fault has.
+/// The error for an unknown fault name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownFault(String);
 

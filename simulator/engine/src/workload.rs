@@ -103,12 +103,12 @@ pub trait Workload {
     /// began. `is_drained` is true if all final calls were made.
     fn check_history(&self, terms: &[ClusterTime], is_drained: bool) -> HistoryVerdict;
 
-    /// What clients did besides the counters that every system has.
+    /// Workload-specific counters, in addition to the counters that all systems share.
     fn tally(&self) -> Tally {
         Tally::new()
     }
 
-    /// Describes an operation for people.
+    /// Describes an operation as human-readable text.
     fn describe_call(&self, call: &Self::Call) -> String;
 }
 
@@ -121,7 +121,7 @@ pub enum ClientAction {
     Read,
     /// Read the tables of one node as they are, which may be stale.
     ReadLocal,
-    /// Complete a task. Only clients of a queue can.
+    /// Complete a task. Only queue clients support this action.
     Complete,
 }
 
@@ -164,7 +164,8 @@ pub type Tally = Vec<(&'static str, u64)>;
 pub struct Invoker {
     /// The client, from 0.
     pub client: usize,
-    /// Its process in the history. An unknown outcome ends a process, and the client gets another one.
+    /// The client's process in the history. An unknown outcome ends a process, and the client continues as a new
+    /// process.
     pub process: Process,
     /// The virtual time in nanoseconds.
     pub now_ns: u64,
@@ -195,13 +196,13 @@ pub enum CallCategory {
 /// The verdict on a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryVerdict {
-    /// It satisfies the guarantees.
+    /// The history satisfies the guarantees.
     Valid,
     /// The check reached a limit.
     Undecided,
-    /// It violates one.
+    /// The history violates a guarantee.
     Violated {
-        /// The violation, and what shows it.
+        /// The violation, with its evidence.
         violation: Violation,
         /// When the violation became visible, in nanoseconds of virtual time, if that is known.
         at_ns: Option<u64>,

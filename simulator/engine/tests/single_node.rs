@@ -1,5 +1,5 @@
-//! Tests the simulator with the smallest node that there is, a cluster of one. The correct node has no findings, and
-//! each bug is found.
+//! Tests the simulator with the simplest possible node, a single-node cluster. The correct node causes no findings, and
+//! each injected bug is found.
 
 use std::{cell::RefCell, collections::BTreeSet, rc::Rc};
 

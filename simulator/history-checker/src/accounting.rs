@@ -59,7 +59,7 @@ pub struct Order {
 /// The status of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OrderStatus {
-    /// Its payment is still open.
+    /// The order's payment is still pending.
     Open,
     /// It is paid.
     Paid,

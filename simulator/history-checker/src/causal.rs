@@ -1,14 +1,14 @@
 //! Causal consistency (Ahamad and others 1995, "Causal memory"): for each process, some order of all writes and its own
 //! reads explains these reads and never puts an effect before its cause.
 //!
-//! The causes of an operation are the earlier ones of its process, the write that it read from, and their causes. If
-//! another write of the same key is among the causes of a read, this process must order it before the write that was
-//! read, and it becomes one of its causes. A history is causally consistent exactly if this never makes a circle, and
-//! never gives a cause to a read of the initial state (Bouajjani, Enea, Guerraoui and Hamza 2017, "On verifying causal
-//! consistency", §5: CM).
+//! The causes of an operation are the earlier operations of its process, the write that it read from, and their causes.
+//! If another write of the same key is among the causes of a read, the reading process must order that write before the
+//! write that was read, so it becomes a cause of the latter. A history is causally consistent if and only if this never
+//! creates a cycle, and no read of the initial state has such a write among its causes (Bouajjani, Enea, Guerraoui and
+//! Hamza 2017, "On verifying causal consistency", §5: CM).
 //!
-//! The operations of a process follow each other, so the causes of an operation are stored as one number for each
-//! process: how many of its operations, from the first, are among them.
+//! The operations of a process are sequential, so the causes of an operation are stored as a vector clock: for each
+//! process, how many of its first operations are causes.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -61,7 +61,7 @@ enum ReadSource {
 
 struct Node {
     chain: usize,
-    /// Its place in its chain, counted from 1.
+    /// The node's position in its chain, counted from 1.
     rank: u32,
     key: usize,
     source: Option<ReadSource>,
@@ -126,7 +126,7 @@ impl CausalGraph {
         self.changes.entry(key).or_default().entry(chain).or_default().push(node);
     }
 
-    /// The counts at first: each node is its own only cause.
+    /// The initial counts, in which each node's only cause is itself.
     fn initial_counts(&self) -> Vec<u32> {
         let mut counts = vec![0; self.nodes.len() * self.chains.len()];
         for (number, node) in self.nodes.iter().enumerate() {
@@ -152,7 +152,7 @@ fn certain_facts(part: &Part<'_>) -> Option<Vec<usize>> {
     Some(part.numbers().iter().copied().filter(|number| is_certain.contains(number)).collect())
 }
 
-/// The causes of all nodes, for all processes or as one of them must order them.
+/// The causes of all nodes: either the causes common to all processes, or the causes as one process must order them.
 struct Causes<'a> {
     graph: &'a CausalGraph,
     chain_count: usize,
@@ -210,8 +210,8 @@ impl<'a> Causes<'a> {
         next.extend(effects.map(|effect| (node, *effect)));
     }
 
-    /// Checks the read `node`: of the writes of its key among its causes, the one that it read from comes last. False
-    /// if it read the initial state although there are such writes.
+    /// Checks the read `node`: among its causes that write its key, the write that it read from must come last. False
+    /// if it read the initial state although such writes exist.
     fn check_read(&mut self, node: usize, next: &mut Vec<(usize, usize)>) -> bool {
         let Node { key, source, .. } = self.graph.nodes[node];
         let Some(source) = source else {

@@ -5,14 +5,14 @@
 //!        │                           └────▶ monotonic reads
 //!        └─────────────────────────────────▶ eventual
 //! ```
-//! A history that satisfies a model satisfies those that the arrows lead to, and one that violates a model violates
-//! those that lead to it. The weaker models are cheap to check, so they come first: a violation of one of them spares
-//! the search.
+//! The arrows are implications. A history that satisfies a model satisfies all models that it implies, and a history
+//! that violates a model violates all models that imply it. The weaker models are cheap to check, so they come first:
+//! if one is violated, the search is unnecessary.
 //!
-//! The models between linearizable and eventual are checked by the values that were read: by reads, by compare-and-sets
-//! that were done, and by deletes that found nothing. A mismatch names no value and is not checked. The causal model
-//! and the session guarantees need to know which write a read has seen. Where several wrote the same value, the result
-//! may be unknown; but a violation that is reported is one.
+//! The models between linearizable and eventual are checked using the observed values: those of reads, of successful
+//! compare-and-sets, and of deletes that found nothing. A mismatch reveals no value and is not checked. The causal
+//! model and the session guarantees need to know which write a read has seen. If several writes wrote the same value,
+//! the result may be unknown, but a reported violation is always real.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -90,39 +90,40 @@ impl Consistency {
 /// The result of checking one model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ModelResult {
-    /// The history satisfies it.
+    /// The history satisfies the model.
     Holds,
-    /// The history violates it.
+    /// The history violates the model.
     Violated(Evidence),
-    /// The check had no result.
+    /// The check was inconclusive.
     Unknown(UndecidedReason),
 }
 
-/// Operations that violate a model on their own: a history of them alone does so too, if those in `write_only` are
-/// plain writes or deletes.
+/// Operations that violate a model on their own: a history of just these operations also violates it, if the operations
+/// in `write_only` are treated as plain writes or deletes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evidence {
     /// The indexes of the operations in the history, ascending.
     pub operations: Vec<usize>,
-    /// Those of which only the write counts, not what they read.
+    /// The operations whose write counts but whose read is ignored.
     pub write_only: Vec<usize>,
-    /// True if it is proven that no fewer operations of this history violate the model on their own.
+    /// True if it is proven that no smaller set of operations from this history violates the model.
     pub is_shortest: bool,
 }
 
-/// Why a check had no result.
+/// Why a check was inconclusive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UndecidedReason {
     /// A limit was reached.
     Limit(ReachedLimit),
-    /// The history repeats or deletes a value, and has more operations than are then searched for a sequential order.
+    /// The history repeats or deletes a value, and exceeds the length up to which such histories are searched for a
+    /// sequential order.
     TooLong {
-        /// The number of its operations.
+        /// The number of operations in the history.
         operations: usize,
     },
-    /// Several operations wrote the value that this one read.
+    /// An operation read a value that several operations wrote.
     Ambiguous {
-        /// Its index in the history.
+        /// The index of the reading operation in the history.
         operation: usize,
     },
 }
@@ -136,7 +137,7 @@ pub struct ConsistencyReport {
 }
 
 impl ConsistencyReport {
-    /// Checks `history` by every model. Each check has `limits` for itself.
+    /// Checks `history` against every model. `limits` applies to each check separately.
     #[must_use]
     pub fn check(history: &History, limits: Limits) -> Self {
         ModelChecker::new(history.operations(), limits).run()
@@ -216,9 +217,9 @@ impl<'a> ModelChecker<'a> {
         self.report.results.push((model, result));
     }
 
-    /// Applies what one result says about others. A history that satisfies the sequential model satisfies the weaker
-    /// ones, even if some source is ambiguous. One that violates a weaker model is not linearizable, even if that
-    /// search reached a limit.
+    /// Propagates results between models. A history that satisfies the sequential model satisfies the weaker models,
+    /// even if some source is ambiguous. A history that violates a weaker model is not linearizable, even if the
+    /// linearizability search reached a limit.
     fn apply_implications(mut self) -> ConsistencyReport {
         if *self.report.result(Consistency::Sequential) == ModelResult::Holds {
             for (model, result) in &mut self.report.results {
@@ -294,7 +295,8 @@ impl<'a> ModelChecker<'a> {
         };
         let mut test = |part: &Part<'_>| Some(find_violation(part).is_some());
         if !self.facts.have_compare_and_sets() {
-            // A violation then has one of few shapes, and the smallest was found.
+            // Without compare-and-sets, a violation has one of only a few shapes, and the smallest one was already
+            // found.
             return ModelResult::Violated(self.evidence_of(&violation, true));
         }
         ModelResult::Violated(self.shrink_evidence(violation, &self.facts.by_key(), &mut test))

@@ -1,9 +1,10 @@
-//! Eventual consistency, as far as a finite history can show it. A read returns nothing that no operation has written
-//! by then. Once nobody changes a key any more, the last reads of all processes agree; and they find a value if one was
-//! written and nothing deleted it.
+//! Eventual consistency, as far as a finite history can show it. A read returns only values that some operation has
+//! written by then. Once a key stops changing, the last reads of all processes agree, and they find a value if one was
+//! written and never deleted.
 //!
-//! A key is quiet once every operation that changes it has got a response. With a change of unknown outcome it never
-//! is. A read that is invoked after that, and is its process's last one of the key, must agree with the others.
+//! A key is quiet once every operation that changes it has received a response. A key with a change of unknown outcome
+//! never becomes quiet. Each process's last read of the key must agree with the other last reads, if it was invoked
+//! after the key became quiet.
 
 use alloc::{collections::BTreeMap, vec, vec::Vec};
 
@@ -13,7 +14,8 @@ use crate::{
     register::{NOTHING, Value},
 };
 
-/// Facts that together violate eventual consistency, and true if no fewer do. `None` if there are none.
+/// Returns facts that together violate eventual consistency, and whether this set is known to be the smallest. `None`
+/// if there is no violation.
 pub(crate) fn find_violation(facts: &Facts) -> Option<(Vec<usize>, bool)> {
     let mut keys: Vec<Key> = (0..facts.keys_len()).map(|_| Key::default()).collect();
     for number in 0..facts.len() {

@@ -62,21 +62,21 @@ pub(crate) struct Facts {
     reader_groups: Vec<Vec<usize>>,
 }
 
-/// The operations that wrote one value of a key, and those that read it. Another kind of group has all writers of a
-/// key, and the operations whose response says only that there was some value. Without all of its writers, a read in a
-/// group would mean something else.
+/// The operations that wrote one value of a key, and the operations that read it. A second kind of group contains all
+/// writers of a key, and the operations whose response says only that some value existed. A read keeps its meaning only
+/// if all writers of its group are present.
 #[derive(Debug, Default)]
 struct Group {
     writers: Vec<usize>,
     readers: Vec<usize>,
 }
 
-/// Some of the facts. They form a history of their own.
+/// A subset of the facts, which forms a history of its own.
 #[derive(Clone, Debug)]
 pub(crate) struct Part<'a> {
     facts: &'a Facts,
     numbers: Vec<usize>,
-    /// The facts of which only the write counts.
+    /// The facts whose write counts but whose read is ignored.
     write_only: BTreeSet<usize>,
 }
 
@@ -100,7 +100,7 @@ impl Part<'_> {
         self.numbers.iter().map(|number| self.facts.all[*number].index).collect()
     }
 
-    /// The indexes of the operations of which only the write counts.
+    /// The indexes of the operations whose write counts but whose read is ignored.
     pub(crate) fn write_only_indexes(&self) -> BTreeSet<usize> {
         self.write_only.iter().map(|number| self.facts.all[*number].index).collect()
     }
@@ -164,14 +164,14 @@ impl Facts {
         !self.reader_groups[number].is_empty()
     }
 
-    /// The operations that wrote what this one read.
+    /// The operations that wrote the value that fact `number` read.
     pub(crate) fn writers_of_read(&self, number: usize) -> impl Iterator<Item = usize> + '_ {
         let groups = self.reader_groups[number].iter();
         groups.flat_map(|group| self.groups[*group].writers.iter().copied())
     }
 
-    /// The part that consists of these facts, in order. A read stays only if all operations are there that wrote the
-    /// value. Otherwise a fact that only reads is left out, and of one that also writes only the write counts. So a
+    /// The part that consists of these facts, in order. A read is kept only if the part contains all operations that
+    /// wrote its value. Otherwise a read-only fact is dropped, and a fact that also writes keeps only its write. So a
     /// model that holds for the whole history holds for every part of it, except eventual consistency.
     pub(crate) fn part(&self, numbers: &[usize]) -> Part<'_> {
         let mut writer_counts: BTreeMap<usize, usize> = BTreeMap::new();

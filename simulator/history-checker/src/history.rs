@@ -42,11 +42,11 @@ pub enum OpOutput {
 /// An event of one process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
-    /// The time in nanoseconds, by the clock of whoever recorded the history. It is only shown to people.
+    /// The time in nanoseconds, by the clock of whoever recorded the history. It is used only for display.
     pub time_ns: u64,
     /// The process.
     pub process: Process,
-    /// What happened to it.
+    /// What happened to the process.
     pub kind: EventKind,
 }
 
@@ -92,7 +92,7 @@ pub struct History {
 pub struct Outcomes {
     /// Reads that got a response.
     pub reads: u64,
-    /// All other operations that got one, including comparisons that found another value.
+    /// All other operations that got a response, including compare-and-sets that found an unexpected value.
     pub writes: u64,
     /// Operations that definitely had no effect.
     pub failed: u64,
@@ -101,7 +101,7 @@ pub struct Outcomes {
 }
 
 impl History {
-    /// Counts the operations by their ends. Only those with a response can violate a model.
+    /// Counts the operations by outcome. Only operations with a response can violate a model.
     #[must_use]
     pub fn outcomes(&self) -> Outcomes {
         let mut outcomes = Outcomes::default();
@@ -156,7 +156,7 @@ impl OperationInput for KeyedInput {
 }
 
 impl OpInput {
-    /// True if `response` is of a kind that this operation can get.
+    /// True if `response` is a valid kind of response for this operation.
     #[must_use]
     pub const fn fits(&self, response: &OpOutput) -> bool {
         matches!(
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_response_needs_an_invocation_that_it_fits() {
+    fn a_response_needs_a_matching_invocation() {
         let mut history = History::default();
         let written = event(1, EventKind::Ok(OpOutput::Written));
         assert_eq!(

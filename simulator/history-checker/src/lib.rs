@@ -3,11 +3,11 @@
 //! ```text
 //!   clients ─▶ History ─▶ a register for each key ─▶ linearizability ─▶ Verdict
 //! ```
-//! A [`History`] records what clients of a key/value store invoked and how it ended. Such a store is a set of
-//! registers, one for each key, and a set of objects is linearizable exactly if each object is (Herlihy and Wing 1990,
-//! §3.3), so each key is checked on its own. A work queue has rules of its own, in [`queue`], and so has a chat, in
-//! [`chat`]. [`freshness`] checks reads that may be stale, and [`accounting`] the accounts of a shop and its bank.
-//! Nothing here knows which system was tested.
+//! A [`History`] records the operations that clients of a key/value store invoked, and their outcomes. Such a store is
+//! a set of registers, one for each key, and a set of objects is linearizable if and only if each object is (Herlihy
+//! and Wing 1990, §3.3), so each key is checked on its own. Work queues and chats have their own rules, in [`queue`]
+//! and [`chat`]. [`freshness`] checks reads that may be stale, and [`accounting`] checks the accounts of a shop and its
+//! bank. Nothing here depends on which system was tested.
 #![no_std]
 
 extern crate alloc;

@@ -1,9 +1,9 @@
 //! The search for a linearization of one key's operations, after Wing and Gong, with Lowe's memoization.
 //!
-//! It tries the operations in every order that respects real time: an operation may come next if it was invoked before
-//! the first of the others returned. A configuration is the set of operations done so far and the value that they lead
-//! to. One from which the search found nothing is not searched again (Lowe 2017, "Testing for linearizability", §4).
-//! That alone grows exponentially with the number of clients. These rules keep the search small:
+//! The search tries the operations in every order that respects real time: an operation may come next if it was invoked
+//! before any other pending operation returned. A configuration is the set of operations done so far and the resulting
+//! value. A configuration that led to a dead end is not searched again (Lowe 2017, "Testing for linearizability", §4).
+//! Even so, the search grows exponentially with the number of clients. These rules keep it small:
 //!
 //! - A read that may come next comes next at once: wherever else it was in a linearization, it could be moved here.
 //! - Of equal operations, the one that returns first comes first, because two of them could change places.
@@ -62,7 +62,7 @@ impl Limits {
     /// Subtracts `steps`.
     ///
     /// # Errors
-    /// The limit that is reached: not as many steps are left, or `memory_bytes` is too much.
+    /// The limit that was reached: too few steps are left, or `memory_bytes` exceeds the memory limit.
     pub(crate) const fn spend(
         &mut self,
         steps: u64,
@@ -105,7 +105,8 @@ pub(crate) fn search(register: &mut Register, limits: &mut Limits) -> SearchResu
     if search.has_value_without_writer() { SearchResult::Impossible } else { search.run(limits) }
 }
 
-/// An operation that the search does next: one that has returned, by its rank, or one of unknown outcome, by its class.
+/// The next operation that the search applies: either a returned operation, identified by its rank, or an operation of
+/// unknown outcome, identified by its class.
 #[derive(Clone, Copy)]
 enum Move {
     Known(usize),
@@ -123,8 +124,8 @@ struct AppliedMove {
 /// return, and its rank.
 type Priority = (bool, usize, usize);
 
-/// What the search has tried in a configuration. The target is the operation that must return first. Moves that let it
-/// be done next come before the others.
+/// What the search has tried in a configuration. The target is the operation that must return first. Moves that enable
+/// the target are tried before the other moves.
 enum SearchPhase {
     Leading(Option<Priority>),
     /// The classes that still have to be tried.
@@ -139,8 +140,8 @@ struct Node {
     /// The number of operations done.
     depth: usize,
     phase: SearchPhase,
-    /// Classes that had no operation left where one more could have helped, with the number of their operations used
-    /// here.
+    /// Classes that ran out of operations when one more could have helped, each with the number of its operations used
+    /// in this configuration.
     exhausted: Vec<(usize, usize)>,
 }
 
@@ -210,9 +211,9 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// The value after `operation`. `None` if the operation is not possible now, or if another one could then not read
-    /// what it needs: the value that was there, or the new value, which cannot stay. The latter can be because
-    /// operations of unknown outcome ran out.
+    /// The value after `operation`. `None` if the operation is not possible now, or if another operation could then
+    /// never read the value that it needs: either the overwritten value, or the new value if that must be overwritten
+    /// before the read. The cause may be that no operations of unknown outcome are left to write the value again.
     fn value_after(&mut self, operation: usize) -> Option<Value> {
         let after = self.register.effect(self.value, operation)?;
         if after == self.value {
@@ -277,8 +278,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The first possible operation after `previous` that has returned: of those that lead to the target if
-    /// `is_leading`, otherwise of the others.
+    /// The first returned operation after `previous` that is possible now. If `is_leading`, only operations that lead
+    /// to the target are considered; otherwise only the remaining operations.
     fn next_known(&mut self, previous: Option<Priority>, is_leading: bool) -> Option<Priority> {
         let target = self.pending.first_to_return()?;
         let target_operation = self.pending.get(target).operation;
@@ -414,8 +415,8 @@ impl<'a> Search<'a> {
         true
     }
 
-    /// Undoes everything since the last configuration. One of the reasons why it led nowhere is that the classes in
-    /// `exhausted` ran out.
+    /// Undoes all moves since the last configuration. The classes in `exhausted` ran out of operations, which is one
+    /// reason for the dead end.
     fn undo_to_last_node(&mut self, exhausted: &[usize]) {
         let depth = self.nodes.last().expect("there is an earlier configuration").depth;
         while self.applied.len() > depth {

@@ -1,7 +1,7 @@
 //! What the histories of all systems have in common: an operation of a process, with its times and its end.
 //!
-//! A process is sequential: it has one operation at a time. After an operation whose outcome is unknown it has no other
-//! one, because the first may still take effect at any later time.
+//! A process is sequential: it runs one operation at a time. It invokes nothing after an operation of unknown outcome,
+//! because that operation may still take effect at any later time.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -18,7 +18,7 @@ pub trait OperationInput {
     /// What the system can respond.
     type Output: Clone + fmt::Debug;
 
-    /// True if `output` is of a kind that this input can get.
+    /// True if `output` is a valid kind of response for this input.
     fn fits(&self, output: &Self::Output) -> bool;
 }
 
@@ -29,7 +29,7 @@ pub enum OpEnd<Output> {
     Unknown,
     /// It got this response, at this position.
     Ok(usize, Output),
-    /// It definitely had no effect, as its process learned at this position.
+    /// The operation definitely had no effect, as its process learned at this position.
     Failed(usize),
 }
 

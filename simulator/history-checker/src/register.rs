@@ -1,9 +1,9 @@
 //! [`Register`]: the operations on one key, each with its effect on the value and the values on which it can have ended
 //! as it did.
 //!
-//! For each value, a register knows which pending operations still need to read it, and until when, and which can still
-//! write it, and from when on. An order that replaces a value too early, while an operation needs it that nobody can
-//! write again in time, leads nowhere.
+//! For each value, a register tracks which pending operations must still read it and by when, and which can still write
+//! it and from when. An order is a dead end if it overwrites a value that an operation still needs and that no
+//! operation can write again in time.
 
 use alloc::{collections::BTreeMap, collections::BTreeSet, vec, vec::Vec};
 
@@ -23,7 +23,7 @@ pub(crate) const NOTHING: Value = Value(0);
 /// Stands for all values that no operation can distinguish.
 const INDISTINCT: Value = Value(1);
 
-/// An operation with what is known of its end. `Maybe` stands for an unknown outcome.
+/// An operation with what is known about its outcome. `Maybe` stands for an unknown outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Step {
     Read(Value),
@@ -54,9 +54,9 @@ pub(crate) struct Register {
 /// Pending operations that read a value that no other operation writes in time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct UnservedReaders {
-    /// The one that returns first.
+    /// The reader that returns first.
     pub(crate) first: Span,
-    /// One that was invoked late, mostly the last.
+    /// A reader that was invoked late, usually the last one.
     pub(crate) last: Span,
 }
 
@@ -68,7 +68,7 @@ const READERS_CHECKED_MAX: usize = 8;
 pub(crate) struct Scope<'a> {
     /// Only events before this position count.
     pub(crate) until: usize,
-    /// The indexes of operations of which only the write counts, not what they read.
+    /// The indexes of operations whose write counts but whose read is ignored.
     pub(crate) write_only: Option<&'a BTreeSet<usize>>,
     /// True if real time does not matter: any operation may come before any other one.
     pub(crate) is_timeless: bool,
@@ -89,7 +89,7 @@ impl Value {
 }
 
 impl Step {
-    /// The only value on which the operation can have ended as it did.
+    /// The value that the register must hold for the operation to have its observed result, if only one value fits.
     pub(crate) const fn required_value(self) -> Option<Value> {
         match self {
             Self::Read(value) => Some(value),
@@ -100,7 +100,7 @@ impl Step {
         }
     }
 
-    /// The same operation, where a compare-and-set to the value that is already there becomes a read.
+    /// Simplifies the operation: a compare-and-set whose new value equals its expected value becomes a read.
     const fn simplified(self) -> Option<Self> {
         match self {
             Self::Swap { expected, new } if expected.0 == new.0 => Some(Self::Read(expected)),
@@ -120,7 +120,7 @@ impl Step {
         }
     }
 
-    /// The same operation as one that certainly happened, if its outcome is unknown.
+    /// Converts an operation of unknown outcome into the equivalent operation that certainly happened.
     const fn as_certain(self) -> Option<Self> {
         match self {
             Self::MaybeWrite(value) => Some(Self::Write(value)),
@@ -140,7 +140,7 @@ impl Step {
         }
     }
 
-    /// The value that the operation distinguishes from all others.
+    /// The value that the operation reads or compares with, and so can tell apart from all other values.
     const fn distinguished_value(self) -> Option<Value> {
         match self {
             Self::Read(value) => Some(value),
@@ -172,9 +172,9 @@ impl Step {
 }
 
 impl Register {
-    /// The register of the operations at `indexes`, all on one key, as far as `scope` says. It leaves out operations
-    /// that cannot matter: those that failed, reads of unknown outcome, and changes of unknown outcome whose result no
-    /// other operation can distinguish from its absence.
+    /// Builds the register for the operations at `indexes`, which are all on one key, restricted to `scope`. It leaves
+    /// out operations that cannot matter: failed operations, reads of unknown outcome, and changes of unknown outcome
+    /// whose effect no other operation can observe.
     pub(crate) fn new(operations: &[Operation], indexes: &[usize], scope: Scope<'_>) -> Self {
         let mut values = ValueNumbers::default();
         let mut register = Self::default();
@@ -261,9 +261,9 @@ impl Register {
         self.operation_indexes[number]
     }
 
-    /// Replaces written values that nobody can distinguish by one value. A value cannot be distinguished if no
-    /// operation that would notice it can run before it is replaced, which is at the latest when a change that was
-    /// invoked after the write returned has returned itself.
+    /// Merges all written values that no operation can distinguish into a single value. A value is indistinguishable if
+    /// no operation that would notice it can run before it is overwritten. It is certainly overwritten once a later
+    /// change, invoked after the write returned, has itself returned.
     fn merge_indistinct_values(&mut self) {
         let read_times = ReadTimes::new(self);
         for number in 0..self.steps.len() {
@@ -308,8 +308,8 @@ impl Register {
         (0..self.readers.len()).map(|index| Value(u32::try_from(index).expect("as many as values")))
     }
 
-    /// Finds operations of unknown outcome that certainly happened: those that alone wrote a value that was read. They
-    /// happened before the first of its readers returned.
+    /// Finds operations of unknown outcome that certainly happened, because they are the only writer of a value that
+    /// was read. Each happened before the first reader of its value returned.
     fn confirm_observed_changes(&mut self, value_count: usize) {
         let mut writers: Vec<(usize, usize)> = vec![(0, 0); value_count];
         let mut read_before = vec![usize::MAX; value_count];
@@ -381,7 +381,8 @@ impl Register {
         NOTHING
     }
 
-    /// The value after `operation`. `None` if the operation cannot have ended as it did on the value `state`.
+    /// The value after `operation`. `None` if the operation's observed result is impossible when the register holds
+    /// `state`.
     pub(crate) fn effect(&self, state: Value, operation: usize) -> Option<Value> {
         // A change of unknown outcome that changes nothing need not be done at all.
         match self.steps[operation] {
@@ -432,7 +433,7 @@ impl Register {
         }
     }
 
-    /// Notes that `operation` is pending, at first or again.
+    /// Marks `operation` as pending, either initially or when the search backtracks.
     pub(crate) fn mark_pending(&mut self, operation: usize) {
         let Span { invoked, returned } = self.spans[operation];
         let step = self.steps[operation];
@@ -447,10 +448,11 @@ impl Register {
 
 /// When values are read, and when they are replaced at the latest.
 struct ReadTimes {
-    /// For each value the operations that distinguish it, by invocation: when one was invoked, and the latest return of
-    /// it and those before.
+    /// For each value, the operations that distinguish it, sorted by invocation. Each pair holds an operation's
+    /// invocation, and the latest return among that operation and all earlier ones.
     reads: BTreeMap<Value, Vec<(usize, usize)>>,
-    /// The changes, by invocation: when one was invoked, and the earliest return of it and those after.
+    /// The changes, sorted by invocation. Each pair holds a change's invocation, and the earliest return among that
+    /// change and all later ones.
     changes: Vec<(usize, usize)>,
 }
 
@@ -498,7 +500,7 @@ impl ReadTimes {
     }
 }
 
-/// What an operation does, where no response means an unknown outcome. `None` if it cannot matter.
+/// The step for an operation; a missing response means an unknown outcome. `None` if the operation cannot matter.
 pub(crate) fn step_of<'a>(
     call: &'a OpInput,
     response: Option<&'a OpOutput>,

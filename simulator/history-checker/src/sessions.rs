@@ -73,9 +73,9 @@ fn source_of_answered(fact: &Fact) -> Option<Source> {
 struct SessionReads {
     first: Option<(usize, usize)>,
     latest: Option<(usize, usize)>,
-    /// For each process that wrote some of it, its newest write.
+    /// For each writing process, its newest write that was read.
     newest: BTreeMap<Process, (usize, usize)>,
-    /// For each write, the read that saw it, and the first one after it that saw another write.
+    /// For each write, the read that saw it, and the first later read that saw a different write.
     reads_of_write: BTreeMap<usize, (usize, Option<(usize, usize)>)>,
 }
 

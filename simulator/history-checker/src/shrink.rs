@@ -1,11 +1,11 @@
-//! Short counterexamples: makes the part of a history that violates a model smaller while it still does.
+//! Short counterexamples: shrinks a violating part of a history for as long as it still violates the model.
 
 use alloc::vec::Vec;
 
 use crate::facts::{Facts, Part};
 
-/// The number of operations in all parts that [`shrink`] tries, and the number of parts that [`shortest`] tries to
-/// prove that none is shorter.
+/// Search limits: the total number of operations in all parts that [`shrink`] tries, and the number of parts that
+/// [`shortest`] tries in order to prove that no shorter part exists.
 const SHRINK_OPERATIONS_MAX: u64 = 5_000_000;
 const SHORTER_PARTS_MAX: u64 = 300_000;
 
@@ -37,8 +37,8 @@ pub(crate) fn shrink(facts: &Facts, broken: Vec<usize>, test: &mut BreakTest<'_>
     operations
 }
 
-/// The shortest violating part of `pools`, each of which is searched on its own, and true. If there are too many parts
-/// to try them all, `broken` and false.
+/// Searches each of `pools` separately, and returns the shortest violating part and `true`. If there are too many parts
+/// to try them all, returns `broken` and `false`.
 pub(crate) fn shortest(
     facts: &Facts,
     pools: &[Vec<usize>],
@@ -68,8 +68,8 @@ struct PartSearch<'a, 'b> {
 }
 
 impl PartSearch<'_, '_> {
-    /// A violating part that consists of `chosen`, of `number` with the writes that it read from, and of more facts of
-    /// `pool`: `count` facts besides `chosen`.
+    /// Searches for a violating part that extends `chosen` by `count` facts: the fact `number`, the writes that it read
+    /// from, and further facts from `pool`.
     fn add(
         &mut self,
         number: usize,
@@ -80,7 +80,7 @@ impl PartSearch<'_, '_> {
         let mut part = chosen.to_vec();
         part.push(number);
         if chosen.is_empty() || self.facts.get(number).writes.is_none() {
-            // More than that many need not be collected.
+            // Any further writers would exceed the size of the part, so they need not be collected.
             let writers = self.facts.writers_of_read(number).take(part.len() + count);
             part.extend(writers);
         }

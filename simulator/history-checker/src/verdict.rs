@@ -16,19 +16,19 @@ use crate::{
 pub enum Verdict {
     /// For each key, some order of its operations explains all responses.
     Linearizable,
-    /// For one key, no order does.
+    /// For some key, no order of its operations explains all responses.
     NotLinearizable(Counterexample),
     /// A limit was reached before the result was known. No key was found broken until then.
     Unknown,
 }
 
-/// Why a history is not linearizable: the longest beginning of one key's history that some order of its operations
-/// explains, and the operation whose response ends it.
+/// Why a history is not linearizable: the longest linearizable prefix of one key's history, and the operation whose
+/// response ends that prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counterexample {
     /// The key.
     pub key: Vec<u8>,
-    /// The operations of that beginning, in an order that explains them.
+    /// The operations of the prefix, in an order that explains them.
     pub prefix: Vec<Operation>,
     /// The operation that fits nowhere in that order: with its response, no order explains the history.
     pub unexplained: Operation,
@@ -104,8 +104,8 @@ struct BrokenKey<'a> {
 }
 
 impl BrokenKey<'_> {
-    /// Finds the first response that cannot be explained. A binary search finds it, because every beginning of a
-    /// linearizable history is linearizable.
+    /// Finds the first response that cannot be explained. Binary search works, because every prefix of a linearizable
+    /// history is linearizable.
     fn counterexample(&self, mut limits: Limits) -> Counterexample {
         let mut responses: Vec<(usize, usize)> = self
             .indexes

@@ -1,18 +1,18 @@
-//! Checks without a search a register on which each value is written once (Gibbons and Korach 1997, "Testing shared
-//! memories", §4: zones; here also with compare-and-set).
+//! A check without search, for a register on which each value is written once (Gibbons and Korach 1997, "Testing shared
+//! memories", §4: zones; extended here to compare-and-set).
 //!
-//! Each value exists once, from the operation that writes it to the last one that reads it. A compare-and-set that was
-//! done ties its expected value to its new one. Values that are tied together form a block, and no operation of another
-//! block fits between the operations of a block. So a linearization is an order of blocks. A block must come before
-//! another one if one of its operations ended before one of the other's was invoked: that is, if its first end lies
-//! before the other's last begin.
+//! Each value exists during a single interval, from the operation that writes it to the last operation that reads it. A
+//! successful compare-and-set ties its expected value to its new value. Values that are tied together form a block, and
+//! no operation of another block fits between the operations of a block. So a linearization is an order of blocks.
+//! Block A must precede block B if an operation of A returned before an operation of B was invoked: that is, if A's
+//! first return precedes B's last invocation.
 //!
 //! ```text
 //!   forward    ├─op─┤   ├─op─┤      first end ═══▶ last begin: the value was there all that time
 //!   backward   ├─op──────┤          last begin ──▶ first end: any moment in it will do
 //!                ├─op───────┤
 //! ```
-//! The blocks sorted by their left edges are in order, or no order is right.
+//! If sorting the blocks by their left edges does not give a valid order, no valid order exists.
 
 use alloc::{vec, vec::Vec};
 
@@ -44,8 +44,8 @@ enum Source {
     Ambiguous,
 }
 
-/// Checks `register` by its zones. Operations whose value is not certain are left out. That makes the register only
-/// easier to explain, so if it is broken all the same, the result counts.
+/// Checks `register` by its zones. Operations whose value is uncertain are left out. That can only make the register
+/// easier to explain, so a violation that is still found is real.
 pub(crate) fn decide(register: &Register) -> Decision {
     let steps = register.steps();
     let zones = Zones { steps, spans: register.spans(), writers: writers(register) };
@@ -81,7 +81,7 @@ fn writers(register: &Register) -> Vec<Vec<usize>> {
     writers
 }
 
-/// For each written value, named after the operation that writes it: the operations that read it, and the
+/// For each written value, indexed by the operation that writes it: the operations that read it, and the
 /// compare-and-set that replaces it. The initial state comes last.
 struct ValueUses {
     readers: Vec<Vec<usize>>,
@@ -185,7 +185,8 @@ impl Zones<'_> {
         let expected_count = uses.readers.iter().map(Vec::len).sum::<usize>()
             + uses.replaced_by.iter().flatten().count()
             + uses.begins_block.iter().filter(|is_first| **is_first).count();
-        // Operations in no block replace each other in a circle. The initial state has no operation.
+        // Operations that belong to no block overwrite each other in a cycle. The `+ 1` is for the initial state, which
+        // has no operation.
         (grouped_count + 1 == expected_count).then_some(blocks)
     }
 
@@ -208,8 +209,8 @@ impl Zones<'_> {
         Some(block)
     }
 
-    /// Adds operations that may come in any order. False if one of them ended before an operation of the block began
-    /// that must come before it.
+    /// Adds operations that may come in any order. False if one of them returned before an operation that must precede
+    /// it in the block was invoked.
     fn add(&self, block: &mut Block, operations: &[usize]) -> bool {
         let last_begin = block.last_begin;
         let first = block.order.len();

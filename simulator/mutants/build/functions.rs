@@ -32,7 +32,7 @@ impl<'a> MutatedFile<'a> {
     /// Adds a mutant, given the file with its bug.
     ///
     /// # Errors
-    /// If it changes more than bodies of functions.
+    /// If the mutant changes anything other than function bodies.
     pub(crate) fn add(&mut self, name: &'static str, text: &str) -> Result<(), String> {
         let mutant = MutatedFile::new(text);
         if self.lines_outside() != mutant.lines_outside() {
@@ -49,7 +49,7 @@ impl<'a> MutatedFile<'a> {
         Ok(())
     }
 
-    /// The lines that belong to no body, with an empty one in place of each body.
+    /// The lines outside function bodies, with an empty line in place of each body.
     fn lines_outside(&self) -> Vec<&str> {
         let mut outside = Vec::new();
         let mut next = 0;

@@ -1,5 +1,5 @@
-//! Copies the sources of each crate that has mutants. In the copy, a function that a mutant changes has all its bodies,
-//! and the active mutant chooses one.
+//! Copies the sources of each crate that has mutants. In the copy, a mutated function contains its original body and
+//! all mutated bodies, and the active mutant selects one of them.
 //!
 //! ```text
 //!   patch ─▶ the file with the bug ─┐
@@ -34,7 +34,8 @@ struct Source {
     replaced: &'static [(&'static str, &'static str)],
 }
 
-/// Makes a module of the copy that of the crate, so that both have the same messages, requests and settings.
+/// Replaces a module of the copy with a re-export of the original crate, so that both use the same message, request and
+/// settings types.
 const SHARED: &str = "pub use ::raft::*;\n";
 
 const SOURCES: [Source; 2] = [
@@ -62,7 +63,7 @@ fn main() {
     for source in &SOURCES {
         let name = source.name;
         copy_source(&root, source, &out.join(name));
-        // The originals are checked. Mutants may leave something unused.
+        // The originals are already linted. Mutants may leave some code unused.
         modules += &format!("#[allow(warnings, clippy::all)]\npub mod {name};\n");
     }
     let folders = SOURCES.each_ref().map(|source| (source.name, source.folder));
@@ -103,7 +104,7 @@ fn copy_source(root: &Path, source: &Source, out: &Path) {
     }
 }
 
-/// Reads the patch whose name begins with that of the mutant.
+/// Reads the patch whose file name begins with the mutant's name.
 fn read_patch(zoo: &Path, mutant: &Mutant, folder: &str) -> String {
     let prefix = format!("{}_", mutant.name);
     let mut paths = Vec::new();

@@ -12,7 +12,7 @@ pub(crate) fn apply(patch: &str, path: &str, text: &str) -> Result<Option<String
     };
     let changes = changes.split("\ndiff --git ").next().unwrap_or_default();
     let mut lines: Vec<&str> = text.lines().collect();
-    // The last change first, so that the numbers of the lines before it stay right.
+    // Apply the hunks in reverse order, so that the line numbers of earlier hunks stay valid.
     let hunks: Vec<&str> = changes.split("@@ -").skip(1).collect();
     for hunk in hunks.into_iter().rev() {
         let (header, body) = hunk.split_once('\n').unwrap_or_default();

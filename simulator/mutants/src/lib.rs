@@ -8,14 +8,14 @@
 //!                                                      │ Mutant::run
 //!   list.rs            names and descriptions
 //! ```
-//! The code of production has no switch for a bug. In the copy, `is_active` chooses the body of a function. The active
-//! mutant belongs to a thread, and only for the time of one call into the copy, so runs on other threads and runs
-//! without a mutant never see it.
+//! Production code has no switches for bugs. In the copy, `is_active` selects the body of a function. The active mutant
+//! is thread-local, and is set only during one call into the copy, so runs on other threads and runs without a mutant
+//! never see it.
 //!
 //! The copy of Raft has the messages, requests and settings of `core/raft`, so a cluster can use either node.
 //!
-//! The other patches of the zoo cannot be part of a run yet. Those of `core/log`, `core/replica` and `core/kernel`
-//! change what the simulator itself calls, and those of the other systems need a copy of their state machine.
+//! The other patches in the zoo cannot be part of a run yet. Patches to `core/log`, `core/replica` and `core/kernel`
+//! change code that the simulator itself calls, and patches to the other systems need a copy of their state machine.
 
 // The copied sources were written for a crate without the standard library.
 extern crate alloc;
@@ -41,7 +41,7 @@ fn is_active(name: &str) -> bool {
     ACTIVE.get() == name
 }
 
-/// The file of the repository from which a file of this crate was copied. `None` if the file is no copy.
+/// The repository file from which a file of this crate was copied. `None` if the file is not a copy.
 #[must_use]
 pub fn original_path(file: &str) -> Option<String> {
     let copy = file.strip_prefix(env!("OUT_DIR"))?.trim_start_matches(['/', '\\']);
@@ -62,9 +62,9 @@ impl Mutant {
         self.system == "raft"
     }
 
-    /// Calls a function in which the copies have this bug.
+    /// Calls `call` with this mutant active.
     pub fn run<T>(&self, call: impl FnOnce() -> T) -> T {
-        /// Ends the mutant even if `call` panics.
+        /// Deactivates the mutant even if `call` panics.
         struct Restore(&'static str);
         impl Drop for Restore {
             fn drop(&mut self) {

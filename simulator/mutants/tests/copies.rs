@@ -86,7 +86,7 @@ fn a_mutant_is_active_only_on_its_thread_and_during_its_call() {
     mutant.run(|| {
         assert!(!is_exhausted());
         assert!(thread::spawn(is_exhausted).join().expect("it does not panic"));
-        // A mutant that is called by another one does not end it.
+        // Running a nested mutant does not deactivate the outer mutant afterwards.
         Mutant::find("q20").expect("it is in the list").run(|| assert!(is_exhausted()));
         assert!(!is_exhausted());
     });

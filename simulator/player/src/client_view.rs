@@ -16,7 +16,7 @@ pub(crate) struct ClientView {
     pub(crate) node: Option<NodeId>,
     /// Its last operation with the response, and the outcome: done, refused or unknown.
     pub(crate) last_result: Option<(String, &'static str)>,
-    /// Its current or last operation for readers: what it does, and the result.
+    /// The captions of the client's current or last operation: the call, and the result.
     pub(crate) caption: Option<[Caption; 2]>,
 }
 

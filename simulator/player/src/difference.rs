@@ -25,7 +25,7 @@ pub(crate) fn describe_difference(
     let [mut expected, mut found] = [correct, mutant].map(|run| notable_events(run, language));
     let pairs = iter::repeat_with(|| [expected.next(), found.next()]);
     let pair = pairs.take_while(|pair| *pair != [None, None]).find(|[one, other]| one != other)?;
-    // If one run does something earlier, the other one does nothing notable at that moment.
+    // If one run's event comes earlier, the other run does nothing notable at that moment.
     let at_ns = pair.iter().flatten().map(|(at_ns, _)| *at_ns).min()?;
     let nothing = language.choose(["Nothing of the kind happens.", "Rien de tel ne se produit."]);
     let [expected, found] = pair.map(|event| match event {
@@ -39,7 +39,7 @@ pub(crate) fn describe_difference(
     })
 }
 
-/// The sentences of a run with their times. The run goes only as far as they are read.
+/// The sentences of a run with their times. The run advances lazily, as the iterator is consumed.
 fn notable_events(mut player: Player, language: Language) -> impl Iterator<Item = (u64, String)> {
     let steps = (0..).map_while(move |index| {
         while player.timeline.steps.len() <= index && !player.is_over() {

@@ -27,7 +27,7 @@ pub(crate) fn explain(
     explanations
 }
 
-/// Explains messages that arrive all the time.
+/// Explains routine messages.
 fn explain_routine(handled: &HandledInput) -> Option<Explanation> {
     let Input::Message { from, message } = &handled.input else {
         return None;

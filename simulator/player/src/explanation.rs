@@ -49,12 +49,13 @@ pub(crate) struct Rule {
 /// A sentence with placeholders for names and numbers: `{0}`, `{1}`, ...
 #[derive(Debug)]
 pub(crate) struct Sentence {
-    /// Its name, by which a figure chooses simpler words for it (`page/view-texts.js`).
+    /// The sentence's name, which figures use to look up a simpler wording (`page/view-texts.js`).
     pub(crate) name: &'static str,
     pub(crate) text: [&'static str; 2],
     pub(crate) importance: Importance,
     pub(crate) rule: Option<&'static Rule>,
-    /// The function that did it, such as `core/raft/src/election.rs#on_vote`; empty if no node did it.
+    /// The function responsible for the event, such as `core/raft/src/election.rs#on_vote`; empty if no node caused the
+    /// event.
     pub(crate) code: &'static str,
 }
 
@@ -76,7 +77,7 @@ impl Explanation {
         Self { sentence, values, captions: Vec::new() }
     }
 
-    /// Fills the placeholders after those of the values.
+    /// Adds captions, which fill the placeholders that follow the values.
     pub(crate) fn with_captions(self, captions: &[&Caption]) -> Self {
         Self { captions: captions.iter().copied().cloned().collect(), ..self }
     }

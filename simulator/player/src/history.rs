@@ -16,7 +16,7 @@ pub(crate) struct Requests {
     sent: Vec<Request>,
     /// The detailed captions of the operation that is about to end.
     next_details: Option<[Caption; 2]>,
-    /// Those of ended operations, each with its step and its client.
+    /// The detailed captions of finished operations, each with its step and its client.
     details: Vec<(usize, u64, [Caption; 2])>,
 }
 
@@ -26,7 +26,7 @@ struct Request {
     client: usize,
     node: Option<NodeId>,
     call: Caption,
-    /// The step at which the operation ended, and the client after it.
+    /// The step at which the operation ended, and the client's state afterwards.
     end: Option<(usize, ClientView)>,
 }
 

@@ -28,7 +28,7 @@ pub struct PageFile {
     pub text: Cow<'static, str>,
 }
 
-/// The hash of the page's address for a scenario: `--seed 7 --no-faults` is `seed=7&no-faults`.
+/// The URL fragment for a scenario: `--seed 7 --no-faults` becomes `seed=7&no-faults`.
 #[must_use]
 pub fn address_hash(scenario: &str) -> String {
     let mut hash = String::new();

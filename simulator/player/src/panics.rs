@@ -1,6 +1,6 @@
-//! Panics in a program that they end, such as the WebAssembly module of the page. The page starts the module again, and
-//! runs the same scenario up to the event that panicked. So readers see a panic there as they do in a program that
-//! catches it.
+//! Panics in programs that abort on panic, such as the page's WebAssembly module. The page restarts the module, and
+//! reruns the scenario up to the event that panicked. Readers therefore see the panic just as in a program that catches
+//! it.
 //!
 //! ```text
 //!   panic ─ panic_response ─▶ {"panic": {event, message}} ─▶ page ─ open {scenario, panic} ─▶ KnownPanic

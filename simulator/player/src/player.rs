@@ -31,7 +31,7 @@ pub struct Player {
     simulation: Box<dyn Playable>,
     event_log: EventLog,
     pub(crate) timeline: Timeline,
-    /// The tables of each node, with the step from which they were so.
+    /// The versions of each node's tables, each with the step at which it took effect.
     views: BTreeMap<NodeId, Vec<(usize, ReadView)>>,
     /// The bug at which the run has ended, if there is one.
     finding: Option<Finding>,
@@ -77,7 +77,7 @@ pub(crate) trait Playable {
     fn read_view(&mut self, _: NodeId) -> Option<ReadView> {
         None
     }
-    /// The least importance of the events that become steps, if there are already so many steps.
+    /// The minimum importance that an event needs to become a step, given the number of steps so far.
     fn least_importance(&self, _steps: usize) -> Importance {
         Importance::Routine
     }
@@ -349,7 +349,7 @@ impl Player {
         }
     }
 
-    /// The tables of a node at a step, with the step from which they were so.
+    /// The tables of a node at a step, with the step at which that version took effect.
     pub(crate) fn view_at(&self, node: NodeId, step: usize) -> Option<&(usize, ReadView)> {
         let views = self.views.get(&node)?;
         views[..views.partition_point(|(since, _)| *since <= step)].last()

@@ -1,4 +1,4 @@
-//! The source code of functions that the page shows. It is that of this build.
+//! The source code of the functions that the page shows, taken from this build.
 
 use excerpt::{Item, find_item};
 
@@ -59,7 +59,7 @@ const SOURCES: &[(&str, &str)] = &[
 pub struct Excerpt {
     /// The path of its file in the repository.
     pub path: &'static str,
-    /// The number of its first line, which is that of its comment.
+    /// The number of the function's first line, including its comment.
     pub line: usize,
     /// Its lines, without their common indentation.
     pub text: String,

@@ -55,7 +55,7 @@ pub(crate) struct Timeline {
     /// The entry with which each node first applied a numbered request of a client.
     applied_requests: BTreeMap<(NodeId, Session), Index>,
     trace: TraceFormatter,
-    /// Events that are less important become no steps. Later steps still show their consequences.
+    /// Events below this importance do not become steps. Later steps still show their consequences.
     pub(crate) least_importance: Importance,
 }
 
@@ -82,7 +82,7 @@ impl Step {
         importances.max().unwrap_or(Importance::Routine)
     }
 
-    /// The explanations that are at least so important.
+    /// The explanations whose importance is at least `min`.
     pub(crate) fn explanations_from(&self, min: Importance) -> impl Iterator<Item = &Explanation> {
         self.explanations.iter().filter(move |one| one.sentence.importance >= min)
     }
@@ -98,7 +98,7 @@ pub(crate) enum ProcessState {
     Starting,
     Up,
     Paused,
-    /// Its log is too damaged to start.
+    /// The node cannot start because its log is too damaged.
     LogLost,
     /// It has no recording at this moment.
     Unrecorded,
@@ -136,13 +136,13 @@ pub(crate) struct NodeView {
     pub(crate) is_log_uncertain: bool,
     /// When its election timeout expires, unless it hears from a leader; nothing for the leader.
     pub(crate) election_at_ns: Option<u64>,
-    /// How far the log of each other member is, as the leader knows it; empty for other nodes.
+    /// The leader's view of each other member's replication progress; empty if this node is not the leader.
     pub(crate) progress: BTreeMap<NodeId, PeerStatus>,
     /// The end of its log.
     pub(crate) log: Rc<Vec<EntryView>>,
-    /// The state of a node of the hash table, which has none of the above but a process.
+    /// The state of a DHT node. Of the fields above, only the process state applies to such a node.
     pub(crate) dht: Option<Rc<hash_table::DhtNodeState>>,
-    /// The same for the leaderless store.
+    /// The state of a node of the leaderless store. As for a DHT node, the Raft fields above do not apply.
     pub(crate) store: Option<Rc<leaderless::StoreNodeState>>,
 }
 
@@ -166,7 +166,7 @@ pub(crate) struct MessageInFlight {
     /// When it arrived, or was drawn for the last time; nothing if that is not known yet.
     pub(crate) end_ns: Option<u64>,
     pub(crate) fate: SendOutcome,
-    /// Whether it accepts what its receiver has requested, if it is such a response.
+    /// For a response that accepts or rejects a request, whether it accepts; `None` for other messages.
     pub(crate) answer: Option<bool>,
 }
 
@@ -376,7 +376,7 @@ impl Timeline {
                 let explanation = Explanation::new(&sentences::FINDING, &[]);
                 new_step.explanations.push(explanation.with_captions(&[&summary]));
             }
-            // The handled input explains these.
+            // These events are explained together with the handled input.
             TraceEvent::InputHandled { .. }
             | TraceEvent::EffectEmitted { .. }
             | TraceEvent::RoleChanged { .. }
@@ -498,8 +498,8 @@ impl Timeline {
         }
     }
 
-    /// Explains that a node has responded with a value that may be stale. It becomes the last result of the client,
-    /// unless that still waits for another response.
+    /// Explains that a node has responded with a value that may be stale. The value becomes the client's last result,
+    /// unless the client is still waiting for another response.
     fn add_stale_read(
         &mut self,
         nodes: &[NodeId],

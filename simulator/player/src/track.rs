@@ -1,6 +1,6 @@
 //! [`Track`]: a value that changes from step to step.
 
-/// The values that something has had, each with the step at which it began.
+/// The history of a value: each version, with the step at which it took effect.
 #[derive(Debug)]
 pub(crate) struct Track<T>(Vec<(usize, T)>);
 

@@ -1,4 +1,4 @@
-//! Backups: what one contains. A restore changes no row, because the bank gives out no numbers.
+//! What a backup contains. A restore changes no row, because the bank assigns no ids.
 
 use bytes::Bytes;
 use kernel::TableId;

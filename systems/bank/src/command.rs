@@ -19,7 +19,7 @@ pub struct CardToken(pub u128);
 /// A command of the bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Sets the secret key from which card tokens are computed. The first one that is set stays.
+    /// Sets the secret key from which card tokens are computed. Once set, the key never changes.
     SetSecret {
         /// The secret key.
         secret: Bytes,

@@ -15,7 +15,7 @@ pub enum Response {
     Done,
     /// The account of the card, which may have existed before.
     Card(Card),
-    /// The result of the payment with this idempotency key. A retry gets the same one.
+    /// The result of the payment with this idempotency key. A retry gets the same result.
     Payment(PaymentResult),
     /// The idempotency key was already used for a payment from another card or of another amount. Nothing was changed.
     KeyReused,

@@ -12,7 +12,7 @@ use kernel::{DecodeError, Reader, Wire, Writer};
 /// The number of bits before an IPv4 address that is mapped to IPv6, as in `::ffff:192.0.2.1`.
 const MAPPED_BITS: u8 = 96;
 
-/// The network of an IPv6 user: providers give each customer at least this range.
+/// The prefix length of an IPv6 user's network: providers give each customer at least a /64.
 const USER_BITS_V6: u8 = 64;
 
 /// All addresses that begin with the same bits (CIDR, RFC 4632), such as `203.0.113.0/24` or `2001:db8::/64`.
@@ -28,7 +28,7 @@ pub struct AddressRange {
 }
 
 impl AddressRange {
-    /// The range of addresses that one user can have: a single IPv4 address, or a network of 64 bits.
+    /// The range of addresses that one user can control: a single IPv4 address, or an IPv6 /64.
     #[must_use]
     pub fn of_user(address: IpAddr) -> Self {
         let bits = if address.to_canonical().is_ipv4() { 128 } else { USER_BITS_V6 };
@@ -46,7 +46,7 @@ impl AddressRange {
             || self.prefix_bits >= USER_BITS_V6 && self.first & mask(USER_BITS_V6) != 0
     }
 
-    /// True if the range is wider than a provider's usual network: 16 bits in IPv4, and 32 bits in IPv6.
+    /// True if the range is wider than a provider's usual network: /16 in IPv4, and /32 in IPv6.
     pub(crate) const fn is_sweeping(&self) -> bool {
         let is_ipv4 = self.first & mask(USER_BITS_V6) == 0;
         self.prefix_bits < if is_ipv4 { MAPPED_BITS + 16 } else { 32 }
@@ -59,7 +59,7 @@ impl AddressRange {
     }
 }
 
-/// Converts an IPv4 range with wildcards, such as `203.0.*.*`, to one with a length.
+/// Converts an IPv4 range with wildcards, such as `203.0.*.*`, to CIDR notation.
 fn without_wildcards(text: &str) -> Option<String> {
     let numbers = text.trim_end_matches(".*");
     let count = numbers.split('.').count();
@@ -82,7 +82,7 @@ fn address_bits(address: IpAddr) -> u128 {
     }
 }
 
-/// Encodes an address, an IPv4 address as an IPv6 address.
+/// Encodes an address. An IPv4 address is mapped to IPv6.
 pub(crate) fn put_address(address: IpAddr, writer: &mut Writer) {
     writer.put_u128(address_bits(address));
 }
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_written_as_it_is_read() {
+    fn a_range_survives_a_round_trip_through_text() {
         for (text, written) in [
             ("203.0.113.7/24", "203.0.113.0/24"),
             ("203.0.113.7", "203.0.113.7/32"),

@@ -1,4 +1,4 @@
-//! Backups: what one contains.
+//! What a backup contains.
 //!
 //! A restore changes no row. The epochs that clients see depend on the id of the cluster, which is new, and the users
 //! of the old nodes go offline because these nodes send no reports.

@@ -1,5 +1,5 @@
-//! What IRC shows of rooms and users, read directly from a read view. The servers check before whether the user who
-//! asks may see the room.
+//! The information about rooms and users that IRC shows, read directly from a read view. The servers first check
+//! whether the requesting user may see the room.
 
 use alloc::{format, vec::Vec};
 
@@ -43,7 +43,7 @@ pub fn users_with_voice(view: &ReadView, room: &[u8]) -> Result<Vec<Bytes>, Fata
     Ok(users.filter(|(_, privileges)| privileges.has_voice).map(|(name, _)| name).collect())
 }
 
-/// The masks in a list of a room. Users and addresses that a browser has banned are in it too.
+/// The masks in one of a room's lists. The ban list also includes users and addresses that were banned from a browser.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -63,7 +63,7 @@ pub fn masks(view: &ReadView, room: &[u8], list: MaskList) -> Result<Vec<RoomMas
     Ok(masks)
 }
 
-/// What a connected user says about themselves, if their client has said anything.
+/// The profile of a connected user, if their client has sent one.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -71,7 +71,7 @@ pub fn profile(view: &ReadView, user: &[u8]) -> Result<Option<Profile>, FatalErr
     profiles::find(view, &casefold(user))
 }
 
-/// The users who had a nickname and have left, the latest first.
+/// The former users of a nickname, most recent first.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -87,8 +87,8 @@ pub fn nodes_of_user(view: &ReadView, user: &[u8]) -> Result<Vec<NodeId>, FatalE
     presence::nodes_of(view, &LOBBY, &casefold(user))
 }
 
-/// True if the users of an earlier incarnation of this node still count as connected. They are removed when the new one
-/// reports.
+/// True if the users of an earlier incarnation of this node still count as connected. They are removed when the new
+/// incarnation reports.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -97,7 +97,7 @@ pub fn has_former_users(view: &ReadView, node: PeerId) -> Result<bool, FatalErro
     Ok(stored_node.is_some_and(|stored_node| stored_node.incarnation < node.incarnation))
 }
 
-/// After which message a user continues to read a room, if that is stored.
+/// The user's stored read position in a room, if any: the message after which they resume reading.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -153,7 +153,8 @@ pub fn would_takeover_delete(
         && readers::needs_mask(view, room, settings.is_private, &name)?)
 }
 
-/// True if the cluster must learn that this user has read a room, by [`ReportReads`](crate::Command::ReportReads).
+/// True if this user's read of a room must be reported to the cluster with
+/// [`ReportReads`](crate::Command::ReportReads).
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -168,8 +169,8 @@ pub fn must_report_read(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<b
 pub enum Entrance {
     /// Without further ado.
     Open,
-    /// Not now: the room has as many users as its limit allows.
+    /// The user cannot enter now, because the room has reached its user limit.
     Full,
-    /// The room has no owner, no operators and no users. Who enters can become its operator.
+    /// The room has no owner, no operators and no users. Whoever enters can become its operator.
     Vacant,
 }

@@ -49,13 +49,13 @@ pub enum Command {
     Register {
         /// The nickname, which must belong to the client.
         name: Bytes,
-        /// The client that has the nickname.
+        /// The client that owns the nickname.
         client: ClientId,
         /// The hash of the current password, which the client has proven to know; empty if there is none.
         old_password_hash: Bytes,
         /// The hash of the new password.
         password_hash: Bytes,
-        /// The secret key for login tokens, which is the same on all nodes. The first one that is set stays.
+        /// The secret key for login tokens, which is the same on all nodes. Once set, the key never changes.
         secret: Bytes,
     },
     /// Creates a room unless it exists. A user with a password becomes its owner.
@@ -88,7 +88,7 @@ pub enum Command {
         user: Bytes,
         /// The key, if the user has given one; otherwise empty.
         key: Bytes,
-        /// True if the user becomes an operator in a room that has nobody else.
+        /// True if the user becomes an operator when nobody else is in the room.
         takes_operator: bool,
     },
     /// Sends a message to the users who are connected now. It is not stored.
@@ -135,7 +135,7 @@ pub struct PostMessage {
     pub room: Bytes,
     /// The sender.
     pub user: Bytes,
-    /// The kind: one for which [`MessageKind::is_from_user`] is true.
+    /// The kind of message. [`MessageKind::is_from_user`] must be true for it.
     pub kind: MessageKind,
     /// The text.
     pub text: Bytes,
@@ -198,7 +198,7 @@ pub enum RoomChange {
     BanAddresses(AddressRange),
     /// Lifts the ban of a range.
     LiftBan(AddressRange),
-    /// Changes modes of the room, or none of them if one is refused.
+    /// Changes several modes of the room atomically: if one change is refused, none is applied.
     Modes(Vec<Mode>),
     /// Invites a user, who can then enter.
     Invite(Bytes),
@@ -211,7 +211,7 @@ pub struct PresenceReport {
     pub node: NodeId,
     /// The incarnation of the node: it changes with each restart.
     pub incarnation: Incarnation,
-    /// The changes, each with its room and user. The room with the empty name stands for being connected at all.
+    /// The changes, each with its room and user. The room with the empty name stands for being connected to the chat.
     pub changes: Vec<(Bytes, Bytes, PresenceChange)>,
 }
 
@@ -230,9 +230,9 @@ pub enum PresenceChange {
     LeftWithReason(Bytes),
     /// The user has another nickname now.
     Renamed(Bytes),
-    /// What the user says about themselves. It belongs to the connection, not to a room.
+    /// The user's profile. It belongs to the connection, not to a room.
     Profile(Profile),
-    /// The user begins to read the room after this number, unless an earlier position is stored.
+    /// The user starts reading the room after this message number, unless a position is already stored.
     ReadsFrom(u64),
 }
 

@@ -79,11 +79,11 @@ reasons! {
         ManyBans = 15, "the room has 256 bans already; lift one of them first";
         /// The room has a key, and the user has not given it.
         Key = 16, "the key for that room is missing or wrong";
-        /// As many users are in the room as may be there.
+        /// The room has reached its user limit.
         RoomFull = 17, "that room is full";
         /// Only operators and users with voice can post messages.
         Moderated = 18, "only operators and users with voice can speak in that room";
-        /// A list of the room has no place for another mask.
+        /// One of the room's mask lists is full.
         ManyMasks = 19, "that list has 100 masks already";
     }
 }

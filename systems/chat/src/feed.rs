@@ -41,8 +41,8 @@ pub enum Event {
     Presence {
         /// The room.
         room: Bytes,
-        /// Each user with their new status, nothing if they have left, and the time since when, in milliseconds since
-        /// 1970.
+        /// Each user with their new status, or `None` if they have left, and the time of the change in milliseconds
+        /// since 1970.
         people: Vec<(Bytes, Option<PresenceStatus>, u64)>,
     },
     /// A user has started or stopped typing.
@@ -98,7 +98,7 @@ pub fn next_event(view: &ReadView) -> Result<u64, FatalError> {
     counters::get(view, counters::NEXT_EVENT)
 }
 
-/// Reads at most `limit` events from a number on; nothing if some of them were overwritten.
+/// Reads at most `limit` events, starting at number `from`; `None` if some of them were overwritten.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -135,19 +135,19 @@ pub const TIMED_EPOCHS_SINCE: kernel::FormatVersion = kernel::FormatVersion(9);
 /// The first format version in which all replicas know [`RoomChange::GiveUp`].
 pub const GIVE_UP_SINCE: kernel::FormatVersion = kernel::FormatVersion(4);
 
-/// The first format version in which all replicas know the modes of rooms, and what users say about themselves.
+/// The first format version in which all replicas support room modes and user profiles.
 pub const MODES_SINCE: kernel::FormatVersion = kernel::FormatVersion(7);
 
 /// The first format version in which a closed room loses its history together with its modes.
 pub const GUARDED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(15);
 
-/// Since this format a lapse keeps the messages that an open room had before its operator came.
+/// Since this format, a lapse keeps the messages that were posted in an open room before its operator took over.
 pub const INHERITED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(16);
 
 /// Since this format a lapse hides messages instead of deleting them, and all replicas know [`Command::ReportReads`]
 /// and [`Command::Purge`].
 pub const HIDDEN_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(17);
 
-/// Since this format every way to close or silence a room without an owner lapses, whoever its operators are. Guests
-/// keep what they could read, as accounts do.
+/// Since this format, every restriction that closes or silences an ownerless room can lapse, whoever the room's
+/// operators are. Guests keep access to the messages that they could read, as accounts do.
 pub const COMPLETE_LAPSE_SINCE: kernel::FormatVersion = kernel::FormatVersion(19);

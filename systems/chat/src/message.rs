@@ -4,8 +4,8 @@
 //! kind u8 | user | text | subject | reply to u64 | fields, each: name | value | time ms u64 | cluster time u64
 //! then, if the kind is 128 higher: edited ms u64
 //! ```
-//! An edit or a deletion is a message of its own, which names the changed one. So the numbers of a room have no gaps,
-//! and every reader learns of it. The changed message keeps its number, and only its new text is stored.
+//! An edit or a deletion is itself a message, which refers to the changed message. So a room's message numbers have no
+//! gaps, and every reader learns of the change. The changed message keeps its number, and only its new text is stored.
 
 use alloc::vec::Vec;
 

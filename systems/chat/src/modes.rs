@@ -1,5 +1,5 @@
-//! What IRC calls the modes of a channel: its key, its limit of users, its flags, and who has which privileges in it.
-//! Also [`UserAction`], what clients display of a user besides messages.
+//! IRC channel modes: a room's key, user limit and flags, and the privileges of its users. Also [`UserAction`], the
+//! user activity other than messages that clients display.
 //!
 //! ```text
 //! mode:    1 flag, letter u8, is set u8 · 2 key · 3 limit u32 · 4 operator, user, is set u8
@@ -33,11 +33,11 @@ pub const MASK_BYTES_MAX: usize = 128;
 /// The most masks in each list of a room.
 pub const MASKS_MAX: usize = 100;
 
-/// The host that others see of a user is this and the nickname. It replaces the address, and clients that make a mask
-/// from it name only this user.
+/// A user's visible host is this prefix followed by the nickname. It hides the real address, and a mask that a client
+/// derives from it matches only this user.
 pub const HOST_PREFIX: &[u8] = b"user-";
 
-/// The host in a ban that stands for the address of the user whom the ban names.
+/// A placeholder host in a ban mask. It stands for the address of the user whom the mask names.
 pub const USERS_ADDRESS: &[u8] = b"address";
 
 /// The modes of a room. A room without a row has the default ones.
@@ -50,7 +50,7 @@ pub const USERS_ADDRESS: &[u8] = b"address";
 pub struct RoomModes {
     /// The key that users need to enter; empty if there is none.
     pub key: Bytes,
-    /// How often the key was changed. Who has entered with an earlier key needs the new one.
+    /// How many times the key was changed. Users who entered with an earlier key need the new key.
     pub key_changes: u64,
     /// Nobody can enter while this many users are there; 0 means no limit.
     pub user_limit: u32,
@@ -104,9 +104,9 @@ pub enum Mode {
     Key(Bytes),
     /// Sets how many users can be in the room; 0 removes the limit.
     UserLimit(u32),
-    /// Makes a user an operator, or takes that back.
+    /// Grants or revokes a user's operator status.
     Operator(Bytes, bool),
-    /// Lets a user speak in a moderated room, or takes that back.
+    /// Grants or revokes voice, the right to speak in a moderated room.
     Voice(Bytes, bool),
     /// Adds a mask to a list or removes it.
     Mask(MaskList, Bytes, bool),
@@ -126,7 +126,7 @@ pub enum UserAction {
     Renamed(Bytes),
     /// The user has changed modes of the room. If the nickname is empty, the modes have lapsed.
     ChangedModes(Vec<Mode>),
-    /// The user has invited another one to a room.
+    /// The user has invited another user to a room.
     Invited {
         /// The invited user.
         target: Bytes,
@@ -285,7 +285,8 @@ pub fn has_users_address(mask: &[u8]) -> bool {
     split_host(mask).1.eq_ignore_ascii_case(USERS_ADDRESS)
 }
 
-/// True if a mask matches a user. Its host is a range of addresses, or it is compared with the host that others see.
+/// True if a mask matches a user. The mask's host is either an address range, or is compared with the user's visible
+/// host.
 pub(crate) fn matches_user(mask: &[u8], name: &[u8], address: Option<IpAddr>) -> bool {
     let (source, host) = split_host(mask);
     let is_source = matches_mask(source, &[name, b"!", name].concat());
@@ -298,7 +299,7 @@ pub(crate) fn matches_user(mask: &[u8], name: &[u8], address: Option<IpAddr>) ->
 
 /// True if a mask names nobody in particular, such as `*!*@*`, `?*!*@*` or `*!*@0.0.0.0/0`.
 pub(crate) fn matches_everybody(mask: &[u8]) -> bool {
-    // Only wildcards match both of these names, and only the widest range both addresses.
+    // Only wildcards match both of these names, and only the widest range contains both addresses.
     let extremes = [(&[1_u8][..], [0; 4]), (&[2; 32], [255; 4])];
     matches_user(mask, &[], None)
         || extremes

@@ -85,7 +85,7 @@ pub fn direct_room(one: &[u8], other: &[u8]) -> Bytes {
     name.into()
 }
 
-/// The two users of a direct room; nothing if it is another room.
+/// The two users of a direct room; `None` if the room is not a direct room.
 #[must_use]
 pub fn direct_room_users(room: &[u8]) -> Option<(&[u8], &[u8])> {
     let names = room.strip_prefix(&[DIRECT_PREFIX])?;

@@ -14,7 +14,7 @@
 //!   10 user count
 //!   11 bans            room | user
 //! ```
-//! A query has the nickname of the user who asks, or an empty one, and returns only what that user may see.
+//! A query carries the nickname of the requesting user, which may be empty, and returns only what that user may see.
 
 use alloc::{boxed::Box, vec::Vec};
 
@@ -138,8 +138,8 @@ impl Query {
         self.read(view).or_else(ApplyError::into_response)
     }
 
-    /// Answers the query of a user to whom its room seems not to exist. They still get the history that they have kept
-    /// from before.
+    /// Answers a query from a user to whom the room must appear not to exist. The user can still read earlier messages
+    /// to which they have kept access.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -234,8 +234,8 @@ impl Query {
     }
 }
 
-/// Checks that a user may see who is in a room. As in IRC, a key, a ban and the mode `i` protect what is said there,
-/// not who is there. Rooms that were made private on the page have no such mode.
+/// Checks that a user may see who is in a room. As in IRC, a key, a ban and the mode `i` protect the messages, not the
+/// user list. Rooms that were made private in the browser have no such mode.
 fn require_sight(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<(), ApplyError> {
     match require_access(view, room, user) {
         Err(ApplyError::Refused(Failure::Key | Failure::Banned)) => Ok(()),
@@ -290,7 +290,7 @@ fn page(
     let mut page = Page {
         epoch: stored_room.epoch,
         first: stored_room.first,
-        // Those who are kept out do not learn how much was posted since.
+        // Users who may not enter do not learn how much was posted after their last readable message.
         last: match readable.last() {
             Some(last) if refusal.is_some() => last,
             _ => stored_room.last,
@@ -298,7 +298,7 @@ fn page(
         messages: Vec::new(),
     };
     let mut bytes = 0;
-    // If the page is full, the messages before a number are cut at the old end, so they are read backwards.
+    // A full page of the messages before a number must drop the oldest ones, so they are read backwards.
     let messages = readable.messages(view, room, first, end, limit)?;
     let messages: Vec<_> = match which {
         HistoryRange::After(_) => messages,
@@ -342,8 +342,8 @@ fn partners(view: &ReadView, user: &Bytes) -> Result<Vec<Bytes>, ApplyError> {
     }
 }
 
-/// A room, and what a user may read of it. A channel begins with the first of those messages. `refusal` says why the
-/// user may not enter, and is the error if nothing is left for them.
+/// Returns a room, and the messages that a user may read in it. For a channel, `first` is set to the first readable
+/// message. `refusal` says why the user may not enter, and is returned as the error if the user may read nothing.
 fn readable_room(
     view: &ReadView,
     room: &Bytes,

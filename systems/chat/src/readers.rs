@@ -6,8 +6,8 @@
 //! posted in public              everybody who is not banned, unless the owner or the founder has closed the room
 //! posted under a lapsed ban     the same, except the users whom that ban covers
 //! ```
-//! A nickname without a password can get another owner. So whoever has access only by their nickname reads only what
-//! was posted since they took it. That applies to direct conversations, and to the guests of a closed room who match a
+//! A nickname without a password can change owners. So a user whose access depends only on their nickname can read only
+//! messages posted since they took it. This applies to direct conversations, and to guests of a closed room who match a
 //! mask or are merely present.
 
 use alloc::vec::Vec;
@@ -154,7 +154,8 @@ impl Readable {
         Ok(found)
     }
 
-    /// A message as the user sees it. An edit has the present text of the edited message, if the user may read that.
+    /// A message as the user sees it. An edit record carries the current text of the edited message, if the user may
+    /// read that text.
     pub(crate) fn show(
         &self,
         view: &ReadView,
@@ -229,7 +230,8 @@ pub fn may_receive(
         || owner.is_none_or(|owner| message.cluster_time >= owner.since))
 }
 
-/// The number of the first of the last `count` messages that a user may read. `details` are those that this user gets.
+/// The message number at which the user's last `count` readable messages start. `details` is the room's data as this
+/// user sees it.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -246,8 +248,8 @@ pub fn start_of_last(
     Ok(readable.start_of_last(count, details.last + 1))
 }
 
-/// The number of the first message of a channel that its modes let a user read. `details` are those that this user
-/// gets.
+/// The number of the first message that a channel's modes let a user read. `details` is the room's data as this user
+/// sees it.
 pub(crate) fn first_readable(
     view: &impl ReadTables,
     details: &RoomDetails,

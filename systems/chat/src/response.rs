@@ -71,14 +71,14 @@ pub enum Response {
         name: Bytes,
         /// The hash of the password; empty if there is none.
         password_hash: Bytes,
-        /// The client that has the nickname.
+        /// The client that owns the nickname.
         client: ClientId,
-        /// Since when, in cluster time.
+        /// The cluster time at which the client took the nickname.
         since: ClusterTime,
     },
     /// The room or the nickname does not exist.
     Missing,
-    /// The number of a message or of users.
+    /// A message number, or a count of users.
     Number(u64),
     /// Nicknames.
     Names(Vec<Bytes>),

@@ -3,8 +3,9 @@
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
-/// The epoch of a room that the log entry with this index creates. The index makes it greater than those of earlier
-/// rooms. The last six digits of the time tell it from those of an earlier cluster, whose log had the same indexes.
+/// The epoch of a room created by the log entry with this index. The index makes the epoch greater than the epochs of
+/// earlier rooms. The last six digits of the time distinguish it from the epochs of an earlier cluster whose log had
+/// the same indexes.
 pub(crate) fn new_epoch(index: u64, wall_ms: u64) -> u64 {
     const MILLION: u64 = 1_000_000;
     // No room has the epoch 0.
@@ -21,7 +22,7 @@ pub(crate) fn new_epoch(index: u64, wall_ms: u64) -> u64 {
 pub struct RoomDetails {
     /// The name of the room.
     pub room: Bytes,
-    /// A number that tells the room from earlier ones of the same name.
+    /// A number that distinguishes the room from earlier rooms of the same name.
     pub epoch: u64,
     /// The number of the first message that is left; one more than `last` if there is none.
     pub first: u64,
@@ -47,7 +48,7 @@ pub struct RoomDetails {
     pub last_read: u64,
 }
 
-/// The role of a user in a room. Each role can do what the ones before it can.
+/// The role of a user in a room. Each role includes the permissions of the roles before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
     /// Cannot enter.

@@ -33,7 +33,7 @@ pub struct ItemSignature {
     pub key: [u8; 32],
     /// The salt, which distinguishes several values of one key; may be empty.
     pub salt: Bytes,
-    /// The sequence number: a value with a higher one replaces one with a lower one.
+    /// The sequence number. A value with a higher sequence number replaces the stored value.
     pub sequence: i64,
     /// The signature of [`signed_bytes`].
     pub signature: [u8; 64],

@@ -26,7 +26,8 @@ pub enum Request {
         /// True to put the value again every hour while this node runs.
         republish: bool,
     },
-    /// Finds the value under an id; of a mutable value the newest version that any of the nearest nodes has.
+    /// Finds the value under an id. For a mutable value, this is the newest version that any of the nearest nodes
+    /// stores.
     Get {
         /// The id.
         target: Id,
@@ -37,7 +38,7 @@ pub enum Request {
     Announce {
         /// The info hash of the torrent.
         info_hash: Id,
-        /// The port on which the peer listens; nothing for the node's own port.
+        /// The port on which the peer listens; `None` means the node's own port.
         port: Option<u16>,
     },
     /// Finds peers that have a torrent.
@@ -67,7 +68,7 @@ pub enum Outcome {
     Peers(Vec<Endpoint>),
     /// The node has sent all of its values to other nodes.
     Left {
-        /// The number of values that it had.
+        /// The number of values that the node stored.
         items: u32,
         /// The number of values that other nodes have stored.
         handed_over: u32,

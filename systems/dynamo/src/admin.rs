@@ -6,29 +6,29 @@ use kernel::{DecodeError, Member, NodeId, Reader, Wire, Writer};
 /// A change of the members or of a bucket.
 ///
 /// The response is an empty [`Response::Done`](crate::Response::Done) once the decision is on the disk of the node that
-/// was asked. Keys move after that: [`Status::movement`](crate::Status::movement) shows how far they are.
+/// received the request. Keys move afterwards: [`Status::movement`](crate::Status::movement) shows the progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminRequest {
-    /// Adds a node. It was started with an empty disk, and the members in its [`Boot`](crate::Boot) are those of the
-    /// cluster, without itself.
+    /// Adds a node. The node must have been started with an empty disk, and its [`Boot`](crate::Boot) must list the
+    /// cluster's members but not the node itself.
     Join {
         /// The new node. The id of a removed node cannot be used again.
         node: NodeId,
         /// Its name and addresses.
         member: Member,
     },
-    /// Lets a node leave. It gives others what it stores, so it must continue to run until
-    /// [`Status::has_left`](crate::Status::has_left) is true on it.
+    /// Makes a node leave. The node hands its data off to other nodes, so it must keep running until its
+    /// [`Status::has_left`](crate::Status::has_left) is true.
     Leave {
         /// The node.
         node: NodeId,
     },
-    /// Removes a node that has ended and will not return. What only this node has stored is lost.
+    /// Removes a node that has stopped and will not return. Data that was stored only on this node is lost.
     Remove {
         /// The node.
         node: NodeId,
     },
-    /// Removes a node that has ended and will not return, and adds another one. Keys move only once.
+    /// Removes a node that has stopped and will not return, and adds its replacement. Keys move only once.
     Replace {
         /// The node to remove.
         node: NodeId,
@@ -37,11 +37,12 @@ pub enum AdminRequest {
         /// The name and addresses of the new node.
         member: Member,
     },
-    /// Changes the setting of a bucket: all keys whose names begin with its name and a slash.
+    /// Changes the setting of a bucket. A bucket consists of all keys whose names begin with the bucket's name and a
+    /// slash.
     SetBucket {
         /// The name of the bucket, without the slash.
         bucket: Bytes,
-        /// True if only the last one of concurrent writes is kept.
+        /// True if only the last of several concurrent writes is kept.
         is_last_write_wins: bool,
     },
 }

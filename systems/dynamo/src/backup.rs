@@ -1,4 +1,4 @@
-//! Backups: each object once, joined from its replicas, and then the settings of the buckets.
+//! Backups. A backup contains each object once, merged from its replicas, followed by the bucket settings.
 //!
 //! Members, hashes and tombstones are left out. A restored node takes the objects of its own partitions, and computes
 //! their hashes. It is a new actor, so the context that a client has from the old cluster covers none of its updates.
@@ -38,7 +38,7 @@ pub fn object_rows(objects: &[(Key, Object)]) -> Vec<BackupRow> {
     existing.map(|(key, object)| (OBJECTS, store::place_of(key).2, object.to_bytes())).collect()
 }
 
-/// The last row: what a new cluster takes over from the state of the old one.
+/// The last row of a backup: the part of the old cluster's state that a new cluster inherits.
 #[must_use]
 pub fn settings_row(state: &ClusterState, format: FormatVersion) -> BackupRow {
     let mut settings = ClusterState { buckets: state.buckets.clone(), ..ClusterState::default() };
@@ -46,7 +46,7 @@ pub fn settings_row(state: &ClusterState, format: FormatVersion) -> BackupRow {
     (CLUSTER, Bytes::new(), settings.to_bytes())
 }
 
-/// Decodes what a node has stored about its cluster.
+/// Decodes a node's stored cluster state.
 ///
 /// # Errors
 /// [`FatalError::Corrupt`] if it is malformed.
@@ -58,7 +58,7 @@ fn decode<T: Wire>(row: Bytes) -> Result<T, FatalError> {
     T::from_bytes(row).map_err(|error| FatalError::Corrupt(format!("a row is malformed: {error}")))
 }
 
-/// Reads a backup from the tables of stopped nodes, including what they keep for others.
+/// Reads a backup from the tables of stopped nodes, including the hinted objects that they hold for other nodes.
 #[derive(Debug)]
 pub struct JoinedTables {
     views: Vec<(NodeId, ReadView)>,
@@ -67,7 +67,8 @@ pub struct JoinedTables {
 }
 
 impl JoinedTables {
-    /// Begins before the first key. The tables of removed nodes are left out, because they may have deleted values.
+    /// Starts before the first key. The tables of removed nodes are left out, because they may still contain values
+    /// that were deleted since.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -105,7 +106,7 @@ impl JoinedTables {
         Partition::all().filter(lacks_quorum).count()
     }
 
-    /// Reads the next rows, of which there may be none; `None` after the last ones.
+    /// Reads the next page of rows, which may be empty; `None` after the last page.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -130,7 +131,7 @@ impl JoinedTables {
     }
 }
 
-/// A first member of a restored cluster.
+/// A founding member of a restored cluster.
 #[derive(Debug)]
 pub struct RestoredNode {
     node: NodeId,

@@ -37,12 +37,12 @@ pub struct MemberRow {
     pub member: Member,
 }
 
-/// Whether a node should be part of the ring. The layout follows.
+/// Whether a node should be part of the ring. The layout is then changed to match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MemberState {
     /// The node is part of the ring, or joins it.
     Active,
-    /// The node leaves the ring, and gives others what it stores.
+    /// The node is leaving the ring, and hands its data off to other nodes.
     Leaving,
     /// The node has left, or was removed. It never returns under this id.
     Removed,
@@ -53,12 +53,12 @@ pub enum MemberState {
 pub struct BucketRow {
     /// How often this row has changed.
     pub version: u64,
-    /// True if only the last one of concurrent writes is kept. Otherwise all of them are, as siblings.
+    /// True if only the last of several concurrent writes is kept. Otherwise all of them are kept as siblings.
     pub is_last_write_wins: bool,
 }
 
 impl ClusterState {
-    /// Adds what another state contains, except its notes. True if anything is new.
+    /// Merges another state into this state, except for its notes. True if anything changed.
     pub(crate) fn join(&mut self, other: Self) -> bool {
         let mut has_changed = false;
         for (node, row) in other.members {
@@ -84,13 +84,13 @@ impl ClusterState {
         has_changed
     }
 
-    /// The members in this state, ascending.
+    /// The members whose state is `state`, ascending.
     pub(crate) fn members_in(&self, state: MemberState) -> impl Iterator<Item = NodeId> {
         self.members.values().filter(move |row| row.state == state).map(|row| row.node)
     }
 
-    /// A hash of the members. Equal members have equal hashes. First members that never changed count without their
-    /// addresses, which may depend on the node.
+    /// A hash of the members. Equal members have equal hashes. Founding members whose rows never changed are hashed
+    /// without their addresses, which may differ from node to node.
     pub(crate) fn members_hash(&self) -> u128 {
         let mut writer = Writer::default();
         for row in self.members.values() {
@@ -105,9 +105,9 @@ impl ClusterState {
 }
 
 impl MemberRow {
-    /// True if this row replaces `other`. Two different rows with one version come from two requests at the same time:
-    /// all nodes must choose the same one. Version 0 is what each node was started with. It keeps these addresses,
-    /// since others may reach the member at another one.
+    /// True if this row replaces `other`. Two different rows with the same version come from concurrent requests, and
+    /// all nodes must choose the same winner. Version 0 is the row that each node was started with. A node keeps its
+    /// own version 0 rows, since other nodes may reach the member at a different address.
     fn replaces(&self, other: &Self) -> bool {
         let order = |row: &Self| (row.version, row.state);
         order(self) > order(other)

@@ -17,7 +17,7 @@ use crate::{
 /// A change of the objects on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Makes a client's change. The node coordinates it.
+    /// Applies a client's change, which this node coordinates.
     Change {
         /// The key.
         key: Key,
@@ -25,7 +25,7 @@ pub enum Command {
         change: Change,
         /// What the client has seen.
         seen: Option<Context>,
-        /// The actor, unless the row already has one of this incarnation.
+        /// The actor to use, unless the row already has an actor from this incarnation.
         actor: Actor,
         /// How the change is made.
         rules: Rules,
@@ -39,10 +39,11 @@ pub enum Command {
         /// True if this node decides which of their concurrent writes is the last one, and discards the others.
         is_last_write_wins: bool,
     },
-    /// Removes objects that other nodes have received, or that nobody needs, unless they have changed since: each with
-    /// its hash. With the hash of what can be pruned from an object, only that is removed.
+    /// Removes objects that were handed off to other nodes or are no longer needed. Each key comes with a hash, and an
+    /// object that has changed since is kept. If the hash is that of the object's prunable part, only that part is
+    /// removed.
     Remove(Vec<(Key, u128)>),
-    /// Stores what the node has received about the cluster.
+    /// Stores the cluster state that the node has received.
     SetClusterState(Bytes),
     /// A part of a command that is too long for one entry. The last part applies the command.
     Part(Part),
@@ -82,7 +83,7 @@ impl Wire for Command {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         Ok(match reader.take_u8()? {
-            // Changes were once written without a limit, and are applied as they were then.
+            // Changes in this old layout have no size limit, and are still applied without one.
             1 => decode_change(reader, u32::MAX, false)?,
             kind @ (5 | 40) => {
                 let object_bytes_max = reader.take_u32()?;
@@ -115,7 +116,7 @@ fn decode_change(
     })
 }
 
-/// Appends a count, then each key and what belongs to it.
+/// Appends a count, then each key and its value.
 pub(crate) fn put_pairs<T>(
     pairs: &[(Key, T)],
     writer: &mut Writer,
@@ -133,7 +134,7 @@ pub(crate) fn put_hash(hash: &u128, writer: &mut Writer) {
     writer.put_u128(*hash);
 }
 
-/// Takes what [`put_pairs`] has written.
+/// Decodes the output of [`put_pairs`].
 pub(crate) fn take_pairs<T>(
     reader: &mut Reader,
     mut take: impl FnMut(&mut Reader) -> Result<T, DecodeError>,
@@ -154,7 +155,7 @@ pub(crate) fn put_hashes(hashes: &[(u8, u128)], writer: &mut Writer) {
     }
 }
 
-/// Takes what [`put_hashes`] has written.
+/// Decodes the output of [`put_hashes`].
 pub(crate) fn take_hashes(reader: &mut Reader) -> Result<Vec<(u8, u128)>, DecodeError> {
     (0..reader.take_u32()?).map(|_| Ok((reader.take_u8()?, reader.take_u128()?))).collect()
 }

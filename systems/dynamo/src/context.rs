@@ -11,7 +11,7 @@ use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{value::Reading, version_vector::VersionVector};
 
-/// Stands in place of the length of the version vector if running totals follow it.
+/// A marker that replaces the length of the version vector if running totals follow the vector.
 const HAS_TOTALS: u32 = u32::MAX;
 
 /// The causal context of a change: it replaces or removes these updates, and no others.
@@ -25,7 +25,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// True if no update has a higher number than any clock could have given it.
+    /// True if every update number is low enough that a real clock could have produced it.
     #[must_use]
     pub fn is_plausible(&self, now_ms: u64) -> bool {
         self.updates.is_plausible(now_ms)

@@ -7,35 +7,36 @@
 //!   Switching   the next ring   of the ring and of the next one
 //!   Stable      the next ring   of the next ring                     old replicas hand off what they still have
 //! ```
-//! A step follows when all members have the last one on their disks. So two nodes are never more than one step apart,
-//! and whatever a strict quorum of one step has stored, a strict quorum of the same or the next step reads. Garage
-//! changes its layout in a similar way.
+//! The next step is taken only when all members have stored the previous step on disk. So two nodes are never more than
+//! one step apart, and a write stored by a strict quorum in one step is visible to a strict quorum in the same or the
+//! next step. Garage changes its layout in a similar way.
 //!
-//! No leader orders the steps. Any node may take the next one, because all of them would take the same: it depends only
-//! on the layout and on the members, and these are equal everywhere at that moment.
+//! No leader orders the steps. Any node may take the next step, because every node would take the same step: it depends
+//! only on the layout and the members, which are equal on all nodes at that moment.
 
 use alloc::vec::Vec;
 
 use kernel::{DecodeError, NodeId, Reader, Wire, Writer};
 
-/// The nodes of the ring, and those of the next one.
+/// The nodes of the current ring and of the next ring.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Layout {
-    /// The number of steps so far. The highest one is valid. 0 if the node has not received any layout yet.
+    /// The number of steps so far. The layout with the highest version wins. 0 if the node has not received any layout
+    /// yet.
     pub version: u64,
     /// The nodes of the ring, ascending.
     pub nodes: Vec<NodeId>,
-    /// How far the next ring has replaced it.
+    /// The progress of the transition to the next ring.
     pub stage: Stage,
 }
 
-/// How far the next ring has replaced the present one.
+/// The stage of the transition from the current ring to the next ring.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
     /// There is no next ring.
     #[default]
     Stable,
-    /// The replicas copy what they have to those of the next ring.
+    /// The current replicas copy their data to the replicas of the next ring.
     Copying {
         /// The nodes of the next ring, ascending.
         next: Vec<NodeId>,
@@ -57,10 +58,11 @@ impl Layout {
         }
     }
 
-    /// The next step towards a ring of the nodes in `wanted`, or nothing if this one must last. `is_copied` is true if
-    /// all replicas have copied what they have.
+    /// The next step towards a ring of the nodes in `wanted`, or `None` if the layout must stay as it is for now.
+    /// `is_copied` is true if all replicas have copied their data.
     ///
-    /// As long as reads use the old ring, the next one can still change: if the new node dies, or another one joins.
+    /// As long as reads use the old ring, the next ring can still change, for example if the new node dies or another
+    /// node joins.
     pub(crate) fn successor(&self, wanted: &[NodeId], is_copied: bool) -> Option<Self> {
         let wanted = wanted.to_vec();
         let (nodes, stage) = match &self.stage {

@@ -1,5 +1,5 @@
-//! A key/value store without a leader, after Dynamo (DeCandia and others, SOSP 2007). Each side of a partition accepts
-//! changes, and nothing that was accepted is lost: replicas join what they have.
+//! A leaderless key/value store, modelled on Dynamo (DeCandia and others, SOSP 2007). Both sides of a network partition
+//! accept changes, and no accepted change is lost, because replicas merge their objects.
 //!
 //! ```text
 //!   ring.rs              which nodes store a key: consistent hashing, preference lists        §4.2, §4.3
@@ -36,9 +36,9 @@
 //! 7. Once the nodes have noticed a fault, a request succeeds if its node reaches enough nodes with room on their
 //!    disks. A sloppy read waits for a replica, and a removal without a context first reads a quorum.
 //!
-//! They depend on three conditions. A removed node must have ended: if it is only cut off, it continues to accept
-//! changes, which are lost, and may return old values. A node must not return with an empty disk under its old id. And
-//! no message may arrive more than 30 seconds after it was sent.
+//! These guarantees depend on three conditions. A removed node must have stopped: if it is only cut off, it continues
+//! to accept changes, which are lost, and may return old values. A node must not return with an empty disk under its
+//! old id. And no message may arrive more than 30 seconds after it was sent.
 #![no_std]
 
 extern crate alloc;

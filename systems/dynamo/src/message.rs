@@ -27,19 +27,19 @@ pub enum Message {
     Fetched(OperationId, Option<Object>),
     /// Asks for the next objects with a prefix. Since format 10.
     Scan(OperationId, Scan),
-    /// These objects. Since format 10.
+    /// The page of objects in response to a `Scan`. Since format 10.
     Scanned(OperationId, Page),
-    /// Asks to join these objects with those of the receiver.
+    /// Asks the receiver to merge these objects into its own.
     Store(OperationId, Vec<(Key, Object)>),
     /// The objects are on the receiver's disk.
     Stored(OperationId),
-    /// A change for a replica to coordinate, the time of day at which the client sent it, and the incarnation that may
-    /// make it: a later one cannot tell whether it was made already.
+    /// A change for a replica to coordinate, the time of day at which the client sent it, and the only incarnation that
+    /// may apply it. A later incarnation cannot tell whether the change was already applied.
     Forward(OperationId, Request, u64, Incarnation),
     /// The response to a forwarded change.
     Reply(OperationId, Response),
-    /// What the sender has stored about the cluster, and the heartbeats that it has received. With only its own
-    /// heartbeat, it asks for the gossip of the receiver.
+    /// The sender's cluster state, and the heartbeats that it has received. If the message contains only the sender's
+    /// own heartbeat, it asks for the receiver's gossip.
     Gossip(ClusterState, Vec<Heartbeat>),
     /// The hashes of the partitions that both nodes store. 0 if a partition is empty.
     Partitions(Vec<(Partition, u128)>),
@@ -51,35 +51,36 @@ pub enum Message {
     Want(Vec<Key>),
     /// Objects that the sender can give to the receiver, with their hashes.
     Offer(OperationId, Vec<(Key, u128)>),
-    /// Those of the offered objects that the sender lacks, or has in another version. It has all others on its disk.
+    /// The offered objects that the sender lacks, or stores in a different version. All other offered objects are on
+    /// the sender's disk.
     Lacking(OperationId, Vec<Key>),
-    /// Asks whether these tombstones can be removed: no node may have another version of their keys. The second round
-    /// names the first one.
+    /// Asks whether these tombstones can be removed, which requires that no node stores another version of their keys.
+    /// A second-round review carries the id of the first round.
     Review(OperationId, Option<OperationId>, Vec<(Key, u128)>),
-    /// The keys of a review that the sender does not have, or only as this tombstone.
+    /// The reviewed keys for which the sender stores either nothing or exactly this tombstone.
     Reviewed(OperationId, Vec<Key>),
-    /// No node has another version of these tombstones: they are removed.
+    /// Tells the receiver to remove these tombstones, because no node stores another version of their keys.
     Purge(Vec<(Key, u128)>),
     /// A part of a long message.
     Part(OperationId, Part),
     /// Asks for the part of a long message that begins at this offset.
     NextPart(OperationId, u64),
-    /// Those of the offered keys that are overgrown on the sender. The receiver keeps its objects of them.
+    /// The offered keys that are overgrown on the sender. The receiver keeps its objects for these keys.
     Keep(OperationId, Vec<Key>),
-    /// Tests the link to the receiver and back. It has the time on the sender's clock. Since format 10.
+    /// Tests the link to the receiver in both directions, and carries the time on the sender's clock. Since format 10.
     Ping(Instant),
     /// The response to a ping, with the time of the ping.
     Pong(Instant, Health),
-    /// The sender's disk is full. It has not made the forwarded change, or not stored the objects. Since format 10.
+    /// The sender's disk is full, so it did not apply the forwarded change or store the objects. Since format 10.
     Declined(OperationId),
-    /// The sender was started from an old copy of its disk, and takes no part any more.
+    /// The sender was started from an old copy of its disk, and no longer participates.
     OldCopy,
 }
 
 /// A part of a message or a command that is too long to be sent or logged at once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// How many bytes come before it.
+    /// The byte offset of this part.
     pub offset: u64,
     /// True if no bytes follow.
     pub is_last: bool,
@@ -87,16 +88,16 @@ pub struct Part {
     pub bytes: Bytes,
 }
 
-/// What a node says about itself in response to a ping, so that others can choose where to forward changes.
+/// The health that a node reports in response to a ping, so that other nodes can choose where to forward changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Health {
-    /// True if it takes no changes.
+    /// True if the node accepts no changes because its disk is full.
     pub is_disk_full: bool,
     /// The members on which it cannot store a change: it suspects them, or their disks are full.
     pub unusable: Vec<NodeId>,
 }
 
-/// A sign of life: a number that its node raises again and again.
+/// A heartbeat: a number that its node keeps incrementing to show that it is alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Heartbeat {
     /// The node.
@@ -105,11 +106,11 @@ pub struct Heartbeat {
     pub incarnation: Incarnation,
     /// The number of the heartbeat in this incarnation.
     pub number: u64,
-    /// What the node has on its disk about the cluster.
+    /// A summary of the cluster state on the node's disk.
     pub progress: Progress,
 }
 
-/// How far a node follows the members and the layout. Steps wait for the slowest one.
+/// How up to date a node's members and layout are. Each layout step waits for the slowest node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// The version of its layout.
@@ -153,7 +154,7 @@ impl Message {
         }
     }
 
-    /// True if the message shows that its sender has received one of the receiver.
+    /// True if the message proves that its sender has received a message from the receiver.
     pub(crate) const fn is_response(&self) -> bool {
         matches!(
             self,

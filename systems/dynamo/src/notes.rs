@@ -16,17 +16,17 @@ use alloc::collections::BTreeMap;
 use bytes::Bytes;
 use kernel::{FormatVersion, Incarnation, NodeId, PeerId, Writer};
 
-/// The last format whose nodes do not note which one they read.
+/// The last format in which nodes do not announce the format that they support.
 pub(crate) const UNNOTED_FORMAT: FormatVersion = FormatVersion(9);
 
-/// What a number says.
+/// The kind of a note, which determines the meaning of its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Note {
     /// The format that all members read.
     CommonFormat,
     /// The format that a node reads, and in which incarnation.
     Format(NodeId),
-    /// How far the disk of a node has come.
+    /// The checkpoint of a node's disk.
     Checkpoint(NodeId),
 }
 

@@ -15,18 +15,18 @@ use crate::{
     version_vector::{Actor, VersionVector},
 };
 
-/// A change that makes an object larger than this many bytes is refused. Several sides of a partition can each add so
-/// much to the same key, so a joined object can be far larger. It is then logged and sent in parts.
+/// A change that makes an object larger than this many bytes is refused. Each side of a network partition can add this
+/// much to the same key, so a merged object can be far larger. Such an object is logged and sent in parts.
 pub const OBJECT_BYTES_MAX: u32 = 512 << 10;
 
-/// An object with more bytes is overgrown. Nodes that stand in for its replicas then keep what they have handed over,
-/// so each of them can add [`OBJECT_BYTES_MAX`] only once more.
+/// An object larger than this many bytes is overgrown. Fallback nodes then keep their copies after a handoff, so each
+/// of them can add [`OBJECT_BYTES_MAX`] only once more.
 pub const OVERGROWN_BYTES: usize = 8 << 20;
 
 /// The context of a register names all actors of its version vector, unless there are more than this.
 const CONTEXT_ACTORS_MAX: usize = 64;
 
-/// Stands in place of the kind of the value if running totals and deletions come first.
+/// A marker that replaces the kind of the value if running totals and deletions precede the value.
 const HAS_TOTALS_OR_DELETIONS: u8 = 40;
 
 /// The value of a key, and all updates that this replica has received for it.
@@ -37,7 +37,7 @@ const HAS_TOTALS_OR_DELETIONS: u8 = 40;
 pub struct Object {
     /// The updates that the value includes.
     pub included: VersionVector,
-    /// The value. Each running total is one addition in it.
+    /// The value. Each running total appears in it as a single addition.
     pub value: Value,
     /// The time of day of the last update, in milliseconds since 1970. For display only.
     pub changed_ms: u64,
@@ -60,8 +60,9 @@ impl Object {
 
     /// The context of a client that has seen this object.
     ///
-    /// A change of a counter, a set or a map waits until its node has all of the context, so that names only the actors
-    /// of the value. A write of a register does not wait, and with the other actors it also replaces what is outdated.
+    /// A change to a counter, a set or a map waits until its node has received all updates in the context, so their
+    /// context lists only the actors that appear in the value. A register write does not wait, so its context also
+    /// lists the other actors, which lets the write replace their outdated values too.
     #[must_use]
     pub fn context(&self) -> Context {
         let mut updates = self.included.clone();
@@ -73,8 +74,8 @@ impl Object {
         Context { updates, totals: self.totals.readings() }
     }
 
-    /// Changes the value. `seen` is what the client has seen. Without it, a write replaces nothing, and a removal
-    /// removes all that this replica has.
+    /// Changes the value. `seen` is the client's context. Without a context, a write replaces nothing, and a removal
+    /// removes everything that this replica stores.
     ///
     /// The client may have seen updates that this replica has not received yet. A write of a register replaces these
     /// too, so they are included from now on. For other kinds, the node first gets them from other replicas.
@@ -107,7 +108,7 @@ impl Object {
         self.changed_ms = self.changed_ms.max(now_ms);
     }
 
-    /// Adds everything that another replica has.
+    /// Merges another replica's object into this object.
     pub fn join(&mut self, other: &Self) {
         self.totals.remove_from(&mut self.value);
         let mut theirs = other.value.clone();

@@ -63,8 +63,8 @@ impl Placement {
         self.ring().replicas(partition, self.count)
     }
 
-    /// All nodes that must store the partition: the replicas of both rings, without removed nodes. Those that reads use
-    /// are first.
+    /// All nodes that must store the partition: the replicas of both rings, without removed nodes. The replicas that
+    /// reads use come first.
     pub(crate) fn replicas(&self, partition: Partition) -> Vec<NodeId> {
         let mut replicas = vec![];
         for ring in [Some(self.ring()), Some(&self.ring), self.next.as_ref()].into_iter().flatten()
@@ -87,8 +87,8 @@ impl Placement {
         self.replicas(partition).contains(&node)
     }
 
-    /// The nodes to ask for a read or a change, and how many of them are enough if all respond: first the replicas,
-    /// then those that stand in for them.
+    /// The nodes to ask for a read or a change, replicas first and then fallback nodes, and how many of them suffice if
+    /// all respond.
     pub(crate) fn candidates(&self, partition: Partition, is_read: bool) -> (usize, Vec<NodeId>) {
         let mut nodes = if is_read { vec![] } else { self.replicas(partition) };
         let count = nodes.len().max(self.count);
@@ -107,11 +107,11 @@ impl Placement {
         nodes.iter().filter(counts).count() >= usize::from(quorum.nodes)
     }
 
-    /// True if a change is acknowledged once these nodes have it.
+    /// True if a change may be acknowledged once these nodes have stored it.
     ///
-    /// While keys move, a strict quorum needs W replicas of each ring, because others may still read from the old one,
-    /// or already from the next. If some replicas of a ring were removed, all others of it are enough: R replicas then
-    /// include one of them.
+    /// While keys move, a strict quorum needs W replicas in each ring, because other nodes may still read from the old
+    /// ring, or already from the next ring. If some replicas of a ring were removed, all its remaining replicas
+    /// suffice, because any R replicas then include one of them.
     pub(crate) fn can_acknowledge(
         &self,
         partition: Partition,
@@ -134,7 +134,8 @@ impl Placement {
             && self.next.as_ref().is_none_or(has_enough)
     }
 
-    /// True if the node is in one of the rings. What others store does not count, because they may leave at any time.
+    /// True if the node is in one of the rings. Copies on other nodes do not count, because those nodes may leave at
+    /// any time.
     fn is_member(&self, node: NodeId) -> bool {
         let is_in = |ring: &Ring| ring.nodes().contains(&node);
         !self.removed.contains(&node)
@@ -155,7 +156,7 @@ mod tests {
         request::Quorum,
     };
 
-    /// Every set of these nodes.
+    /// All subsets of these nodes.
     fn subsets(nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
         let set = |bits: u32| {
             let is_in = |(at, node): (usize, &NodeId)| (bits >> at & 1 == 1).then_some(*node);
@@ -178,10 +179,11 @@ mod tests {
         layouts.iter().map(|layout| Placement::new(layout, removed.clone(), 3)).collect()
     }
 
-    /// The guarantee of a strict quorum, for all sets of nodes: a read of the same or a neighbouring step meets a node
-    /// that has the change. From the second step to the third, new replicas have what the old ones had.
+    /// Checks the strict-quorum guarantee for all sets of nodes: every write quorum intersects every read quorum of the
+    /// same or an adjacent step. Between the second and the third step, the new replicas receive the data of the old
+    /// replicas.
     #[test]
-    fn strict_quorums_of_neighbouring_steps_meet() {
+    fn strict_quorums_of_adjacent_steps_intersect() {
         let nodes: Vec<NodeId> = (1..=5).map(NodeId).collect();
         let partitions = [0, 50, 100, 200].map(Partition);
         for (next, removed) in

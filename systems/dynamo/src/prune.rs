@@ -1,11 +1,11 @@
-//! Pruning: what a key that stays in use no longer needs is removed from it.
+//! Pruning: removes metadata that a live key no longer needs.
 //!
-//! An object keeps the entries of its version vector, the running totals and the times of deletions although nothing in
-//! its value refers to them, because they keep deleted data deleted. So they are tombstones within an object, and they
-//! are removed like tombstones: after all members have confirmed that they have the same ones (`node/purge.rs`).
+//! An object keeps version vector entries, running totals and deletion times even when nothing in its value refers to
+//! them, because they keep deleted data deleted. These remnants are tombstones within an object, and are removed like
+//! tombstones: after all members have confirmed that they store the same remnants (`node/purge.rs`).
 //!
-//! Only the oldest ones are chosen, in a number that is a power of two. The choice then stays the same during a review,
-//! although clients continue to change the key.
+//! Only the oldest remnants are chosen, and their count is a power of two. The choice then stays the same during a
+//! review, even while clients keep changing the key.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -18,7 +18,7 @@ use crate::{
     version_vector::{Actor, Dot},
 };
 
-/// So many of the latest remnants stay. They include the replicas that take turns in writing the key, and the highest
+/// How many of the latest remnants are kept. They cover the replicas that take turns writing the key, and the highest
 /// number in the version vector, from which the next update continues.
 const KEPT: usize = 4;
 
@@ -28,7 +28,7 @@ pub const REMNANTS_MAX: usize = 2 * KEPT;
 /// A part of an object to which nothing in its value refers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Remnant {
-    /// A running total of which everything is deleted, by its counter and its first update.
+    /// A fully deleted running total, identified by its counter and its first update.
     Total(Path, Dot),
     /// The deletion of a field in a bucket in which the last write wins.
     Deletion(Path, Actor),
@@ -37,7 +37,7 @@ enum Remnant {
 }
 
 impl Object {
-    /// The hash of what [`Object::prune`] would remove, if that is anything.
+    /// The hash of the remnants that [`Object::prune`] would remove; `None` if it would remove nothing.
     pub(crate) fn prunable_hash(&self, key: &Key) -> Option<u128> {
         let remnants = self.prunable();
         if remnants.is_empty() {
@@ -48,11 +48,12 @@ impl Object {
             writer.put_u64(counter);
             remnant.encode(&mut writer);
         }
-        // With another first part, it is never the hash of a whole object.
+        // The `prune` prefix keeps this hash distinct from the hash of a whole object.
         Some(pair_hash(&[b"prune", &key.to_bytes()[..]].concat(), writer.as_slice()))
     }
 
-    /// Removes the oldest remnants. That is only safe if no node and no message has data that they keep deleted.
+    /// Removes the oldest remnants. This is safe only if no node and no message still holds data that the remnants keep
+    /// deleted.
     pub(crate) fn prune(&mut self) {
         let mut in_use = BTreeSet::new();
         self.value.add_actors_to(&mut in_use);

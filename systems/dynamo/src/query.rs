@@ -17,7 +17,8 @@ use crate::{
     version_vector::RowNumber,
 };
 
-/// The objects that a response contains take at most this many bytes. It has at least one, however large it is.
+/// The maximum total size of the objects in a response, in bytes. A response always contains at least one object,
+/// however large.
 const OBJECTS_BYTES_MAX: usize = 256 << 10;
 
 /// The most keys of a leaf, and the most objects, in a response.
@@ -26,7 +27,7 @@ const KEYS_MAX: usize = 1_000;
 /// Tombstones are counted up to this number, so that counting takes little time.
 pub const TOMBSTONES_COUNTED_MAX: usize = 100_000;
 
-/// A question to the tables of this node.
+/// A query on this node's tables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Query {
     /// These objects.
@@ -39,7 +40,7 @@ pub enum Query {
     Keys(Partition, Vec<Leaf>),
     /// The first objects in a partition after a key.
     ObjectsAfter(Partition, Option<Key>),
-    /// What the node has stored about the cluster.
+    /// The node's stored cluster state.
     ClusterState,
     /// The hashes of these objects.
     Hashes(Vec<Key>),
@@ -47,7 +48,7 @@ pub enum Query {
     Tombstones(Vec<Partition>),
     /// For each bucket in which the last write wins, how many writes this node has discarded.
     Discarded,
-    /// This object after the change with this number.
+    /// The key's object after the change with this number.
     Changed(Key, RowNumber),
     /// The next objects with a prefix.
     Scan(Scan),
@@ -57,7 +58,7 @@ pub enum Query {
     Purgeable(Vec<Partition>),
     /// The hashes by which members compare these objects before they remove or prune them.
     ReviewHashes(Vec<Key>),
-    /// Those of these keys whose objects are overgrown, each with the hash 0.
+    /// The keys in this list whose objects are overgrown, each returned with the hash 0.
     Overgrown(Vec<Key>),
 }
 

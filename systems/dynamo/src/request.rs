@@ -19,7 +19,7 @@ use crate::{
 pub struct Quorum {
     /// The number of nodes: R for a read, W for a write.
     pub nodes: u8,
-    /// True if only the replicas of the key count. Otherwise other nodes may stand in for those that do not respond: a
+    /// True if only the replicas of the key count. Otherwise fallback nodes may replace replicas that do not respond: a
     /// sloppy quorum (Dynamo §4.6).
     pub is_strict: bool,
 }
@@ -50,16 +50,16 @@ pub enum Request {
     /// Reads the tables of this node alone, for metrics and operators. The response is a
     /// [`QueryResult`](crate::QueryResult), not a [`Response`].
     Query(Query),
-    /// Lists the next keys with a prefix. So many of their replicas must respond.
+    /// Lists the next keys with a prefix. The number is how many of their replicas must respond.
     List(Scan, u8),
 }
 
 /// The response to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
-    /// The quorum took part.
+    /// The quorum was reached.
     Done {
-        /// The joined object of these nodes. Nothing if no node has the key.
+        /// The object merged from all responding nodes. `None` if no node stores the key.
         object: Option<Object>,
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<Participant>,
@@ -82,7 +82,7 @@ pub enum Response {
 pub struct Participant {
     /// The node.
     pub node: NodeId,
-    /// False if the node stands in for a replica. While keys move, both the old and the new replicas are some.
+    /// False for a fallback node. While keys move, both the old and the new replicas count as replicas.
     pub is_replica: bool,
     /// When the version on this node was changed, in milliseconds since 1970. 0 if it had none.
     pub changed_ms: u64,

@@ -24,22 +24,23 @@ use crate::{
 /// The objects of a page take at most this many bytes, unless there is only one.
 const PAGE_BYTES_MAX: usize = 256 << 10;
 
-/// A page ends with the leaf in which it has read this many bytes, so that a rare prefix does not block the tables.
+/// Once a page has read this many bytes, it ends with the current leaf, so that a rare prefix does not block the
+/// tables.
 const READ_BYTES_MAX: usize = 1 << 20;
 
 /// How many rows are read at a time.
 const ROWS_AT_ONCE: usize = 16;
 
-/// A position among all keys. The default is before the first one.
+/// A position among all keys. The default is before the first key.
 ///
-/// A scan returns only cursors that contain no key, or one with its prefix: they reveal no other names.
+/// A cursor returned by a scan contains either no key or a key with the scan's prefix, so it reveals no other names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cursor(pub Bytes);
 
 /// A request for the next keys with a prefix, within one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Scan {
-    /// The beginning of the names.
+    /// The prefix of the key names.
     pub prefix: Bytes,
     /// Where the page begins.
     pub from: Cursor,
@@ -48,9 +49,9 @@ pub struct Scan {
 /// All objects with a prefix between two cursors.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Page {
-    /// The objects, in the order of the ring. There may be none, although more follow.
+    /// The objects, in ring order. A page may be empty even though more objects follow.
     pub objects: Vec<(Key, Object)>,
-    /// Where the next page begins. Nothing after the last partition.
+    /// Where the next page begins. `None` after the last partition.
     pub next: Option<Cursor>,
 }
 

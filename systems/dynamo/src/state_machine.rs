@@ -19,8 +19,8 @@ use crate::{
     version_vector::Actor,
 };
 
-/// The state machine of the store without a leader. Its log belongs to one node, so replicas apply different entries
-/// and agree because objects can be joined in any order.
+/// The state machine of the leaderless store. Each node has its own log, so replicas apply different entries. They
+/// converge because objects can be merged in any order.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DynamoMachine;
 
@@ -55,7 +55,7 @@ impl StateMachine for DynamoMachine {
     }
 }
 
-/// Applies the command of an entry, or the one that ends with it.
+/// Applies the command of an entry, or the multi-part command that the entry completes.
 fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(), FatalError> {
     store::reserve_objects(tables, command.len())?;
     let command = Command::from_bytes(command).map_err(|error| {
@@ -161,7 +161,8 @@ fn remove(tables: &mut Tables, key: &Key, hash: u128) -> Result<(), FatalError> 
         Some(row) if row.object.prunable_hash(key) == Some(hash) => {
             let mut object = row.object.clone();
             object.prune();
-            // An actor that continued without its entry could repeat a number that other nodes still include.
+            // If an actor continued after its version vector entry was pruned, it could reuse a number that other nodes
+            // still include.
             let actor = row.actor.filter(|actor| object.included.has_actor(*actor));
             store::replace(tables, key, Some(&row), Some(&Row { actor, object }))
         }

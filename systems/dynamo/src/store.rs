@@ -11,8 +11,9 @@
 //! PARTS       offset, big-endian              ─▶ a part of a long command whose last part is still to come
 //! PRUNABLE    as OBJECTS                      ─▶ the hash of what can be pruned from the object
 //! ```
-//! The hashes are a Merkle tree with two levels. Replicas compare it from the top, and so find the keys that differ
-//! without sending all of them. A sum changes with each object at once, in whatever order the objects came.
+//! The hashes form a Merkle tree with two levels. Replicas compare it from the top, and so find the keys that differ
+//! without sending all keys. Each hash is a sum, so it is updated incrementally with each object, and does not depend
+//! on the order in which objects arrived.
 
 use alloc::vec::Vec;
 
@@ -41,7 +42,8 @@ const PRUNABLE: TableId = TableId(109);
 /// An object on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Row {
-    /// The actor as which this node changes the object. It is no part of the hash, because each replica has another.
+    /// The actor that this node uses to change the object. It is not part of the hash, because it differs on each
+    /// replica.
     pub(crate) actor: Option<Actor>,
     pub(crate) object: Object,
 }
@@ -104,7 +106,7 @@ pub(crate) fn reserve_change(tables: &mut Tables, key: &Key) -> Result<(), Fatal
     reserve_objects(tables, row.map_or(0, |row| row.len()))
 }
 
-/// Reserves the budget for objects of so many bytes. A set has a member for every few bytes.
+/// Reserves the budget for objects of `bytes` bytes. A set may contain one member for every few bytes.
 pub(crate) fn reserve_objects(tables: &Tables, bytes: usize) -> Result<(), FatalError> {
     tables.budget().reserve(bytes as u64 / 4)
 }
@@ -241,7 +243,7 @@ fn listed_in(
 /// Stores a part of a long command. Returns the command if the part is its last one.
 pub(crate) fn add_part(tables: &mut Tables, part: &Part) -> Result<Option<Bytes>, FatalError> {
     let mut command = Vec::new();
-    // Before a first part, there can be parts of a command whose end was lost in a crash.
+    // When a first part arrives, parts may be left over from a command whose end was lost in a crash.
     if part.offset == 0 || part.is_last {
         for (offset, bytes) in tables.scan(PARTS, &[], None, usize::MAX)? {
             command.extend_from_slice(&bytes);
@@ -351,7 +353,7 @@ mod tests {
     use crate::{state_machine::DynamoMachine, value::Kind};
 
     #[test]
-    fn with_a_key_in_every_leaf_the_hashes_stay_small_and_go_with_the_keys() {
+    fn with_a_key_in_every_leaf_the_hashes_stay_small_and_are_deleted_with_the_keys() {
         let keys = (0..1_500_000)
             .map(|number: u32| Key { kind: Kind::Register, name: number.to_string().into() });
         let keys: BTreeMap<_, Key> = keys.map(|key| (key.place(), key)).collect();

@@ -1,16 +1,17 @@
 //! [`VersionVector`]: which updates of a key a version includes.
 //!
-//! Every update has a [`Dot`]: an actor, and the actor's number for it. A version vector has the last number of each
-//! actor. It includes that update and all earlier ones of the same actor, because an actor always sends the result of
-//! all its updates together.
+//! Every update has a [`Dot`]: an actor, and the actor's number for the update. A version vector stores the latest
+//! number of each actor. It includes that update and all earlier updates of the same actor, because an actor always
+//! sends the result of all its updates together.
 //!
-//! The numbers are those of a hybrid clock (Kulkarni and others 2014): the time of day in milliseconds, but always
-//! more than the numbers of all updates that the replica has. So of two concurrent updates, the one with the higher
-//! number is the later one, as far as clocks can tell. Only buckets in which the last write wins depend on that.
+//! The numbers come from a hybrid logical clock (Kulkarni and others 2014): the time of day in milliseconds, but always
+//! greater than the number of every update on the replica. So of two concurrent updates, the higher number marks the
+//! later update, as far as clocks can tell. Only last-write-wins buckets depend on this.
 //!
-//! An actor is a row, not a node. If a node loses a row and gets the key again, it must not continue the old numbers:
-//! others may have updates of the lost row, and would take the new ones for those. So a row that a node begins, or
-//! that it continues after a restart, is a new actor. `prune.rs` removes the actors that are no longer needed.
+//! An actor is a row, not a node. If a node loses a row and receives the key again, it must not continue the old
+//! numbers: other nodes may store updates from the lost row, and would mistake the new updates for the old. So a row
+//! that a node creates, or continues after a restart, is a new actor. `prune.rs` removes the actors that are no longer
+//! needed.
 
 use alloc::collections::BTreeMap;
 
@@ -30,7 +31,8 @@ pub struct Actor {
 pub struct RowNumber(pub u64);
 
 impl RowNumber {
-    /// True if both were given in the same incarnation. After each 2^32 numbers, it counts as another one.
+    /// True if both numbers were assigned in the same incarnation. Each block of 2^32 numbers counts as a separate
+    /// incarnation.
     #[must_use]
     pub const fn is_of_same_incarnation(self, other: Self) -> bool {
         self.0 >> 32 == other.0 >> 32
@@ -46,20 +48,20 @@ pub struct Dot {
     pub counter: u64,
 }
 
-/// A clock that shows more is wrong. It must not use up the numbers.
+/// A clock reading above this limit is wrong, and must not exhaust the update numbers.
 const CLOCK_MS_MAX: u64 = 1 << 48;
 
 /// More updates than one key can get in a millisecond.
 const UPDATES_PER_MS_MAX: u64 = 1000;
 
-/// The updates that a version includes: for each actor all up to a number.
+/// The updates that a version includes: for each actor, all updates up to a number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VersionVector(BTreeMap<Actor, u64>);
 
 impl VersionVector {
-    /// True if no number is higher than any clock could have given it. A client could otherwise use up the numbers with
-    /// a context that it has made up. The limit rises faster than a key can be written, so that a write with a number
-    /// just below it does not make all later contexts of its key invalid.
+    /// True if every number is low enough that a real clock could have produced it. A client could otherwise exhaust
+    /// the numbers with a forged context. The limit rises faster than a key can be written, so that a write with a
+    /// number just below the limit does not make all later contexts of its key invalid.
     #[must_use]
     pub fn is_plausible(&self, now_ms: u64) -> bool {
         let limit = 2 * CLOCK_MS_MAX + UPDATES_PER_MS_MAX * now_ms.min(CLOCK_MS_MAX);
@@ -189,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrent_vectors_include_neither_each_other() {
+    fn neither_of_two_concurrent_vectors_includes_the_other() {
         let [a, b] = [1, 2].map(|node| Actor { node: NodeId(node), row: RowNumber(1) });
         let mut base = VersionVector::default();
         assert_eq!(base.add_next(a, 0), Dot { actor: a, counter: 1 });

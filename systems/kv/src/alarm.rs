@@ -5,8 +5,9 @@
 //!  21 Raise    alarm        alarm: kind u8 (1 no space, 2 corrupt) | member u64
 //!  22 Disarm   alarm
 //! ```
-//! While a member has no space, commands that need some are refused; deletions and compactions still work. While a
-//! member is corrupt, nothing can be changed at all. Leases expire in both cases, since their owners rely on it.
+//! While a member is out of space, commands that need space are refused; deletions and compactions still work. While a
+//! member is corrupt, nothing can be changed at all. Leases expire in both cases, since their owners rely on the
+//! expiry.
 
 use alloc::vec::Vec;
 
@@ -23,7 +24,7 @@ use crate::{
 pub struct Alarm {
     /// The kind of problem.
     pub kind: AlarmKind,
-    /// The member that has it.
+    /// The member that raised the alarm.
     pub member: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Backups: what one contains, and what a restore changes.
+//! What a backup contains, and what a restore changes.
 
 use bytes::Bytes;
 use kernel::{FatalError, TableId, Tables};
@@ -30,7 +30,7 @@ pub fn after_restore(tables: &mut Tables, bump: u64) -> Result<(), FatalError> {
         alarms::disarm(tables, alarm)?;
         guards::set(tables, guards::of_alarm(alarm.kind), false)?;
     }
-    // A holder may have renewed its lease after the backup. In earlier formats the first term restarts it.
+    // A holder may have renewed its lease after the backup. In earlier formats, the first term restarts the lease.
     if tables.group_format()? >= kernel::lease::CARRIED_OVER_SINCE {
         store::set_counter(tables, TERM_START, tables.meta().cluster_time.0)?;
     }

@@ -17,8 +17,8 @@
 //!  25 CompactPast revision u64                      from format 15 on
 //! expectation: 0 any · 1 absent · 2 value, bytes · 3 revision u64
 //! ```
-//! A number is never used again and a layout never changes: each addition gets a new number. A new kind of expectation
-//! must come with new kinds of commands, so that a build that does not know it stops.
+//! A kind number is never reused and a layout never changes: each addition gets a new number. A new kind of expectation
+//! needs new command kinds too, so that a build that does not support the expectation stops.
 
 use alloc::{boxed::Box, vec::Vec};
 use core::ops::RangeInclusive;
@@ -69,17 +69,17 @@ pub enum Command {
         /// The first revision that can still be read.
         revision: u64,
     },
-    /// As [`Command::Compact`]. But if the revision is the current one, this adds a revision without changes and
-    /// compacts up to that. So the tombstones of the last deletion go too, for which a full disk may have no space.
+    /// Like [`Command::Compact`], but if the revision is the current revision, this adds an empty revision and compacts
+    /// up to that. This also removes the tombstones of the last deletion, for which a full disk may have no space.
     CompactPast {
         /// The revision whose keys and values can still be read.
         revision: u64,
     },
     /// Grants a lease.
     Grant {
-        /// Its id, chosen by the client or by the server.
+        /// The lease id, chosen by the client or by the server.
         lease: LeaseId,
-        /// How long it lasts, in seconds.
+        /// The lease's time to live, in seconds.
         seconds: u64,
     },
     /// Ends a lease and deletes the keys that are attached to it.
@@ -87,7 +87,7 @@ pub enum Command {
         /// The lease.
         lease: LeaseId,
     },
-    /// Renews a lease: its whole time starts again.
+    /// Renews a lease, which restarts its full time to live.
     KeepAlive {
         /// The lease.
         lease: LeaseId,
@@ -104,12 +104,12 @@ pub enum Command {
         /// True if the response shall list the keys that are attached to the lease.
         with_keys: bool,
     },
-    /// Takes back one call for a lock or an election. Each call has put the key once, with a lease, and the key is
-    /// deleted when all of them are withdrawn. This must not be repeated if its outcome is unknown.
+    /// Withdraws one lock or election call. Each call has put the key once, with a lease, and the key is deleted when
+    /// all calls are withdrawn. This command must not be retried if its outcome is unknown.
     Withdraw {
         /// The key.
         key: Bytes,
-        /// The revision that created it. A later key with the same name is left alone.
+        /// The revision that created the key. A later key with the same name is left alone.
         created: u64,
     },
     /// Executes a command on behalf of a user.

@@ -117,7 +117,8 @@ pub fn is_removed(view: &ReadView, revision: u64) -> Result<bool, FatalError> {
     Ok(*compact::removed_up_to(view)? >= changes::row_key(revision, 0)[..])
 }
 
-/// True if the tombstones of `revision` have more than `bytes_max` bytes. A compaction up to it would keep them.
+/// True if the tombstones of `revision` take more than `bytes_max` bytes. A compaction up to that revision would keep
+/// them.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -148,8 +149,8 @@ const BYTES_MAX: usize = 1 << 20;
 /// The number of rows to read before their size is known.
 const FIRST_ROWS: usize = 4;
 
-/// The events from revision `from` on: about `limit` of them or 1 MiB, but always whole revisions. None of them may
-/// have been [removed](is_removed).
+/// The events from revision `from` on: about `limit` events or 1 MiB, but always whole revisions. The caller must
+/// ensure that none of them has been [removed](is_removed).
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -26,8 +26,8 @@ pub struct ExportedChange {
     pub item: Result<Item, bytes::Bytes>,
 }
 
-/// Calls `visit` for each change, in order. Of the changes up to the compacted revision, only those are exported whose
-/// item still existed at that revision.
+/// Calls `visit` for each change, in order. A change up to the compacted revision is exported only if its item still
+/// existed at that revision.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read, or the error that `visit` returns.
@@ -39,8 +39,8 @@ pub fn each_change<E: From<FatalError>>(
     each_change_up_to(view, store::revision(view)?, live_at, visit)
 }
 
-/// Calls `visit` for each change up to `revision`, in order. Of the changes up to the compacted revision, only those
-/// are visited whose item still existed at `live_at`.
+/// Calls `visit` for each change up to `revision`, in order. A change up to the compacted revision is visited only if
+/// its item still existed at `live_at`.
 pub(crate) fn each_change_up_to<E: From<FatalError>>(
     view: &ReadView,
     revision: u64,

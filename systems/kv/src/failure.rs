@@ -53,7 +53,7 @@ const ALL: [Failure; 11] = [
 ];
 
 impl Failure {
-    /// The number that stands for it in responses, from 1.
+    /// The failure's code in responses, starting at 1.
     pub(crate) const fn number(self) -> u8 {
         match self {
             Self::KeyNotFound => 1,

@@ -27,8 +27,8 @@ pub struct StoreImport {
 }
 
 impl StoreImport {
-    /// Starts an import into empty tables. `compacted` is the revision up to which the export only has items that still
-    /// existed.
+    /// Starts an import into empty tables. Up to the revision `compacted`, the export contains only items that still
+    /// existed at that revision.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.

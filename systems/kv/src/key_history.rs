@@ -1,5 +1,5 @@
-//! The changes of one key, the latest first. Their number does not matter: each page follows the links from a change to
-//! the previous one.
+//! The changes of one key, the latest first. The cost does not depend on their total number, because each page follows
+//! the links from a change to the previous change.
 
 use alloc::vec::Vec;
 
@@ -20,7 +20,7 @@ use crate::{
 pub struct KeyChanges {
     /// The changes, the latest first.
     pub events: Vec<Event>,
-    /// True if there are earlier ones.
+    /// True if there are earlier changes.
     pub has_more: bool,
 }
 
@@ -80,8 +80,8 @@ fn latest_before(
     Ok(Some(change))
 }
 
-/// The change of `key` before the one at `revision`, which has this link to it. The first change after a deletion has
-/// no link, but each deletion is in the index.
+/// The change of `key` that precedes the change at `revision`, given that change's link to its predecessor. The first
+/// change after a deletion has no link, but every deletion is in the index.
 fn previous(
     view: &ReadView,
     key: &[u8],

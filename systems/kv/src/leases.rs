@@ -46,8 +46,9 @@ pub fn lease_seconds(view: &ReadView, lease: LeaseId) -> Result<Option<u64>, Fat
     Ok(leases::find(view, lease)?.map(|lease| lease.seconds))
 }
 
-/// For how many whole seconds after `now` a lease lasts even if its renewal is lost; 0 if it has ended. `None` if only
-/// the renewal itself can tell: less than a second is left, or it would be refused.
+/// How many whole seconds after `now` a lease is guaranteed to last even if its renewal is lost; 0 if the lease has
+/// ended. `None` if only executing the renewal can give the answer: less than a second is left, or the renewal would be
+/// refused.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

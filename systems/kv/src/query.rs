@@ -192,7 +192,7 @@ impl Query {
     }
 }
 
-/// The maximum number of items on a page for which the client asked for `limit`.
+/// The maximum number of items on a page, given the client's requested `limit`.
 pub(crate) fn page_limit(limit: u32) -> usize {
     let limit = if limit == 0 { PAGE_ITEMS_MAX } else { limit.min(PAGE_ITEMS_MAX) };
     usize::try_from(limit).expect("the limit of a page is small")

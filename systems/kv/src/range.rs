@@ -172,8 +172,8 @@ pub(crate) fn read(view: &impl ReadTables, range: &Range) -> Result<RangeResult,
     Ok(RangeResult { items, count, more })
 }
 
-/// How many items must be collected. As in etcd, an explicit order and bounds are applied to all items, but the default
-/// order to the first ones only, whatever the field is.
+/// How many items must be collected. As in etcd, an explicit order and revision bounds apply to all items, whereas the
+/// default order sorts only the first items, whatever the sort field is.
 fn fetch_limit(range: &Range) -> usize {
     let needs_all = range.order != Order::Any
         || !range.modified.is_none()
@@ -202,7 +202,7 @@ impl RangeCollector {
     }
 }
 
-/// Finds the items at an earlier revision: first of the keys that exist now, then of the deleted keys.
+/// Finds the items at an earlier revision: first for the keys that exist now, then for the deleted keys.
 fn read_at_revision(
     view: &impl ReadTables,
     keys: &KeyRange,

@@ -75,7 +75,7 @@ pub enum Response {
         /// True if more items follow. The next page starts after the last key.
         more: bool,
     },
-    /// The request breaks a rule of the HTTP interface, and will do so again if it is repeated. Nothing has changed.
+    /// The request breaks a rule of the HTTP interface, so a retry would fail too. Nothing has changed.
     Invalid(Invalid),
     /// The request of etcd's interface was refused; nothing has changed.
     Failed(Failure),

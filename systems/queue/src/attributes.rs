@@ -3,9 +3,10 @@
 //! ```text
 //! attributes: kind | present u8 (1 key) | key, if it is present
 //! ```
-//! They go through the command into the row of the task as one value, and have the same bytes in both. So a new
-//! attribute is checked and encoded only here. It gets the next bit of `present`, and tasks without it keep their
-//! bytes. No member may write the bit before all can read it ([`FormatVersion`](kernel::FormatVersion)).
+//! The attributes are passed from the command to the task's row as one value, with the same encoding in both. So a new
+//! attribute is checked and encoded only here. It gets the next bit of `present`, and the encoding of tasks without it
+//! does not change. No member may write the bit before all members can read it
+//! ([`FormatVersion`](kernel::FormatVersion)).
 
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
@@ -36,7 +37,7 @@ impl TaskAttributes {
 impl Wire for TaskAttributes {
     fn encode(&self, writer: &mut Writer) {
         writer.put_bytes(&self.kind);
-        // In the order of their bits.
+        // The optional attributes, in the order of their bits.
         let optional = [&self.key];
         let bits = (0..).zip(optional).map(|(bit, value)| u8::from(value.is_some()) << bit);
         writer.put_u8(bits.sum());

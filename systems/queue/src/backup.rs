@@ -25,7 +25,7 @@ pub const fn count_row((table, ..): &(TableId, Bytes, Bytes)) -> Option<(&'stati
     }
 }
 
-/// Skips `bump` task ids and fencing tokens. No worker owns the leases in the backup then, so they expire.
+/// Skips `bump` task ids and fencing tokens. Afterwards no worker owns the leases from the backup, so they expire.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -37,13 +37,14 @@ pub fn after_restore(tables: &mut Tables, bump: u64) -> Result<(), FatalError> {
     Ok(())
 }
 
-/// What is added to the number of a delivery to get its token. This counts as no work, because builds without backups
-/// apply the same log.
+/// The offset that is added to a delivery number to get its token. Reading it does not count as work, because builds
+/// without backup support apply the same log.
 pub(crate) fn token_offset(tables: &mut Tables) -> Result<u64, FatalError> {
     tables.without_counting(|tables| counters::counter(tables, TOKEN_OFFSET))
 }
 
-/// Replaces a worker's token by the number of its delivery. One of an earlier cluster becomes 0, which no delivery has.
+/// Converts a worker's token to its delivery number. A token from an earlier cluster becomes 0, which matches no
+/// delivery.
 pub(crate) fn without_offset(
     tables: &mut Tables,
     claim: LeaseOwner,

@@ -9,7 +9,7 @@ use kernel::DecodeError;
 pub enum Failure {
     /// There is no such task, or it has been deleted.
     NotFound,
-    /// The caller has no lease on the task: it has expired, or somebody else has one.
+    /// The caller holds no lease on the task: the lease has expired, or another worker holds it.
     NotLeaseOwner,
     /// The queue has reached its maximum length.
     QueueFull,

@@ -4,13 +4,13 @@ use kernel::Growth;
 
 use crate::Command;
 
-/// The longest result or error that is accepted when most of the reserve is used. A few results of a megabyte would
-/// take the rest, which deletions need.
+/// The longest result or error that is accepted when most of the disk reserve is used. A few megabyte-sized results
+/// would use up the rest of the reserve, which deletions need.
 const SHORT_TEXT_BYTES_MAX: usize = 1 << 10;
 
 impl Command {
-    /// A worker can always end its lease, or its task would run again. No new leases are granted when the reserve runs
-    /// low, so there are only so many of these commands.
+    /// A worker is always allowed to end its lease; otherwise its task would run again. No new leases are granted when
+    /// the disk reserve runs low, so the number of these commands is bounded.
     pub(crate) const fn admission_growth(&self) -> Growth {
         match self {
             Self::Complete { result: text, .. }

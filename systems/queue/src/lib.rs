@@ -34,9 +34,9 @@
 //! 7. The cost of a command does not grow with the number of tasks, except for the logarithm of a lookup.
 //! 8. Nothing that a client sends stops a replica, except a command of a kind that this build does not know.
 //!
-//! Consumers that wait for a task are not part of the state machine. Their node keeps them in memory in the order of
-//! arrival, runs [`Query::Ready`] for those whom [`ReadyChanges`] names after entries have been applied, and proposes
-//! one [`Take`] for all of them when tasks are ready.
+//! Consumers that wait for a task are not part of the state machine. Their node keeps them in memory, in order of
+//! arrival. After applying entries, it runs [`Query::Ready`] for the consumers that are affected according to
+//! [`ReadyChanges`], and proposes one [`Take`] for all of them when tasks are ready.
 //!
 //! The alternative is to store waiting consumers in the tables, so that a put can deliver its task at once. This saves
 //! one entry when a worker is idle, but it has three disadvantages. Each poll that finds nothing costs an entry and two
@@ -44,9 +44,9 @@
 //! cluster is in trouble. And the response belongs to somebody else's entry, so a retry within a session could not find
 //! it.
 //!
-//! With consumers in memory, nothing is lost when the leader fails, and a node that fails takes only its own consumers
-//! with it. The consumers of one node are served in order. Those of different nodes compete: one that gets nothing
-//! keeps its place and waits on.
+//! With consumers in memory, nothing is lost when the leader fails, and a node failure affects only that node's
+//! consumers. The consumers of one node are served in order. Consumers on different nodes compete: a consumer that gets
+//! no task keeps its place and continues to wait.
 #![no_std]
 
 extern crate alloc;
@@ -114,11 +114,11 @@ pub const PAGE_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of a connection's tasks that are listed.
 pub const HELD_MAX: usize = 1000;
 
-/// The first format whose members all know [`Command::PutIgnoringFailed`] and [`Command::SetClock`].
+/// The first format in which all members support [`Command::PutIgnoringFailed`] and [`Command::SetClock`].
 pub const SET_CLOCK_FORMAT: FormatVersion = FormatVersion(3);
 
-/// The first format in which [`Command::SetClock`] also adds wall-clock timers for delays that began before the first
-/// one.
+/// The first format in which [`Command::SetClock`] also adds wall-clock timers for delays that began before the clock
+/// was first set.
 pub const TIMES_EARLY_DELAYS: FormatVersion = FormatVersion(7);
 
 /// The first format in which a long delay that ends early cancels its wall-clock timer.

@@ -67,8 +67,8 @@ pub enum Query {
         /// The maximum number of tasks; [`PAGE_TASKS_MAX`] if it is 0 or larger than that.
         limit: u32,
     },
-    /// Reads the numbers and settings of a queue: [`Response::Queue`], or `Missing` if it is empty and has no settings
-    /// of its own.
+    /// Reads the statistics and settings of a queue: [`Response::Queue`], or `Missing` if it is empty and has no
+    /// settings of its own.
     Queue {
         /// The queue.
         queue: Bytes,
@@ -80,7 +80,7 @@ pub enum Query {
         /// The maximum number of names; [`PAGE_TASKS_MAX`] if it is 0 or larger than that.
         limit: u32,
     },
-    /// Adds up the numbers of all queues: [`Response::Totals`]. The cost grows with the number of queues.
+    /// Sums the statistics of all queues: [`Response::Totals`]. The cost grows with the number of queues.
     Totals,
     /// Lists the tasks that are leased to a connection, up to [`HELD_MAX`]: [`Response::Held`].
     Held {
@@ -108,7 +108,7 @@ pub enum WaitingState {
 }
 
 impl Query {
-    /// Runs the query on the tables of one moment.
+    /// Runs the query on a read view.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -151,7 +151,7 @@ impl Query {
     }
 }
 
-/// The maximum number of tasks or names on a page for which the client asked for `limit`.
+/// The effective page size, in tasks or names, when the client asks for `limit`.
 pub(crate) fn page_limit(limit: u32) -> usize {
     let limit = if limit == 0 { PAGE_TASKS_MAX } else { limit.min(PAGE_TASKS_MAX) };
     usize::try_from(limit).expect("the limit of a page is small")
@@ -230,8 +230,8 @@ fn queue_stats(view: &ReadView, name: &Bytes) -> Result<Response, FatalError> {
     }))
 }
 
-/// Since when the task that is delivered next has been ready; of tasks with several priorities, the earliest time.
-/// Tasks of a low priority may wait for long while others pass them. `None` if no task is ready.
+/// The time since which the oldest ready task has been ready, considering the next task of each priority. Low-priority
+/// tasks may wait for a long time while others overtake them. `None` if no task is ready.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -253,7 +253,7 @@ fn queue_names(
     after: Option<&Bytes>,
     limit: usize,
 ) -> Result<Response, FatalError> {
-    // The row with the empty name is no queue, so it is skipped.
+    // The row with the empty name is not a queue, so it is skipped.
     let from = [after.map_or(DELETED_QUEUES, |after| after), &[0]].concat();
     let rows = view.scan(QUEUES, &from, None, limit + 1)?;
     let more = rows.len() > limit;

@@ -11,7 +11,7 @@ use crate::store::{
     ready::{self, TYPED},
 };
 
-/// Where [`Query::Ready`](crate::Query::Ready) may have another result than before.
+/// Where the result of [`Query::Ready`](crate::Query::Ready) may have changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReadyChange {
     /// In this queue, for a query without types.
@@ -22,7 +22,7 @@ pub enum ReadyChange {
     Resumed(Bytes),
 }
 
-/// A position in the changes of the ready tasks.
+/// A cursor over the changes to the ready tasks.
 #[derive(Debug)]
 pub struct ReadyChanges {
     queues: WriteCursor,
@@ -66,8 +66,8 @@ impl ReadyChanges {
         Ok(Some(changes))
     }
 
-    /// Notes which of these queues are paused in the current view. A query with types needs this, because the end of a
-    /// pause changes no row of a type.
+    /// Records which of these queues are paused in the current view. A query with types needs this, because the end of
+    /// a pause does not change any per-type row.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.

@@ -45,7 +45,7 @@ pub enum Response {
         /// True if it already existed with the same deduplication key. Then nothing was changed.
         is_duplicate: bool,
     },
-    /// Tasks were delivered; none if none was ready.
+    /// The delivered tasks; empty if no task was ready.
     Delivered {
         /// The cluster time of the delivery.
         cluster_time: ClusterTime,
@@ -58,7 +58,7 @@ pub enum Response {
     Done,
     /// Tasks were made ready.
     Kicked {
-        /// Whether these were buried or delayed.
+        /// Whether the kicked tasks were buried or delayed.
         source: KickSource,
         /// The number of tasks.
         count: u32,
@@ -94,7 +94,7 @@ pub enum Response {
         /// True if more follow.
         more: bool,
     },
-    /// The numbers of all queues together, including deleted ones.
+    /// The combined statistics of all queues, including deleted queues.
     Totals {
         /// The cluster time of the view.
         cluster_time: ClusterTime,
@@ -247,7 +247,7 @@ impl Wire for Response {
 }
 
 impl Response {
-    /// Encodes the responses that only queries have.
+    /// Encodes the responses that only queries return.
     fn encode_read(&self, writer: &mut Writer) {
         match self {
             Self::Found(details) => {

@@ -29,7 +29,7 @@ impl Default for Settings {
     }
 }
 
-/// The numbers of a queue: its tasks by state, and totals since it was created.
+/// The statistics of a queue: its task counts by state, and totals since it was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Tasks that are ready.
@@ -77,14 +77,14 @@ impl Counts {
         self.length() + self.buried + self.completed + self.expired
     }
 
-    /// Adds the numbers of another queue.
+    /// Adds the counts of another queue.
     pub(crate) fn add(&mut self, other: &Self) {
         for (own, added) in self.fields_mut().into_iter().zip(other.fields()) {
             *own += added;
         }
     }
 
-    /// The totals alone, without the numbers of existing tasks.
+    /// Only the lifetime totals, without the counts of existing tasks.
     pub(crate) fn without_current(mut self) -> Self {
         for current in self.fields_mut().into_iter().take(7) {
             *current = 0;

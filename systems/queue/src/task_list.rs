@@ -8,7 +8,8 @@
 //! reserved              the end of the lease          all queues, and of ready tasks that can expire
 //! completed, expired    deletion                      all queues, and of delayed tasks
 //! ```
-//! Where an index has rows of other tasks, a page searches a limited number of them and may have few tasks or none.
+//! If an index also contains rows of other tasks, each page scans a limited number of rows, so it may return few tasks
+//! or none.
 
 use alloc::vec::Vec;
 
@@ -52,7 +53,7 @@ pub enum ListedState {
     Expired,
 }
 
-/// Where a page begins. The numbers depend on the state.
+/// Where a page begins. The meaning of the two numbers depends on the listed state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ListPosition(pub u64, pub u64);
 
@@ -142,7 +143,7 @@ fn listed_task(
 
 type Row = (ListPosition, Option<TaskId>);
 
-/// The next rows of the index for a state. There are fewer than [`ROWS_AT_ONCE`] only at its end.
+/// The next rows of the index for a state. Returns fewer than [`ROWS_AT_ONCE`] only at the end of the index.
 fn rows_from(
     view: &ReadView,
     queue: &[u8],

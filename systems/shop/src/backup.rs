@@ -21,7 +21,7 @@ pub fn count_row((table, _, value): &(TableId, Bytes, Bytes)) -> Option<(&'stati
     }
 }
 
-/// Skips `bump` numbers of animals and of orders, which the old cluster may have used after the backup.
+/// Skips `bump` animal ids and order ids, which the old cluster may have used after the backup.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -33,8 +33,8 @@ pub fn skip_numbers(tables: &mut Tables, bump: u64) -> Result<(), FatalError> {
     Ok(())
 }
 
-/// Gives a new number to the basket of the first customer from the name `from` on, and returns where to continue. The
-/// basket may have been ordered after the backup, and then its old number stands for that payment.
+/// Assigns a new id to the basket of the first customer at or after the name `from`, and returns where to continue. The
+/// basket may have been ordered after the backup, in which case its old id already identifies that payment.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

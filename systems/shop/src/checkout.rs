@@ -52,7 +52,7 @@ pub(crate) fn place_order(
     Ok(Response::Order(*order_id, order))
 }
 
-/// Ends an order with the bank's response. A repeated response finds the order ended, and changes nothing.
+/// Ends an order with the bank's response. A duplicate response changes nothing, because the order has already ended.
 pub(crate) fn record_result(
     tables: &mut Tables,
     order_id: OrderId,

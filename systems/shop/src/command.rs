@@ -32,7 +32,7 @@ pub enum Command {
         customer: Bytes,
         /// The hash of the customer's password.
         password_hash: Bytes,
-        /// The secret key that signs login tokens and idempotency keys. The first one that is set stays.
+        /// The secret key that signs login tokens and idempotency keys. Once set, it is never replaced.
         secret: Bytes,
     },
     /// Adds an animal to a customer's basket.
@@ -62,12 +62,12 @@ pub enum Command {
     SetBank(BankEndpoint),
 }
 
-/// The order of a basket.
+/// A request to check out a basket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checkout {
     /// The customer who owns the basket.
     pub customer: Bytes,
-    /// The id of the basket. It becomes the id of the order, and is the idempotency key of the payment: repeating the
+    /// The id of the basket. It becomes the id of the order and the idempotency key of the payment, so retrying the
     /// request has no further effect.
     pub order_id: OrderId,
     /// The card that pays.
@@ -78,8 +78,8 @@ pub struct Checkout {
     pub expected: ExpectedBasket,
 }
 
-/// What a customer has last seen of a basket. If another device has changed the basket since, the order is refused and
-/// nothing is charged. A customer may leave out both fields.
+/// The basket as the customer last saw it. If another device has changed the basket since, the order is refused and
+/// nothing is charged. Both fields are optional.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExpectedBasket {
     /// The expected price, in cents.

@@ -50,7 +50,7 @@ pub use store::{
     outbox, secret,
 };
 
-/// The most animals in a basket.
+/// The maximum number of animals in a basket.
 pub const BASKET_MAX: usize = 100;
 
 /// The longest text, in bytes: a name, a species, the key of a picture, the bank's address.
@@ -65,5 +65,5 @@ pub const EXPECTED_BASKET_SINCE: kernel::FormatVersion = kernel::FormatVersion(6
 /// The first format version in which the shop has a list of orders for each customer.
 pub const ORDER_LISTS_SINCE: kernel::FormatVersion = kernel::FormatVersion(7);
 
-/// The most outbox messages that are sent at once.
+/// The maximum number of outbox messages that are sent at once.
 pub const OUTBOX_BATCH_MAX: usize = 64;

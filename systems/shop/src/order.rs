@@ -43,7 +43,7 @@ pub struct Order {
     pub animals: Vec<AnimalId>,
     /// The sum of their prices, in cents.
     pub amount: u64,
-    /// The card that pays; zero while it is a basket.
+    /// The card to charge; zero until the basket is ordered.
     pub card: Card,
     /// The cluster time after which an unanswered payment is cancelled.
     pub deadline: ClusterTime,
@@ -51,7 +51,7 @@ pub struct Order {
     pub state: OrderState,
 }
 
-/// A card, as the shop knows it.
+/// The card details that the shop stores.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Card {
     /// The bank's token for the card.

@@ -9,7 +9,7 @@ use crate::{
     store::{self, ORDERS},
 };
 
-/// A position in the changes of the orders.
+/// A cursor over the changes to the orders.
 #[derive(Debug)]
 pub struct OrderChanges(WriteCursor);
 
@@ -20,8 +20,8 @@ impl Default for OrderChanges {
 }
 
 impl OrderChanges {
-    /// Moves to a later view, and returns the orders that have changed since the last one, without baskets; `None` if
-    /// any order may have changed.
+    /// Advances to a later view and returns the orders that have changed since the previous view, excluding baskets;
+    /// `None` if any order may have changed.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.

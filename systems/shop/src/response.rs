@@ -39,7 +39,7 @@ pub enum Refusal {
     NameTaken,
     /// The order has already ended with another result.
     ResultConflict,
-    /// The basket is not the one that the customer expects. Its price is this, in cents.
+    /// The basket differs from what the customer expects. Holds the basket's actual price, in cents.
     BasketChanged(u64),
 }
 

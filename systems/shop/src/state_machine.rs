@@ -89,7 +89,8 @@ impl StateMachine for ShopMachine {
         command_name::<Command>(command)
     }
 
-    /// A full disk must not keep an order open whose card is charged already. Ending it replaces rows or deletes them.
+    /// A full disk must not keep an order open once its card has been charged. Ending an order only replaces or deletes
+    /// rows.
     fn admission_growth(command: &Bytes) -> Growth {
         match Command::from_bytes(command.clone()) {
             Ok(Command::RecordPaymentResult { .. } | Command::RemoveFromBasket { .. }) => {
@@ -110,8 +111,8 @@ impl StateMachine for ShopMachine {
         first.first().map(|(row, _)| store::read_number(&row[..8]).map(ClusterTime)).transpose()
     }
 
-    /// Checks that each animal is available or belongs to exactly one order, that each order without a result has its
-    /// outbox message, and that the customers' lists have their orders.
+    /// Checks that each animal is available or belongs to exactly one order, that each open order has an outbox
+    /// message, and that each customer's list contains that customer's orders.
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {
         let ShopState { available, orders, .. } = ShopState::read(view)?;
         let mut owners = BTreeMap::new();

@@ -97,7 +97,7 @@ pub fn animal(view: &impl ReadTables, id: AnimalId) -> Result<Option<Animal>, Fa
     load(view, ANIMALS, &key(id.0))
 }
 
-/// Lists the animals that can be bought, from the first one after `after` on.
+/// Lists the animals that can be bought, starting after the id `after`.
 ///
 /// # Errors
 /// As [`ShopState::read`].
@@ -152,7 +152,7 @@ pub fn orders_of(
     after: OrderId,
     limit: usize,
 ) -> Result<Vec<(OrderId, Order)>, FatalError> {
-    // Orders from before the lists existed are found among all orders up to the last of them.
+    // Orders that predate the lists are found by scanning all orders up to the last unlisted order.
     let unlisted = last_unlisted(view)?.unwrap_or(OrderId(u64::MAX));
     let mut found = BTreeMap::from_iter(find_orders(view, after, unlisted, limit, |order| {
         order.customer == customer
@@ -194,7 +194,7 @@ fn find_orders(
     Ok(found)
 }
 
-/// Adds an order to the list of its customer, once all members know these lists.
+/// Adds an order to its customer's list, provided that all members support these lists.
 pub(crate) fn list_order(
     tables: &mut Tables,
     customer: &[u8],
@@ -261,8 +261,8 @@ pub(crate) fn next_number(tables: &mut Tables, name: &[u8]) -> Result<u64, Fatal
     Ok(last + 1)
 }
 
-/// Reads the first key of a table that is used as a queue, such as the outbox. A scan from the beginning would pass all
-/// rows that were deleted since the last flush.
+/// Reads the first key of a table that is used as a queue, such as the outbox. A scan from the beginning would have to
+/// skip all rows that were deleted since the last flush.
 pub(crate) fn first_key(view: &impl ReadTables, table: TableId) -> Result<Bytes, FatalError> {
     Ok(view.get(METADATA, &[table.0])?.unwrap_or_default())
 }

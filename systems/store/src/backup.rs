@@ -1,14 +1,15 @@
 //! Backups: what one contains, and what a restore changes.
 //!
-//! Revisions need no change: they are indexes of the log, which continues far ahead. The reports of old nodes expire.
+//! Revisions need no change: they are log indexes, and the restored log continues at a much higher index. The reports
+//! of old nodes expire.
 
 use bytes::Bytes;
 use kernel::{FatalError, TableId, Tables, Wire};
 
 use crate::{metadata::StoreMetadata, tables::METADATA};
 
-/// What a row adds to the summary of a backup. The metadata has the number of keys; their own table may still have rows
-/// of databases that were flushed.
+/// What a row adds to the summary of a backup. The key count comes from the metadata, because the table of keys may
+/// still contain rows of flushed databases.
 #[must_use]
 pub fn count_row((table, key, value): &(TableId, Bytes, Bytes)) -> Option<(&'static str, u64)> {
     if *table != METADATA || !key.is_empty() {
@@ -17,8 +18,8 @@ pub fn count_row((table, key, value): &(TableId, Bytes, Bytes)) -> Option<(&'sta
     Some(("keys", StoreMetadata::from_bytes(value.clone()).ok()?.keys.iter().sum()))
 }
 
-/// Resets the wall clock, so that the first command sets it. Until the leader sends the time, streams would otherwise
-/// get the ids of the moment after the backup again.
+/// Resets the wall clock, so that the first command sets it. Otherwise, until the leader sends the time, streams would
+/// reuse the ids that were assigned just after the backup.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -19,24 +19,25 @@ use crate::{
 /// For how long an entry is kept for nodes that have not read it yet.
 pub(crate) const RETENTION_NS: u64 = 10_000_000_000;
 
-/// The most entries that are kept.
+/// The maximum number of entries that are retained.
 const ENTRIES_MAX: u64 = 20_000;
 
-/// The most bytes of invalidations that are kept.
+/// The maximum size of the retained invalidations, in bytes.
 pub(crate) const INVALIDATIONS_BYTES_MAX: u64 = 16 << 20;
 
-/// The most expired entries that a tick removes.
+/// The maximum number of expired entries that a tick removes.
 const REMOVED_PER_TICK: u64 = 1024;
 
-/// The most entries that are read at once.
+/// The maximum number of entries that are read at once.
 const READ_MAX: usize = 256;
 
 /// The two logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BroadcastLog {
-    /// Published messages and keyspace events. Only earlier versions read them; since format 15 only numbers are taken.
+    /// Published messages and keyspace events. Only earlier versions read them; since format 15 a message consumes a
+    /// sequence number but is not stored.
     Messages = 0,
-    /// Changed keys, an entry of this log for each log entry that changed some.
+    /// Changed keys. This log gets an entry for each Raft entry that changed keys.
     Invalidations = 1,
 }
 
@@ -50,7 +51,7 @@ impl BroadcastLog {
         }
     }
 
-    /// The number of the first entry that is kept, and the one after the last.
+    /// The half-open range of the sequence numbers of the retained entries.
     pub(crate) const fn retained(self, metadata: &StoreMetadata) -> (u64, u64) {
         metadata.broadcast_logs[self as usize]
     }
@@ -79,7 +80,7 @@ impl BroadcastLog {
         Ok(())
     }
 
-    /// Takes the next number of an empty log without adding an entry.
+    /// Consumes the next sequence number of an empty log without adding an entry.
     pub(crate) const fn skip(self, metadata: &mut StoreMetadata) {
         let next = self.retained(metadata).1 + 1;
         metadata.broadcast_logs[self as usize] = (next, next);
@@ -91,7 +92,7 @@ impl BroadcastLog {
         tables.delete(self.table(), &first.to_be_bytes()).map(drop)
     }
 
-    /// Removes all entries of earlier formats, which counts as no work.
+    /// Removes all entries written in earlier formats. This does not count as work.
     pub(crate) fn clear(self, tables: &mut StoreTables<'_>) -> Result<(), FatalError> {
         let (first, end) = self.retained(&tables.metadata);
         for number in first..end {
@@ -101,8 +102,8 @@ impl BroadcastLog {
         Ok(())
     }
 
-    /// The entries from a number on, at most [`READ_MAX`], and the number after them. `None` if some are already
-    /// removed: the reader has missed them.
+    /// Reads up to [`READ_MAX`] entries starting at a sequence number, and returns them with the next sequence number.
+    /// `None` if the reader has missed entries that are already removed.
     pub(crate) fn since(
         self,
         view: &ReadView,
@@ -142,7 +143,8 @@ pub(crate) fn append_invalidations(
     Ok(())
 }
 
-/// Removes some invalidations once the latest one has expired. Until then, new ones remove the old ones.
+/// Removes a batch of invalidations once the latest invalidation has expired. Until then, old invalidations are removed
+/// as new ones are appended.
 pub(crate) fn expire_invalidations(
     tables: &mut StoreTables<'_>,
     now: ClusterTime,

@@ -1,13 +1,13 @@
 //! [`Invalidations`]: changed keys, for clients that cache values (Redis' client-side caching).
 //!
-//! They are recorded only while a node has such clients. Each of these nodes sends [`Command::Track`](crate::Command)
-//! every few seconds, and recording stops a while after the last one.
+//! Invalidations are recorded only while some node has such clients. Each of these nodes sends
+//! [`Command::Track`](crate::Command) every few seconds, and recording stops a while after the last such command.
 //!
 //! ```text
 //! cluster_time u64 | { database u8 | key } *
 //! ```
-//! If the client that has changed the keys needs no invalidations for that, the first key is its number, in database
-//! 255.
+//! If the client that changed the keys needs no invalidations for its own writes, its writer number is stored as the
+//! first key, in database 255.
 
 use alloc::{format, vec::Vec};
 
@@ -33,7 +33,7 @@ pub struct Invalidations {
     pub writer: u64,
 }
 
-/// Stands for a database before the number of a writer.
+/// The pseudo database that marks a key as a writer number.
 const WRITER: u8 = 255;
 
 /// Collects the keys that an entry changes while it is applied.
@@ -45,9 +45,9 @@ pub(crate) struct ChangedKeys {
     all_changed: bool,
     /// The client whose batch is executed.
     writer: u64,
-    /// The changes of clients with a number.
+    /// The keys changed by clients that have a writer number, grouped by that number.
     by_writers: Vec<(u64, Vec<(u8, Bytes)>)>,
-    /// For the [listener](crate::ChangeListener) of this node, if it needs them.
+    /// The hashes of the changed keys, if this node's [listener](crate::ChangeListener) needs them.
     hashes: Option<Vec<KeyHash>>,
 }
 
@@ -77,14 +77,14 @@ impl ChangedKeys {
         of_writers.chain(&self.keys).map(|(_, key)| key)
     }
 
-    /// Notes a change that concerns blocked clients, but no caches.
+    /// Records a change that affects blocked clients but not client-side caches.
     pub(crate) fn add_hash(&mut self, database: u8, key: &[u8]) {
         if let Some(hashes) = &mut self.hashes {
             hashes.push(KeyHash::of(database, key));
         }
     }
 
-    /// Returns how many bytes it has copied.
+    /// Records a changed key. Returns the number of bytes copied.
     pub(crate) fn add(&mut self, database: u8, key: &[u8]) -> u64 {
         self.add_hash(database, key);
         if !self.is_tracked || self.all_changed {
@@ -103,7 +103,8 @@ impl ChangedKeys {
         ChangesMark { keys: self.keys.len(), all_changed: self.all_changed }
     }
 
-    /// Forgets the changes since a mark of the same batch. Their hashes only make blocked clients look again.
+    /// Discards the changes made since a mark in the same batch. Their hashes can stay: they only make blocked clients
+    /// check again.
     pub(crate) fn truncate(&mut self, mark: ChangesMark) {
         self.keys.truncate(mark.keys);
         self.all_changed = mark.all_changed;
@@ -141,7 +142,8 @@ impl ChangedKeys {
 }
 
 impl Invalidations {
-    /// Some of the changes from a number on, and the number after them. `None` if some are already removed.
+    /// Reads a page of changes starting at `sequence`, and returns it with the next sequence number. `None` if some of
+    /// these changes are already removed.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.

@@ -17,7 +17,7 @@ use crate::{
 /// Stores with more keys are not checked, since that reads everything.
 const KEYS_MAX: u64 = 5_000;
 
-/// Asserts that the tree nodes of a value fit together.
+/// Asserts that the tree nodes of a value are consistent.
 fn verify_value(tables: &StoreTables<'_>, value: &Value) -> Result<(), FatalError> {
     match value {
         Value::String(_) => Ok(()),
@@ -121,7 +121,7 @@ fn check_timers(
     Ok(())
 }
 
-/// Asserts that nothing but data can displace a key, and that temporary rows are deleted without further commands.
+/// Asserts that only data counts towards `maxmemory`, and that temporary rows are deleted without further commands.
 fn check_overhead(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), FatalError> {
     let Some(overhead) = Overhead::of(view)? else {
         return Ok(());

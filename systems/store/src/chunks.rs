@@ -16,10 +16,11 @@ use crate::{
 /// For how long chunks wait for their batch.
 const CHUNK_TIMEOUT_MS: i64 = 60_000;
 
-/// The limit of all chunks that wait for their batches.
+/// The limit on the total size of the chunks that wait for their batches.
 pub(crate) const CHUNKS_BYTES_MAX: u64 = 4 << 30;
 
-/// The table with the chunks of an object. Those that began to arrive before format 15 are among the nodes.
+/// The table that holds the chunks of an object. If the first chunk arrived before format 15, this is the table of tree
+/// nodes.
 fn table_of(tables: &StoreTables<'_>, object: u64) -> Result<TableId, FatalError> {
     let is_earlier =
         tables.overhead.is_none() || tables.get(NODES, &node_key(object, 0))?.is_some();
@@ -38,13 +39,13 @@ pub(crate) fn delete(tables: &mut StoreTables<'_>, object: u64) -> Result<(), Fa
     Ok(())
 }
 
-/// True if a chunk is within the limit of all chunks.
+/// True if this chunk fits within the total size limit for chunks.
 pub(crate) fn has_room(tables: &StoreTables<'_>, bytes: &[u8]) -> bool {
     tables.overhead_bytes(OverheadKind::Chunks) + bytes.len() as u64 <= CHUNKS_BYTES_MAX
 }
 
-/// Stores a chunk, and returns the object to which the next chunks of the argument belong. `None` if the earlier chunks
-/// are already deleted, or if too many others wait.
+/// Stores a chunk, and returns the object id for the argument's next chunks. `None` if the earlier chunks are already
+/// deleted, or if too many other chunks are waiting.
 pub(crate) fn store_chunk(
     tables: &mut StoreTables<'_>,
     now: ClusterTime,

@@ -50,7 +50,7 @@ pub enum Command {
     },
     /// A chunk of an argument that is too long for one entry. It has no effect before a batch uses it.
     Chunk {
-        /// The reply to the first chunk; 0 in the first one.
+        /// The object id returned for the first chunk; 0 in the first chunk itself.
         object: u64,
         /// Its number, from 0.
         number: u32,
@@ -72,21 +72,21 @@ pub enum Command {
 pub struct Batch {
     /// The version of the protocol for the replies.
     pub version: ProtocolVersion,
-    /// The database in which they begin.
+    /// The database that is selected when the batch begins.
     pub database: u8,
     /// `MULTI` and `EXEC`: the replies are one list, or null if a watched key has changed.
     pub is_transaction: bool,
     /// `WATCH`: the keys that must not have changed.
     pub watched: Vec<WatchedKey>,
-    /// The commands. If all were sent in chunks, a single one without a name stands for them.
+    /// The commands. If all of them were sent in chunks, this holds a single unnamed placeholder.
     pub commands: Vec<CommandArgs>,
     /// Arguments that were sent in chunks and are empty in `commands`.
     pub chunked_args: Vec<ChunkedArg>,
     /// What the scripts among the commands may access; everything if `None`. Allowed once the group writes
     /// [`CARRIES_PERMISSIONS`](crate::CARRIES_PERMISSIONS).
     pub permissions: Option<Permissions>,
-    /// A number for the client, if it needs no invalidations for its own writes; 0 otherwise. Allowed once the group
-    /// writes [`NODES_REPORT`](crate::NODES_REPORT).
+    /// A number that identifies the client if it needs no invalidations for its own writes; 0 otherwise. Allowed once
+    /// the group writes [`NODES_REPORT`](crate::NODES_REPORT).
     pub writer: u64,
     /// True if a [`ScriptTrace`](crate::ScriptTrace) precedes the replies. Allowed once the group writes
     /// [`NODES_REPORT`](crate::NODES_REPORT).
@@ -100,7 +100,7 @@ pub struct ChunkedArg {
     pub command: u32,
     /// Its index in the command.
     pub argument: u32,
-    /// The reply to the first chunk.
+    /// The object id returned for the first chunk.
     pub object: u64,
     /// The number of chunks.
     pub chunks: u32,
@@ -118,12 +118,12 @@ pub struct CommandArgs(pub Vec<Bytes>);
 /// The state of a key when a client began to watch it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchedKey {
-    /// Its database. With [`WatchedKey::ABSENT`] added the key did not exist, and `revision` is the last entry that had
-    /// removed a key of its bucket.
+    /// The key's database, plus [`WatchedKey::ABSENT`] if the key did not exist. In that case `revision` is the last
+    /// entry that had removed a key from the same bucket.
     pub database: u8,
     /// Its name.
     pub key: Bytes,
-    /// The entry that had written it last; 0 if it did not exist.
+    /// The log entry that last wrote the key; 0 if the key did not exist.
     pub revision: u64,
 }
 
@@ -136,7 +136,7 @@ impl Command {
     /// Encodes batches of several clients as one command, without copying them.
     #[must_use]
     pub fn encode_batches(batches: &[impl Borrow<Batch>]) -> Bytes {
-        // Without the capacity, the arguments would be copied each time that the buffer grows.
+        // The buffer is preallocated; otherwise the arguments would be copied each time it grows.
         const HEAD_BYTES: usize = 24;
         let bytes_of = |batch: &Batch| {
             HEAD_BYTES + size_of::<u32>() * batch.commands.len() + batch.args_bytes()
@@ -285,7 +285,7 @@ impl Wire for CommandArgs {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let count = reader.take_u32()?;
-        // Each argument has a length.
+        // Each argument has a four-byte length prefix, so the remaining bytes bound the allocation.
         let mut args = Vec::with_capacity((count as usize).min(reader.remaining() / 4));
         for _ in 0..count {
             args.push(reader.take_bytes()?);

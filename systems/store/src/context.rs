@@ -25,7 +25,7 @@ use crate::{
 pub(crate) enum CommandError {
     /// The reply is this error, and nothing else.
     Refused(Cow<'static, str>),
-    /// The nodes of a tree do not fit together. Nothing was changed.
+    /// The nodes of a tree are inconsistent. Nothing was changed.
     Damaged,
     /// The replica must stop.
     Fatal(FatalError),
@@ -57,8 +57,8 @@ pub(crate) const fn refuse_with<T>(text: String) -> Result<T, CommandError> {
     Err(CommandError::Refused(Cow::Owned(text)))
 }
 
-/// Since this format a command with more arguments than it knows is an error if it removes something: the client may
-/// have meant something else.
+/// Since this format, a command that removes data rejects extra arguments, because the client may have meant something
+/// else.
 const REJECTS_EXTRA_ARGS: FormatVersion = FormatVersion(6);
 
 /// Since this format all commands have the results and errors of Redis 7.
@@ -71,7 +71,7 @@ pub(crate) const NOT_AN_INTEGER: &str = "ERR value is not an integer or out of r
 pub(crate) const NOT_A_FLOAT: &str = "ERR value is not a valid float";
 pub(crate) const NO_SUCH_KEY: &str = "ERR no such key";
 
-/// A command while it is executed.
+/// The context of the command being executed.
 #[derive(Debug)]
 pub(crate) struct CommandContext<'r, 't> {
     pub(crate) keyspace: &'r mut Keyspace<'t>,
@@ -89,19 +89,19 @@ impl<'r> CommandContext<'r, '_> {
         self.keyspace.tables.writes_format(REJECTS_EXTRA_ARGS)
     }
 
-    /// True if the command has the results and errors of Redis 7 where earlier formats have others. A read that is no
-    /// log entry always has them, because no other replica executes it.
+    /// True if the command returns the results and errors of Redis 7 where earlier formats differ. This is always true
+    /// for a read outside the log, because no other replica executes it.
     pub(crate) fn follows_redis_7(&self) -> bool {
         let tables = &self.keyspace.tables;
         tables.is_read_only() || tables.writes_format(FOLLOWS_REDIS_7)
     }
 
-    /// The same for Redis 7.4 and later.
+    /// Like `follows_redis_7`, but for Redis 7.4 and later.
     pub(crate) fn follows_redis_7_4(&self) -> bool {
         self.keyspace.tables.follows_redis_7_4()
     }
 
-    /// Refuses the command with the text of Redis 7, or with the one that earlier formats have.
+    /// Refuses the command with the error text of Redis 7 or, in earlier formats, with the earlier text.
     pub(crate) fn refuse_as_redis_7<T>(
         &self,
         text: &'static str,
@@ -124,7 +124,7 @@ impl<'r> CommandContext<'r, '_> {
         refuse_with(format!("ERR wrong number of arguments for '{}' command", self.name()))
     }
 
-    /// Finds the subcommand among the known ones, which have their arity like the commands in the table.
+    /// Looks up the subcommand in a list of names and arities. The arities work as in the command table.
     pub(crate) fn subcommand(
         &self,
         known: &[(&'static str, i32)],
@@ -149,7 +149,7 @@ impl<'r> CommandContext<'r, '_> {
         refuse_with(format!("ERR unknown subcommand '{arg}'. Try {command} HELP."))
     }
 
-    /// Refuses a subcommand with options that it does not have.
+    /// Refuses a subcommand that was given unsupported options.
     pub(crate) fn wrong_subcommand<T>(&self) -> Result<T, CommandError> {
         let command = self.name().to_uppercase();
         let arg = &self.args[1];
@@ -159,7 +159,7 @@ impl<'r> CommandContext<'r, '_> {
         ))
     }
 
-    /// Replies the subcommands, each with what it does.
+    /// Replies with a list of the subcommands and their descriptions.
     pub(crate) fn reply_help(&mut self, subcommands: &[(&str, &str)]) {
         self.reply.list(subcommands.len() as u64 * 2 + 1);
         self.reply.status(&format!("{} has these subcommands:", self.name().to_uppercase()));
@@ -265,7 +265,7 @@ pub(crate) fn index_range(first: i64, last: i64, length: u64) -> core::ops::Rang
     if start > end { 0..0 } else { start.unsigned_abs()..end.unsigned_abs() + 1 }
 }
 
-/// As [`index_range`] for bytes and bits, where an index before the first one means the first one.
+/// Like [`index_range`], but for bytes and bits, where an index before the start is clamped to the start.
 pub(crate) fn clamped_range(first: i64, last: i64, length: u64) -> core::ops::Range<u64> {
     let signed_length = i64::try_from(length).unwrap_or(i64::MAX);
     let from_start =

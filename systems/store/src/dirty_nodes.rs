@@ -1,16 +1,16 @@
 //! [`DirtyNodes`]: the tree nodes that the commands of an entry have changed. Each counts as one write, at the end of
 //! the entry or when another node takes its slot.
 //!
-//! A node that is hot in the tables is edited there. Any other one is copied, and stored when its write is counted. The
-//! slots are used alike in both cases, so the work of an entry does not depend on which nodes are hot.
+//! A node that is hot in the tables is edited in place. Any other node is copied, and stored when its write is counted.
+//! The slots are used in the same way in both cases, so the work of an entry does not depend on which nodes are hot.
 
 use alloc::vec::Vec;
 use core::ops::Deref;
 
 use bytes::Bytes;
 
-/// The number of slots. Several nodes share a slot, and only one of them is dirty. This decides the work of an
-/// entry, so a change needs a new format.
+/// The number of slots. Several nodes map to each slot, but only one of them can be dirty at a time. This number
+/// affects the work of an entry, so changing it requires a new format.
 const SLOTS: usize = 256;
 
 /// Changed rows whose writes are not counted yet.
@@ -30,7 +30,7 @@ pub(crate) struct DirtyNode {
     pub(crate) number: u32,
     /// The new bytes; `None` if the node is edited in the tables.
     pub(crate) copy: Option<Vec<u8>>,
-    /// By how much its edits have let the tables grow.
+    /// The number of bytes by which edits of this node have grown the tables.
     pub(crate) grown_bytes: i64,
 }
 

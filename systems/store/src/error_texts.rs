@@ -3,7 +3,7 @@
 //! These errors share the generic code `ERR`, so `archipel import` and `archipel export` recognize them by their text.
 //! Those commands and the nodes may run different versions.
 
-/// Begins the error for a request that was definitely not executed, and may be retried.
+/// The prefix of the error for a request that was definitely not executed and may be retried.
 pub const NOT_DONE: &str = "ERR Not done";
 
 /// Follows the name of a command that the store does not implement.

@@ -14,11 +14,11 @@ use crate::{
 /// How many keys are compared to find one to evict, as `maxmemory-samples` in Redis.
 const SAMPLE_SIZE: usize = 16;
 
-/// The most keys that are evicted for one command. If one large value leaves the store too full, the next command
-/// continues.
+/// The maximum number of keys evicted for one command. If one large value leaves the store over its limit, the next
+/// command continues evicting.
 const EVICTED_MAX: usize = 64;
 
-/// The most garbage nodes that are deleted for one command, and how many of them at once.
+/// The maximum number of garbage nodes deleted for one command, and how many are deleted per step.
 const GARBAGE_MAX: usize = 4096;
 const GARBAGE_PER_STEP: usize = 64;
 
@@ -55,13 +55,14 @@ pub(crate) fn make_room(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bo
         }
     }
     keyspace.database = original_database;
-    // Flushed databases may still have rows, and evicted keys nodes. Both will be deleted.
+    // The rows of flushed databases and the tree nodes of evicted keys may still take up memory, but both will be
+    // deleted.
     Ok(used_bytes(keyspace)? <= max
         || !keyspace.tables.metadata.namespaces.dropped().is_empty()
         || eviction != Eviction::None && keyspace.tables.metadata.garbage_objects > 0)
 }
 
-/// Evicts some keys while the store is above its limit. True if others have to follow.
+/// Evicts a batch of keys while the store is above its limit. Returns true if more must be evicted.
 pub(crate) fn evict_excess(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bool, FatalError> {
     let max = keyspace.tables.metadata.settings.memory_bytes_max;
     let before = used_bytes(keyspace)?;
@@ -70,8 +71,8 @@ pub(crate) fn evict_excess(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result
     Ok(max > 0 && after > max && after < before)
 }
 
-/// Evicts what a batch has pushed over the limit. Redis does that before the next command, even a read, and clients
-/// that cache an evicted key are told before its reply. Reads cannot evict here.
+/// Evicts keys if a batch has pushed the store over its limit. Redis evicts before the next command, even a read, so
+/// clients that cache an evicted key are notified before that command's reply. In this store, reads cannot evict.
 pub(crate) fn evict_after_batch(
     keyspace: &mut Keyspace<'_>,
     rng: &mut Rng,
@@ -125,7 +126,7 @@ fn evict(
             return evict_key(keyspace, &key).map(|()| true);
         }
     }
-    // If few keys expire, the samples may have none of them.
+    // If few keys have an expiry, the samples may contain none of them.
     if keyspace.tables.follows_redis_7_4()
         && let Some((database, key)) = timers::next_expiring_key(&mut keyspace.tables)?
     {
@@ -136,7 +137,7 @@ fn evict(
 }
 
 fn evict_key(keyspace: &mut Keyspace<'_>, key: &[u8]) -> Result<(), FatalError> {
-    // A key that has just expired has that event instead.
+    // A key that has just expired gets the `expired` event instead of `evicted`.
     if !keyspace.remove(key)? {
         return Ok(());
     }

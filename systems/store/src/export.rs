@@ -1,7 +1,7 @@
 //! Writes a read view as an RDB file, in the oldest version that holds its data.
 //!
-//! The header names the version, so a first pass over the keys finds it. The bytes are passed on while a value is read:
-//! memory does not grow with the size of a collection.
+//! The header contains the version, so a first pass over the keys determines it. The output is streamed while a value
+//! is read, so memory use does not grow with the size of a collection.
 
 use alloc::vec::Vec;
 use core::{mem, ops::ControlFlow};
@@ -23,10 +23,10 @@ use crate::{
     value::{StoredValue, Value},
 };
 
-/// So many bytes are passed on at once.
+/// The size of an output chunk.
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// So many keys are read at once.
+/// The number of keys that are read at once.
 const KEYS_PER_PAGE: usize = 128;
 
 /// A listpack ends with the entry that brings it to this size.
@@ -58,7 +58,8 @@ impl<E: Into<FatalError>> From<E> for ExportError {
 
 type Exported = Result<(), ExportError>;
 
-/// Passes the file to `send` in chunks. Those of the first pass are empty, and only let `send` cancel the export.
+/// Passes the file to `send` in chunks. During the first pass the chunks are empty, and only give `send` a chance to
+/// cancel the export.
 ///
 /// # Errors
 /// If the tables cannot be read, or `send` fails.
@@ -125,7 +126,7 @@ struct RdbWriter<'w> {
     tables: &'w StoreTables<'w>,
     options: ExportOptions,
     encoder: Encoder,
-    /// Of the bytes that were passed on.
+    /// The checksum of the bytes sent so far.
     checksum: u64,
     send: &'w mut dyn FnMut(Vec<u8>) -> Exported,
 }
@@ -226,7 +227,7 @@ impl RdbWriter<'_> {
         result
     }
 
-    /// Visits the entries of a stream, each with whether it is the last of its listpack.
+    /// Visits the entries of a stream, with a flag that marks the last entry of each listpack.
     fn each_entry(
         &mut self,
         stream: &Stream,

@@ -1,7 +1,8 @@
 //! Hides and deletes the fields of a hash that have expired.
 //!
-//! A hash has a timer for its first expiry by each clock. The timer deletes a limited number of fields, and stays due
-//! while there are more. A hash whose fields have all expired is deleted as a whole, in constant time.
+//! A hash has one timer per clock, set to its earliest field expiry. The timer deletes a limited number of fields, and
+//! stays due while more expired fields remain. A hash whose fields have all expired is deleted as a whole, in constant
+//! time.
 
 use kernel::FatalError;
 
@@ -26,9 +27,9 @@ impl Keyspace<'_> {
         Ok(hash.has_hidden_fields())
     }
 
-    /// Finishes the lookup of a hash with hidden fields. An entry deletes some of them, so that `WATCH`, caches and
-    /// subscribers notice the change before anything depends on it. It does that only once: a command that looks a key
-    /// up twice may still use the first result.
+    /// Finishes the lookup of a hash with hidden fields. A log entry deletes some of these fields, so that `WATCH`,
+    /// caches and subscribers notice the change before anything depends on it. The entry does so only once, because a
+    /// command that looks a key up twice may still use the first result.
     #[cold]
     pub(crate) fn find_expiring(
         &mut self,

@@ -1,8 +1,8 @@
 //! Positions on the earth as scores of a sorted set, so that places near each other have similar scores.
 //!
-//! The map between 180° west and east and about 85° south and north is halved 26 times in each direction. The score has
-//! 52 bits: which half was chosen, in turn for longitude and latitude. So a cell of the map is a range of scores, and a
-//! search reads the cell with its centre and up to eight neighbours.
+//! The map between 180° west and east and about 85° south and north is halved 26 times along each axis. The 52 bits of
+//! the score record which half was chosen, alternating between longitude and latitude. So a cell of the map is a range
+//! of scores, and a search reads the cell that contains its centre and up to eight neighbours.
 //!
 //! Trigonometric functions come from `libm` in plain Rust, which gives the same bits on every machine.
 
@@ -41,7 +41,7 @@ pub(crate) enum Shape {
     Rectangle { width: f64, height: f64 },
 }
 
-/// A cell of the map: its column and row after some steps.
+/// A cell of the map: its column and row after `steps` halvings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Cell {
     column: u64,
@@ -112,7 +112,7 @@ impl Position {
 }
 
 impl Cell {
-    /// The cell with a position. The latitude of the upper edge of the map is an argument.
+    /// The cell that contains a position. `latitude_max` is the latitude of the map's upper edge.
     fn of(position: Position, latitude_max: f64, steps: u32) -> Self {
         let count = (1_u64 << steps) as f64;
         let share = |degrees: f64, max: f64| (degrees + max) / (max + max);
@@ -123,7 +123,7 @@ impl Cell {
         }
     }
 
-    /// The bits of row and column in turn, the lowest one from the row.
+    /// The interleaved bits of the row and the column. The lowest bit comes from the row.
     fn bits(self) -> u64 {
         (0..=self.steps).fold(0, |bits, step| {
             bits | (self.row >> step & 1) << (2 * step)
@@ -148,8 +148,8 @@ impl Cell {
         }
     }
 
-    /// A neighbour. Behind the edge of the map comes the opposite one. The edge itself has a column of its own, which
-    /// neighbours above and below share.
+    /// A neighbouring cell. The map wraps around at its edges. A position exactly on the edge has a column of its own,
+    /// which the neighbours above and below share.
     fn neighbour(self, columns: i64, rows: i64) -> Self {
         let moved = |index: u64, distance: i64| match distance {
             0 => index,
@@ -183,7 +183,7 @@ impl SearchArea {
 
     /// The ranges of scores that contain the area, in the order in which Redis reads them.
     pub(crate) fn scores(&self) -> Vec<Range<f64>> {
-        /// Each with its distance in columns and rows.
+        /// The offset of each cell, in columns and rows.
         const NEIGHBOURS: [(i64, i64); 9] =
             [(0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1)];
         let bounds = self.bounds();
@@ -203,7 +203,7 @@ impl SearchArea {
                     && (columns <= 0 || own.east <= bounds.east);
             let cell =
                 if (columns, rows) == (0, 0) { centre } else { centre.neighbour(columns, rows) };
-            // If there are only a few cells, neighbours are the same.
+            // On a coarse grid, several neighbours can be the same cell.
             if is_needed && cells.last() != Some(&cell) {
                 cells.push(cell);
             }
@@ -268,7 +268,7 @@ mod tests {
     const CATANIA: Position = Position { longitude: 15.087269, latitude: 37.502669 };
 
     #[test]
-    fn positions_have_the_scores_of_redis() {
+    fn positions_get_the_same_scores_as_in_redis() {
         assert_eq!(PALERMO.to_score(), 3_479_099_956_230_698.0);
         assert_eq!(&PALERMO.geohash(), b"sqc8b49rny0");
         let decoded = Position::from_score(3_479_099_956_230_698.0);
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ranges_of_a_search_contain_everything_within_it() {
+    fn the_score_ranges_of_a_search_cover_its_whole_area() {
         for radius in [1.0, 1_000.0, 200_000.0, 3_000_000.0] {
             let area = SearchArea { centre: CATANIA, shape: Shape::Circle { radius } };
             let ranges = area.scores();

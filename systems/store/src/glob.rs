@@ -1,11 +1,13 @@
 //! Glob patterns of Redis: `*`, `?`, `[a-z]`, `[^a]`, and a backslash before a literal character.
 
-/// True if the pattern matches the whole text. Takes at most the length of the text times that of the pattern.
+/// True if the pattern matches the whole text. The worst-case time is the length of the text times the length of the
+/// pattern.
 #[must_use]
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
     let mut pattern_at = 0;
     let mut text_at = 0;
-    // The last star in the pattern, and from where on in the text it matches more than nothing.
+    // The backtracking point: the position of the last star in the pattern, and where its match currently ends in the
+    // text.
     let mut last_star: Option<(usize, usize)> = None;
     while text_at < text.len() {
         match pattern.get(pattern_at) {
@@ -47,8 +49,8 @@ fn match_one(pattern: &[u8], byte: u8) -> Option<usize> {
     }
 }
 
-/// True if a character class contains a byte, and the length of the class. One that is not closed ends with the
-/// pattern.
+/// Returns whether a character class contains a byte, and the length of the class. An unclosed class extends to the end
+/// of the pattern.
 fn class_contains(class: &[u8], byte: u8) -> (bool, usize) {
     let is_negated = class.first() == Some(&b'^');
     let mut at = usize::from(is_negated);
@@ -82,7 +84,7 @@ mod tests {
     use super::matches;
 
     #[test]
-    fn patterns_are_those_of_redis() {
+    fn patterns_match_as_in_redis() {
         let yes = [
             ("*", ""),
             ("h?llo", "hello"),

@@ -1,4 +1,5 @@
-//! Which commands a nearly full disk accepts: about those that Redis accepts when its memory is full.
+//! Which commands are accepted when the disk is nearly full: roughly the commands that Redis accepts when its memory is
+//! full.
 
 use kernel::{Bytes, Growth, Wire};
 
@@ -70,7 +71,7 @@ mod tests {
     };
 
     #[test]
-    fn an_entry_has_the_largest_growth_of_its_commands() {
+    fn the_growth_of_an_entry_is_the_maximum_over_its_commands() {
         let batch = |names: &'static str| Batch {
             commands: names
                 .split_whitespace()

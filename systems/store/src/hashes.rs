@@ -7,8 +7,8 @@
 //! expiries   0 u8 | field                    clock u8 | time u64
 //!            clock u8 | time u64 | field                             in the order in which they expire
 //! ```
-//! Clocks are those of keys (`value.rs`). Any number of fields can expire at the same moment, and a log entry deletes
-//! only some of them (`field_expiry.rs`). The others are hidden until then.
+//! Fields use the same clocks as keys (`value.rs`). Any number of fields can expire at the same moment, and a log entry
+//! deletes only some of them (`field_expiry.rs`). The rest are hidden until they are deleted.
 
 use alloc::vec::Vec;
 use core::ops::{ControlFlow, Range};
@@ -25,13 +25,13 @@ use crate::{
     value::Expiry,
 };
 
-/// The length of a clock with a time.
+/// The encoded length of an expiry: a clock and a time.
 const EXPIRY_BYTES: usize = 9;
 
-/// A time in cluster time and one by the wall clock; 0 for none.
+/// One time for each clock, cluster time and the wall clock; 0 for none.
 pub(crate) type TimeByClock = [u64; 2];
 
-/// Gets the tree key and the value of a field.
+/// A callback that receives the tree key and the value of a field.
 pub(crate) type FieldVisitor<'v> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'v;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub(crate) struct Hash {
     pub(crate) expiries: Tree,
     /// When the first field expires.
     pub(crate) first: TimeByClock,
-    /// The timers that the key has for this hash: `first` as it was last stored.
+    /// The field timers that are set for this hash's key: the value of `first` when the hash was last stored.
     pub(crate) timers: TimeByClock,
     /// The number of hidden fields, and the time by which they have expired. Neither is stored.
     hidden: u64,
@@ -174,7 +174,7 @@ impl Hash {
         self.expiries.len() > 0
     }
 
-    /// The first expiry by each clock that has one.
+    /// The earliest field expiry on each clock, if there is one.
     pub(crate) fn first_expiries(&self) -> impl Iterator<Item = Expiry> {
         let both =
             [Expiry::Cluster(ClusterTime(self.first[0])), Expiry::Wall { ms: self.first[1] }];
@@ -197,7 +197,8 @@ impl Hash {
         Ok(self.expiries.get(tables, &expiry_key(field))?.map(|bytes| decode_expiry(&bytes)))
     }
 
-    /// Sets or removes the expiry of a field that exists. The time must not be one at which fields are hidden.
+    /// Sets or removes the expiry of an existing field. The expiry must be later than the time up to which fields are
+    /// hidden.
     pub(crate) fn set_expiry(
         &mut self,
         tables: &mut StoreTables<'_>,

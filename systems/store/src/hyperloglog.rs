@@ -19,8 +19,7 @@ const HEADER_BYTES: usize = 16;
 const REGISTERS: usize = 1 << 14;
 const REGISTER_BITS: usize = 6;
 
-/// The most zeros that follow each other in the part of a hash that does not select the register, and the one behind
-/// them.
+/// The largest register value: the longest run of zeros in the hash bits that do not select the register, plus one.
 const VALUE_MAX: usize = 64 - 14 + 1;
 
 const DENSE: u8 = 0;
@@ -29,7 +28,7 @@ const SPARSE: u8 = 1;
 /// Redis' default for `hll-sparse-max-bytes`: a longer sparse encoding becomes a dense one.
 const SPARSE_BYTES_MAX: usize = 3000;
 
-/// The largest value, and the longest run of it, in the sparse encoding.
+/// The largest register value that the sparse encoding can hold, and the longest run of one value.
 const RUN_VALUE_MAX: u8 = 32;
 const RUN_LENGTH_MAX: usize = 4;
 
@@ -38,7 +37,7 @@ const RUNS_EXAMINED: usize = 5;
 
 const HASH_SEED: u64 = 0xadc8_3b19;
 
-/// The registers of several sketches together: for each the highest value.
+/// The merged registers of several sketches: the maximum of each register.
 pub(crate) type Registers = Box<[u8]>;
 
 /// The runs do not add up to the number of registers.
@@ -51,7 +50,7 @@ pub(crate) struct HyperLogLog {
     bytes: Vec<u8>,
 }
 
-/// Some registers with the same value.
+/// A run of consecutive registers with the same value.
 #[derive(Clone, Copy)]
 struct Run {
     value: u8,
@@ -59,7 +58,7 @@ struct Run {
 }
 
 impl Run {
-    /// Decodes the next run. Returns also how many bytes it has.
+    /// Decodes the next run, and returns it with its encoded length.
     const fn decode(bytes: &[u8]) -> Option<(Self, usize)> {
         match bytes {
             [zeros @ ..0x40, ..] => Some((Self { value: 0, length: *zeros as usize + 1 }, 1)),
@@ -95,13 +94,13 @@ impl HyperLogLog {
         Self { bytes }
     }
 
-    /// A stored string; `None` if it is no sketch.
+    /// Parses a stored string; `None` if it is not a sketch.
     pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let is_valid = bytes.len() >= HEADER_BYTES
             && bytes.starts_with(b"HYLL")
             && match bytes[4] {
                 DENSE => bytes.len() == HEADER_BYTES + REGISTERS * REGISTER_BITS / 8,
-                // Each run has at least one register and at most two bytes.
+                // Each run covers at least one register and takes at most two bytes.
                 encoding => encoding == SPARSE && bytes.len() <= HEADER_BYTES + 2 * REGISTERS,
             };
         is_valid.then(|| Self { bytes: bytes.to_vec() })
@@ -128,7 +127,7 @@ impl HyperLogLog {
         self.raise(index, u8::try_from(zeros.min(VALUE_MAX)).expect("it is a small number"))
     }
 
-    /// Raises a register to a value. False if it is not lower.
+    /// Raises a register to `value`. Returns false if the register is already at least that high.
     pub(crate) fn raise(&mut self, index: usize, value: u8) -> Result<bool, Corrupt> {
         if !self.is_dense() {
             return self.raise_sparse(index, value);
@@ -157,7 +156,7 @@ impl HyperLogLog {
         bits.to_le_bytes()[0] & 0x3f
     }
 
-    /// Splits the run that has the register. The result is that of Redis byte by byte, which depends on the order in
+    /// Splits the run that contains the register. The result matches Redis byte for byte, and depends on the order in
     /// which registers were raised.
     fn raise_sparse(&mut self, index: usize, value: u8) -> Result<bool, Corrupt> {
         if value > RUN_VALUE_MAX {
@@ -253,7 +252,7 @@ impl HyperLogLog {
         vec![0; REGISTERS].into_boxed_slice()
     }
 
-    /// Raises registers to those of this sketch.
+    /// Merges this sketch into `registers`, keeping the maximum of each register.
     pub(crate) fn merge_into(&self, registers: &mut Registers) -> Result<(), Corrupt> {
         if self.is_dense() {
             for (index, register) in registers.iter_mut().enumerate() {
@@ -329,7 +328,7 @@ pub(crate) fn estimate(registers: &Registers) -> u64 {
     libm::round(ALPHA * total * total / sum) as u64
 }
 
-/// The part of registers that are 0.
+/// The estimator's correction term for the share of registers that are 0.
 fn sigma(mut share: f64) -> f64 {
     if share == 1.0 {
         return f64::INFINITY;
@@ -347,7 +346,7 @@ fn sigma(mut share: f64) -> f64 {
     }
 }
 
-/// The part of registers that have the highest value.
+/// The estimator's correction term for the share of registers at the maximum value.
 fn tau(mut share: f64) -> f64 {
     if share == 0.0 || share == 1.0 {
         return 0.0;
@@ -419,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn estimates_are_within_some_percent() {
+    fn estimates_are_within_a_few_percent() {
         let mut sketch = HyperLogLog::new();
         for number in 1..=200_000_u64 {
             sketch.add(&number.to_le_bytes()).unwrap();

@@ -18,8 +18,9 @@ impl IdleClock {
         Self { now_ms: keyspace.reported_now().wall_ms, distrusts_future }
     }
 
-    /// The time since a delivery; `None` if that is in the near future. A delivery by a clock that was far ahead counts
-    /// as so far in the past, or nobody could claim the entry until that day.
+    /// The time since a delivery; `None` if the delivery time is in the near future. A delivery time far in the future,
+    /// from a clock that was ahead, counts as equally far in the past. Otherwise nobody could claim the entry until
+    /// that date.
     pub(crate) const fn idle_ms(self, delivered_ms: u64) -> Option<u64> {
         if self.distrusts_future && is_far_ahead(delivered_ms, self.now_ms) {
             return Some(delivered_ms - self.now_ms);

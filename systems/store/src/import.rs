@@ -1,5 +1,5 @@
-//! While data is imported from another store, keys that have expired are kept: a change that is on its way may set a
-//! later date. An import renews this all the time, and stores with it how far it has come.
+//! While data is imported from another store, expired keys are kept, because a change that is still in flight may
+//! extend their expiry. The import keeps renewing this state, and stores its progress with each renewal.
 //!
 //! ```text
 //! METADATA "import"    cluster time u64 | position     until when keys are kept
@@ -21,12 +21,12 @@ pub(crate) const ROW: &[u8] = b"import";
 pub(crate) struct Import {
     /// Until when expired keys are kept.
     pub(crate) until: ClusterTime,
-    /// What the importing client has stored to continue later.
+    /// The position that the importing client has stored in order to resume later.
     pub(crate) position: Bytes,
 }
 
 impl Import {
-    /// The import that goes on, if there is one.
+    /// The import in progress, if there is one.
     pub(crate) fn current(
         tables: &StoreTables<'_>,
         now: ClusterTime,

@@ -1,6 +1,7 @@
 //! The keyspace event `keymiss`: a command reads a key that does not exist.
 //!
-//! A command in a log entry publishes it like any other event. A read is no entry, so its node publishes afterwards.
+//! A command in a log entry publishes `keymiss` like any other event. A read does not go through the log, so its node
+//! publishes the event afterwards.
 
 use alloc::vec::Vec;
 
@@ -17,7 +18,7 @@ use crate::{
 
 const EVENT: &str = "keymiss";
 
-/// Writes whose key counts as read, if they need the permission to read it.
+/// Write commands whose key counts as read whenever the call needs read permission for it.
 const READING_WRITES: [&str; 5] = ["delex", "getdel", "getex", "getset", "set"];
 
 impl Keyspace<'_> {
@@ -42,7 +43,7 @@ impl Keyspace<'_> {
         args: &[Bytes],
     ) -> Result<Vec<Bytes>, FatalError> {
         let mut missing = Vec::new();
-        // The commands of a script have events of their own, and the others only inspect a key.
+        // The commands inside a script publish their own misses, and `MEMORY` and `OBJECT` only inspect a key.
         let is_silent =
             spec.has(CommandSpec::RUNS_SCRIPT) || ["memory", "object"].contains(&spec.name);
         if is_silent || !spec.accepts_arg_count(args.len()) {

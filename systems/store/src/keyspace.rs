@@ -49,7 +49,7 @@ pub(crate) enum PreviousEntry {
     Key { expires: Option<Expiry> },
 }
 
-/// Some keys with their values, and the scan position after them if there are more.
+/// A page of keys with their values, and the next scan position if there are more keys.
 pub(crate) type KeyPage = (Vec<(Bytes, StoredValue)>, Option<u64>);
 
 #[derive(Debug)]
@@ -81,7 +81,8 @@ pub(crate) struct Keyspace<'t> {
     pub(crate) last_row_key: LastRowKey,
 }
 
-/// The last result of [`row_key`]. Most commands read a key and then write it, and the next one often has it too.
+/// Caches the last result of [`row_key`]. Most commands read a key and then write it, and the next command often uses
+/// the same key.
 #[derive(Debug, Default)]
 pub(crate) struct LastRowKey(Vec<u8>);
 
@@ -168,8 +169,8 @@ impl<'t> Keyspace<'t> {
         Ok(None)
     }
 
-    /// A short way for a read that is no entry: passes the string under a key to `read` without copying it, or `None`
-    /// if there is no such key. Returns false in all other cases, which need [`Keyspace::find`].
+    /// A fast path for reads outside the log: passes the string under a key to `read` without copying it, or `None` if
+    /// there is no such key. Returns false in all other cases, which need [`Keyspace::find`].
     pub(crate) fn peek_string(
         &mut self,
         key: &[u8],
@@ -252,8 +253,8 @@ impl<'t> Keyspace<'t> {
         }
     }
 
-    /// Stores a stream of which only the consumer groups or counters have changed. As in Redis, that is no change for
-    /// clients that watch or cache the key, or wait for entries.
+    /// Stores a stream in which only the consumer groups or counters have changed. As in Redis, this does not count as
+    /// a change for clients that watch or cache the key, or wait for entries.
     pub(crate) fn update_groups(
         &mut self,
         key: &[u8],
@@ -263,7 +264,7 @@ impl<'t> Keyspace<'t> {
         self.tables.put_key(&row_key(self.namespace(), key), stored.to_row().into())
     }
 
-    /// Stores a value under a key, whatever was there.
+    /// Stores a value under a key, replacing any existing value.
     pub(crate) fn overwrite(
         &mut self,
         key: &[u8],
@@ -274,7 +275,7 @@ impl<'t> Keyspace<'t> {
         self.replace(key, old.as_ref(), value, expires)
     }
 
-    /// Stores a value under a key in which `old` was found.
+    /// Stores a value under a key whose lookup has already returned `old`.
     pub(crate) fn replace(
         &mut self,
         key: &[u8],
@@ -284,7 +285,7 @@ impl<'t> Keyspace<'t> {
     ) -> Result<(), FatalError> {
         let mut value = repair::ensure_intact(&mut self.tables, value)?;
         if let Value::Hash(hash) = &mut value {
-            // Its timers were those of another key.
+            // The hash's timers belonged to another key.
             hash.timers = [0; 2];
         }
         let previous = match old {
@@ -341,7 +342,7 @@ impl<'t> Keyspace<'t> {
         Ok(())
     }
 
-    /// Some keys from a scan position on, in that order, and the position after them if there are more.
+    /// A page of keys in scan order, starting at `position`, and the next position if there are more keys.
     pub(crate) fn keys_from(&mut self, position: u64, limit: usize) -> Result<KeyPage, FatalError> {
         self.keys_from_aligned(position, limit, 0)
     }
@@ -377,7 +378,7 @@ impl<'t> Keyspace<'t> {
             if is_end {
                 return Ok((keys, None));
             }
-            // Keys with the same position stay in one page, since the next page begins behind it.
+            // Keys with the same position stay on one page, since the next page begins after that position.
             let next_row = self.tables.scan(KEYS, &from, Some(&[namespace + 1]), 1)?;
             if next_row.first().is_none_or(|(row_key, _)| position_of(row_key) >= next) {
                 return Ok((keys, (!next_row.is_empty()).then_some(next)));
@@ -448,7 +449,7 @@ mod tests {
 
     #[test]
     fn a_page_ends_where_the_next_cursor_begins() {
-        // Many keys share the bits that the cursor has.
+        // Many keys share the bits that the cursor keeps.
         const ZERO_BITS: u32 = 58;
         let mut tables = tables();
         let mut keyspace =

@@ -1,8 +1,8 @@
 //! [`ChangeListener`]: tells a node's waiting clients what an entry has changed, so that a write wakes only those whom
 //! it concerns.
 //!
-//! A listener affects neither tables nor responses. No view is taken while an entry is applied, so a view that is
-//! requested after a call has the entry, unless that was rolled back.
+//! A listener affects neither tables nor responses. No view is taken while an entry is being applied, so a view
+//! requested after a notification includes the entry, unless the entry was rolled back.
 
 use core::fmt::Debug;
 
@@ -25,12 +25,12 @@ impl KeyHash {
     }
 }
 
-/// Is called on the thread that applies entries, and must not wait.
+/// A listener is called on the thread that applies entries, so it must not block.
 pub trait ChangeListener: Debug + Send + Sync {
     /// True if the next entry has to collect [`EntryChanges::key_hashes`].
     fn needs_key_hashes(&self) -> bool;
 
-    /// An entry has made these changes. It may still be rolled back, so this is only a reason to read the tables.
+    /// Reports the changes of an entry. The entry may still be rolled back, so this is only a hint to read the tables.
     fn note_entry(&self, changes: &EntryChanges<'_>);
 
     /// An entry has published these messages. They may be delivered once a view counts them

@@ -1,7 +1,7 @@
 //! Refuses commands that need memory when the store has reached its limit (`maxmemory`).
 //!
-//! A single command is refused by itself. A transaction is executed completely or not at all, and a script that has
-//! written something is not stopped any more: for both the memory before their beginning counts.
+//! A single command is checked on its own. A transaction is executed completely or not at all, and a script is never
+//! stopped once it has written something, so both are checked against the memory use at their start.
 
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Rng};
@@ -14,14 +14,16 @@ use crate::{
     keyspace::Keyspace,
 };
 
-/// Since this format a transaction or a script is judged as a whole. Before, each of its commands was judged by itself.
+/// Since this format, the memory limit is checked once for a whole transaction or script. Earlier formats check each of
+/// its commands separately.
 const CHECKS_MEMORY_ONCE: FormatVersion = FormatVersion(6);
 
-/// Since this format a full memory refuses the same writes as in Redis.
+/// Since this format, the store refuses the same writes as Redis when the memory is full.
 const REFUSES_AS_REDIS: FormatVersion = FormatVersion(15);
 
 impl CommandSpec {
-    /// True if a full memory refuses this call in a group that writes `format`. Subcommands differ in that.
+    /// True if this call is refused when the memory is full, in a group that writes `format`. The result can depend on
+    /// the subcommand.
     #[must_use]
     pub fn needs_memory(&self, args: &[Bytes], format: FormatVersion) -> bool {
         let is_one_of = |names: [&str; 2]| {
@@ -36,15 +38,15 @@ impl CommandSpec {
     }
 }
 
-/// Which state of the memory decides whether a command may use more.
+/// Which measurement of memory use decides whether a command may use more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum MemoryCheck {
-    /// The current one.
+    /// The current memory use.
     #[default]
     Current,
-    /// The one before the transaction.
+    /// The memory use before the transaction.
     BeforeTransaction { is_full: bool },
-    /// The one before the script, until the script writes.
+    /// The memory use before the script. It applies until the script's first write.
     BeforeScript { is_full: bool },
 }
 
@@ -92,7 +94,7 @@ pub(crate) fn enter_script(
     Ok(previous)
 }
 
-/// A script that has written something is not stopped any more. Publishing is no write.
+/// Once a script has written something, the memory limit no longer stops it. Publishing does not count as a write.
 pub(crate) fn note_write(keyspace: &mut Keyspace<'_>, spec: &CommandSpec) {
     if spec.has(CommandSpec::WRITE)
         && matches!(keyspace.memory, MemoryCheck::BeforeScript { .. })

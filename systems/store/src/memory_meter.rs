@@ -1,13 +1,15 @@
 //! [`MemoryMeter`]: keeps a short request from filling the memory of every replica.
 //!
-//! `SETRANGE` writes 64 MiB for a few bytes, and `MGET` returns one value a million times. So an entry or a read has an
-//! allowance that grows with its input, and large data can still be copied, combined and returned:
+//! A `SETRANGE` of a few bytes can write 64 MiB, and an `MGET` can return one value a million times. So each entry or
+//! read gets a memory allowance. The allowance grows with the input, so that large data can still be copied, combined
+//! and returned:
 //!
 //! ```text
 //!   allowance   256 MiB + 3 × the stored rows that it reads, each counted once
 //!   taken       its writes + its replies + what the running command or script holds
 //! ```
-//! Both are the same on every replica. An entry that takes more is rolled back and refused; a read gets an error.
+//! Both numbers are the same on every replica. An entry that exceeds its allowance is rolled back and refused; a read
+//! gets an error.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{
@@ -32,13 +34,14 @@ pub(crate) const BASE_BYTES: u64 = 256 << 20;
 /// A result can be larger than its input: a sorted set stores each member of a set twice.
 const BYTES_PER_INPUT_BYTE: u64 = 3;
 
-/// The first rows of a request, up to so many bytes, add nothing to its allowance. Most requests then need no filter.
+/// The first rows of a request, up to this many bytes, add nothing to its allowance. So most requests need no Bloom
+/// filter.
 const UNFILTERED_BYTES: u64 = 16 << 20;
 
-/// The size of the Bloom filter of rows, in bits. A row that is taken for another one only adds no allowance.
+/// The size of the Bloom filter of rows, in bits. A false positive only means that a row adds no allowance.
 const FILTER_BITS: usize = 1 << 26;
 
-/// A row stays in memory for a rollback after it was replaced. That is counted for rows with more bytes than this.
+/// A replaced row stays in memory in case of a rollback. That memory is counted only for rows larger than this.
 const LARGE_ROW_BYTES: u64 = 128 << 10;
 
 const EXCESSIVE_READ: &str =
@@ -69,7 +72,7 @@ pub(crate) struct MemoryMeter {
     pub(crate) allowance: Allowance,
     /// The bytes of all rows that were read or written.
     passed_bytes: Cell<u64>,
-    /// The Bloom filter of those rows; empty until it is needed.
+    /// The Bloom filter of the rows that were read or written; empty until it is needed.
     filter: RefCell<Vec<u8>>,
     /// What stays in memory until the entry ends, besides the growth of the tables.
     kept_bytes: u64,
@@ -142,19 +145,21 @@ impl MemoryMeter {
 }
 
 impl StoreTables<'_> {
-    /// Counts memory that the running command is about to allocate, until it ends.
+    /// Counts memory that the running command is about to allocate. It stays counted until the command ends.
     pub(crate) fn hold(&self, bytes: usize) -> Result<(), FatalError> {
         self.require_room(bytes as u64)?;
         self.memory.held_bytes.update(|held| held + bytes as u64);
         Ok(())
     }
 
-    /// True if a command may end as soon as its reply is excessive. In earlier formats it must have all its effects.
+    /// True if a command may be aborted as soon as its reply exceeds the limit. In earlier formats the command must run
+    /// to completion.
     fn limits_replies(&self) -> bool {
         self.is_read_only() || self.writes_format(MEMORY_LIMITED_SINCE)
     }
 
-    /// Ends the reply of a command, which is all that the command still holds. `held_bytes` were held before it.
+    /// Ends the reply of a command and releases all other memory that the command held. `held_bytes` is the amount held
+    /// before the command.
     pub(crate) fn end_reply(&self, reply: &mut Reply, held_bytes: u64) -> Result<(), FatalError> {
         self.memory.held_bytes.set(held_bytes);
         match (reply.end_command(), self.is_read_only()) {
@@ -170,8 +175,8 @@ impl StoreTables<'_> {
 }
 
 impl CommandContext<'_, '_> {
-    /// Counts memory that the command is about to allocate, or ends it. This is for what can be far larger than the
-    /// arguments and the data, because the same data is named many times.
+    /// Counts memory that the command is about to allocate, or aborts the command if it does not fit. This is for
+    /// allocations that can far exceed the arguments and the data, because the same data is named many times.
     pub(crate) fn hold(&self, bytes: usize) -> CommandResult {
         let tables = &self.keyspace.tables;
         match tables.hold(bytes) {

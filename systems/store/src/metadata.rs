@@ -20,12 +20,12 @@ pub(crate) struct StoreMetadata {
     pub(crate) used_bytes: u64,
     /// By how many nanoseconds the wall clock is ahead of cluster time; 0 while it is unknown.
     pub(crate) wall_ahead_ns: u64,
-    /// For each [`BroadcastLog`](crate::broadcast_log::BroadcastLog) the number of the first entry that is kept, and
-    /// the one after the last.
+    /// For each [`BroadcastLog`](crate::broadcast_log::BroadcastLog), the half-open range of the sequence numbers of
+    /// its retained entries.
     pub(crate) broadcast_logs: [(u64, u64); 2],
     /// The number of the first change that is recorded without a gap, and until when changes are recorded.
     pub(crate) tracking: (u64, ClusterTime),
-    /// For each kind of timer a time before which none is due; 0 if there is none.
+    /// For each kind of timer, a lower bound on its next due time; 0 if there are no such timers.
     pub(crate) next_timers: [u64; 5],
     /// The number of keys in each database.
     pub(crate) keys: [u64; DATABASES as usize],
@@ -46,7 +46,7 @@ pub(crate) struct StoreMetadata {
 pub struct Settings {
     /// `maxmemory`, in bytes: beyond it keys are evicted or writes refused. 0 is no limit.
     pub memory_bytes_max: u64,
-    /// `maxmemory-policy`: what is evicted then.
+    /// `maxmemory-policy`: which keys are evicted at the memory limit.
     pub eviction: Eviction,
     /// `notify-keyspace-events`: which events are published, as bits.
     pub events: u16,
@@ -61,8 +61,8 @@ pub enum Setting {
     Eviction(Eviction),
     /// [`Settings::events`].
     Events(u16),
-    /// No setting: keys are evicted if the memory is over its limit. Since format 7, in which the reply to a lower
-    /// limit asks for it.
+    /// Not a real setting: evicts keys if the memory is over its limit. It exists since format 7, in which the reply to
+    /// lowering the limit requests it.
     EvictExcess,
 }
 
@@ -80,18 +80,18 @@ impl Settings {
 /// Which keys are evicted when the memory is full.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Eviction {
-    /// None: commands that need memory are refused.
+    /// No key: commands that need memory are refused.
     #[default]
     None,
-    /// The one of some random keys that was written longest ago.
+    /// The least recently written key in a random sample.
     AnyOldest,
     /// The same among keys that expire.
     ExpiringOldest,
-    /// A random one.
+    /// A random key.
     AnyRandom,
     /// The same among keys that expire.
     ExpiringRandom,
-    /// The one that expires soonest.
+    /// The key that expires soonest.
     ExpiringSoonest,
 }
 
@@ -165,7 +165,7 @@ impl Wire for StoreMetadata {
         let used = self.keys.iter().rposition(|count| *count > 0).map_or(0, |last| last + 1);
         writer.put_count(used);
         self.keys[..used].iter().for_each(|count| writer.put_u64(*count));
-        // The fields of later formats are left out from the end while they have their initial values.
+        // Trailing fields from later formats are omitted while they have their initial values.
         let of_fields = [self.next_timers[3], self.next_timers[4], self.expired_fields];
         let has_namespaces = of_fields != [0; 3] || self.namespaces != Namespaces::default();
         let has_removed_keys = has_namespaces || self.removed_keys != (0, 0);

@@ -75,7 +75,7 @@ impl Model {
         let now = self.now;
         self.keys.retain(|_, (_, until)| until.is_none_or(|until| until > now));
         let reply = self.execute_one(args);
-        // An empty collection does not exist.
+        // Empty collections are deleted.
         self.keys.retain(|_, (value, _)| match value {
             Value::String(_) | Value::Stream(_) => true,
             Value::List(items) => !items.is_empty(),

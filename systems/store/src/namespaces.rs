@@ -5,9 +5,9 @@
 //! database 1 ─▶ namespace 1
 //!               namespace 0      dropped: later entries delete its rows, a few at a time
 //! ```
-//! At first, each database has the namespace with its own number. A large database is emptied by giving it an unused
-//! one, and two large databases are swapped by exchanging theirs. Small databases are changed key by key, which frees
-//! their memory at once.
+//! Initially, each database uses the namespace with its own number. A large database is emptied by assigning it an
+//! unused namespace, and two large databases are swapped by exchanging their namespaces. Small databases are changed
+//! key by key, which frees their memory at once.
 
 use alloc::vec::Vec;
 use core::array;
@@ -36,7 +36,7 @@ pub(crate) struct Namespaces {
     replaced_at: [u64; DATABASES as usize],
     /// The namespaces whose rows have to be deleted, oldest first.
     dropped: Vec<u8>,
-    /// The first of them has no row before this scan position.
+    /// The oldest dropped namespace has no rows before this scan position.
     deleted_before: u64,
 }
 
@@ -103,7 +103,7 @@ impl Keyspace<'_> {
         let one = usize::from(one);
         let other = usize::from(other);
         let keys = self.tables.metadata.keys;
-        // The repair of sorted sets goes through the databases in order, and would miss one.
+        // The repair of sorted sets goes through the databases in order, so a swap could make it miss a database.
         if keys[one] + keys[other] <= SMALL_KEYS_MAX
             || !self.tables.writes_format(REPLACES_NAMESPACES)
             || !self.tables.has_repaired_all()
@@ -127,7 +127,7 @@ impl StoreTables<'_> {
         let Some(&namespace) = dropped.first() else {
             return Ok(());
         };
-        // A scan from the beginning would pass all rows that were deleted since the last flush.
+        // A scan from the beginning would have to skip all rows that were deleted since the last flush.
         let from = [&[namespace][..], &deleted_before.to_be_bytes()].concat();
         let rows = self.scan(KEYS, &from, Some(&[namespace + 1]), limit)?;
         let namespaces = &mut self.metadata.namespaces;

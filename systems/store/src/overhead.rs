@@ -68,7 +68,7 @@ pub(crate) struct Overhead {
     pub(crate) invalidations_expire_at: ClusterTime,
     /// When to look for subscriptions of nodes that are gone; `None` while there are no subscriptions.
     pub(crate) reports_check_at: Option<ClusterTime>,
-    /// The version of the nodes' sessions when that search last began.
+    /// The version of the nodes' sessions when the last search for stale subscriptions began.
     pub(crate) checked_sessions: u64,
 }
 
@@ -91,7 +91,7 @@ impl Overhead {
         self.bytes[kind as usize]
     }
 
-    /// Counts that a row has grown, if it is overhead.
+    /// Records the growth of a row, if the row is overhead.
     #[inline]
     pub(crate) fn count(&mut self, table: TableId, key: &[u8], grown_bytes: i64) {
         let found =
@@ -139,8 +139,9 @@ impl StoreTables<'_> {
     }
 }
 
-/// In the first entry of [`SEPARATES_OVERHEAD`], deletes what earlier formats have piled up, and measures the rest.
-/// That counts as no work, because an entry that is refused would leave it to the next one, for ever.
+/// In the first entry of [`SEPARATES_OVERHEAD`], deletes the overhead that earlier formats have accumulated, and
+/// measures the rest. This does not count as work; otherwise the entry could be refused, and so could every later entry
+/// that retried the upgrade.
 pub(crate) fn upgrade(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     let tables = &mut keyspace.tables;
     if tables.overhead.is_some() || !tables.writes_format(SEPARATES_OVERHEAD) {
@@ -156,7 +157,7 @@ pub(crate) fn upgrade(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     Ok(())
 }
 
-/// Deletes some of the temporary rows whose time is over.
+/// Deletes some of the temporary rows that have expired.
 pub(crate) fn expire(tables: &mut StoreTables<'_>, now: ClusterTime) -> Result<(), FatalError> {
     if tables.overhead_bytes(OverheadKind::Import) > 0 && Import::current(tables, now)?.is_none() {
         Import::end(tables)?;
@@ -165,7 +166,7 @@ pub(crate) fn expire(tables: &mut StoreTables<'_>, now: ClusterTime) -> Result<(
     node_reports::expire_subscriptions(tables, now)
 }
 
-/// When [`upgrade`] or [`expire`] needs a tick. Chunks have timers.
+/// When [`upgrade`] or [`expire`] next needs a tick. Chunks are not included, because they have their own timers.
 pub(crate) fn next_deadline(
     view: &ReadView,
     tables: &StoreTables<'_>,

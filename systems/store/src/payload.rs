@@ -179,7 +179,7 @@ fn encode_groups(
     Ok(encoded)
 }
 
-/// The content of a payload whose version all members read, and whose checksum is right.
+/// The content of a payload, if all members can read its version and its checksum is correct.
 pub(crate) fn unseal(tables: &StoreTables<'_>, payload: &Bytes) -> Option<(Bytes, rdb::Dialect)> {
     rdb::unseal(
         payload,
@@ -194,7 +194,7 @@ pub(crate) fn decode(
     dialect: rdb::Dialect,
 ) -> Result<Value, PayloadError> {
     tables.add_work(payload.len() as u64 / BYTES_PER_WORK)?;
-    // A short payload can be compressed from a long value.
+    // A short payload can decompress to a long value.
     let bytes_max = DECODED_BYTES_MAX.min(tables.budget().bytes_left(DECODED_BYTES_PER_UNIT));
     let decoded = rdb::decode(payload, dialect, bytes_max);
     if decoded.is_err() {
@@ -244,7 +244,7 @@ fn decode_stream(
     tables: &mut StoreTables<'_>,
     stream: &rdb::Stream,
 ) -> Result<Stream, PayloadError> {
-    // A payload has the names of fields once for many entries.
+    // A payload stores the field names only once for many entries.
     let fields = stream.entries.iter().flat_map(|entry| &entry.fields);
     tables.require_room(fields.map(|field| field.len() as u64).sum())?;
     let item =
@@ -256,7 +256,7 @@ fn decode_stream(
             groups.create(tables, &group.name, group.last_id.into(), group.entries_read)?;
         let mut consumers = Vec::new();
         for consumer in &group.consumers {
-            // Payloads of Redis 7.0 have only one of the two times.
+            // Payloads of Redis 7.0 contain only the seen time, not the active time.
             consumers.push(
                 groups
                     .see_consumer(

@@ -1,4 +1,5 @@
-//! Prefetches the keys of pipelined commands, as Redis and Valkey do. It changes no result and counts as no work.
+//! Prefetches the keys of pipelined commands, as Redis and Valkey do. Prefetching changes no result and does not count
+//! as work.
 
 use alloc::vec::Vec;
 
@@ -21,7 +22,8 @@ const KEY_BYTES_MAX: usize = 128;
 const USUAL_ROW_KEY_BYTES: usize = 32;
 
 impl Keyspace<'_> {
-    /// Precedes the command `next` of a pipeline. If it begins a group, prefetches the first key of each command there.
+    /// Called before command `next` of a pipeline. If that command begins a group, prefetches the first key of each
+    /// command in the group.
     pub(crate) fn prefetch(&self, calls: &[CommandArgs], next: usize) {
         if next.is_multiple_of(PREFETCHED_KEYS_MAX) && calls.len() - next >= KEYS_MIN {
             self.prefetch_keys(
@@ -30,7 +32,8 @@ impl Keyspace<'_> {
         }
     }
 
-    /// As [`Keyspace::prefetch`], for the clients of one entry whose pipelines are too short for that.
+    /// Like [`Keyspace::prefetch`], but across the batches of one entry whose pipelines are too short to be prefetched
+    /// on their own.
     pub(crate) fn prefetch_batches(&self, batches: &[Batch], next: usize) {
         if next.is_multiple_of(PREFETCHED_KEYS_MAX) && batches.len() - next >= KEYS_MIN {
             let group = batches[next..].iter().take(PREFETCHED_KEYS_MAX);
@@ -39,7 +42,7 @@ impl Keyspace<'_> {
         }
     }
 
-    /// Precedes a command that has a key in each `step` of these arguments, and prefetches the first group of them.
+    /// Called before a command in which every `step`th argument is a key. Prefetches the first group of these keys.
     pub(crate) fn prefetch_args(&self, args: &[Bytes], step: usize) {
         if args.len() >= KEYS_MIN * step {
             self.prefetch_keys(&mut args.iter().step_by(step).map(|key| &key[..]));

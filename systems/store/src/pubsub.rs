@@ -19,7 +19,7 @@ use kernel::{FatalError, ReadView, Wire, Writer};
 
 use crate::{broadcast_log::BroadcastLog, keyspace::Keyspace, overhead::SEPARATES_OVERHEAD};
 
-/// A message is 1 unit of work for each so many bytes, as a row that is written.
+/// A message costs one unit of work per this many bytes, like a written row.
 const BYTES_PER_WORK: u64 = 32;
 
 /// The bit in the length of a channel's name that marks a sharded channel.
@@ -39,10 +39,10 @@ pub struct PubSubMessage {
 /// The messages of one entry. They share a buffer, because an entry can publish millions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PublishedMessages {
-    /// The number of the first one.
+    /// The sequence number of the first message.
     first: u64,
     shapes: Vec<MessageShape>,
-    /// The channel and the content of each.
+    /// The channel and the content of each message.
     buffer: Vec<u8>,
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct MessagesMark {
 }
 
 impl PublishedMessages {
-    /// No messages yet. The first one gets this number.
+    /// An empty list whose first message will get the sequence number `first`.
     #[must_use]
     pub const fn starting_at(first: u64) -> Self {
         Self { first, shapes: Vec::new(), buffer: Vec::new() }
@@ -230,13 +230,13 @@ impl PubSubMessage {
             let found =
                 Self::LETTERS.iter().find(|(known, _)| known == character).map(|(_, class)| *class);
             let added = if *character == b'A' { Some(Self::ALL) } else { found };
-            // There are no modules that could have events.
+            // Module events (`d`) are accepted but ignored, because there are no modules.
             let added = if *character == b'd' { Some(0) } else { added };
             added.map(|added| classes | added)
         })
     }
 
-    /// Formats classes as `notify-keyspace-events` has them.
+    /// Formats event classes in the syntax of `notify-keyspace-events`.
     #[must_use]
     pub fn format_event_classes(classes: u16) -> String {
         let is_all = classes & Self::ALL == Self::ALL;

@@ -17,10 +17,10 @@ use crate::{
     value::{StoredValue, Value},
 };
 
-/// The fewest keys that are read at a time to find those that a list shows.
+/// The minimum number of keys that are read at a time while filtering keys for a listing.
 const KEYS_AT_ONCE_MIN: usize = 20;
 
-/// The entries that wrote some keys last; 0 for keys that do not exist.
+/// For each key, the log entry that last wrote it; 0 if the key does not exist.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -109,7 +109,7 @@ pub fn key_items(
     Ok(found.map(|stored| (stored.value.type_name(), stored.value.item_count())))
 }
 
-/// A key as a list shows it.
+/// A key as it appears in a key listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedKey {
     /// The key.
@@ -133,8 +133,8 @@ pub struct KeyList {
     pub total: u64,
 }
 
-/// Some keys that are wanted, from a position on. The page ends when it has `limit` keys or a few more, or when about
-/// `searched_max` were searched.
+/// Lists a page of matching keys, starting at a scan position. The page ends once it holds `limit` keys or a few more,
+/// or when about `searched_max` keys have been searched.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

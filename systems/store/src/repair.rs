@@ -1,7 +1,7 @@
 //! Repairs sorted sets that were damaged before format 6.
 //!
-//! Once the group writes format 6, ticks go through all keys, a limited number at a time. Both trees of each sorted set
-//! are compared, and the one by scores is rebuilt if they differ. The progress is part of the metadata, so it survives
+//! Once the group writes format 6, ticks go through all keys, a limited number at a time. The two trees of each sorted
+//! set are compared, and the score tree is rebuilt if they differ. The progress is part of the metadata, so it survives
 //! restarts and snapshots.
 
 use kernel::{FatalError, FormatVersion, ReadView};
@@ -16,7 +16,7 @@ use crate::{
 
 const REPAIRS_SORTED_SETS: FormatVersion = FormatVersion(6);
 
-/// The progress after the last database.
+/// The progress value that means that all databases are checked.
 const ALL: (u8, u64) = (DATABASES, 0);
 
 impl StoreTables<'_> {
@@ -31,7 +31,7 @@ impl StoreTables<'_> {
     }
 }
 
-/// True if there are keys that have not been checked, and the group writes the format.
+/// True if some keys have not been checked, and the group writes format 6 or later.
 pub(crate) fn is_pending(view: &ReadView, metadata: &StoreMetadata) -> Result<bool, FatalError> {
     let has_keys = metadata.keys.iter().any(|count| *count > 0);
     Ok(metadata.repair_progress != ALL
@@ -98,7 +98,7 @@ pub(crate) fn repair_keys(
     spec.keys_in(args).into_iter().try_for_each(|key| repair(keyspace, key))
 }
 
-/// Rebuilds the tree by scores. That counts as a change for `WATCH` and client-side caches.
+/// Rebuilds the score tree. This counts as a change for `WATCH` and client-side caches.
 fn repair(keyspace: &mut Keyspace<'_>, key: &[u8]) -> Result<(), FatalError> {
     let Some(mut stored) = keyspace.find(key)? else {
         return Ok(());

@@ -1,6 +1,6 @@
 //! [`Reply`]: replies in the bytes that the client reads (RESP).
 //!
-//! RESP2 has no maps, sets and floats. There they are lists and strings.
+//! RESP2 has no maps, sets or floats, so it represents them as lists and strings.
 
 use alloc::{format, string::String, vec::Vec};
 
@@ -16,10 +16,10 @@ pub enum ProtocolVersion {
     Resp3,
 }
 
-/// The most bytes around a bulk string: its type, its length and two line ends.
+/// The maximum framing overhead of a bulk string: its type, its length and two line ends.
 const BULK_OVERHEAD_BYTES: usize = 25;
 
-/// Shorter replies are far within any allowance.
+/// Replies shorter than this are well within any allowance.
 const UNCHECKED_BYTES: usize = 16 << 20;
 
 /// One or more encoded replies.
@@ -29,7 +29,7 @@ pub struct Reply {
     pub bytes: Vec<u8>,
     /// The version of the protocol.
     pub version: ProtocolVersion,
-    /// What would exceed this size is left out, before it fills the memory.
+    /// The size limit. Output beyond it is dropped, so that it cannot fill the memory.
     pub(crate) bytes_max: usize,
     /// True if something was left out. The entry is refused then.
     pub(crate) is_truncated: bool,
@@ -41,7 +41,7 @@ pub struct Reply {
     unchecked_bytes: usize,
     /// The bytes of the running command's reply that exceed a limit, and were counted but not kept.
     dropped_bytes: usize,
-    /// The same for the commands before it.
+    /// The bytes that were counted but dropped from the replies of earlier commands.
     earlier_dropped_bytes: usize,
 }
 
@@ -84,7 +84,7 @@ impl Reply {
         self.unchecked_bytes = self.bytes_max.min(UNCHECKED_BYTES);
     }
 
-    /// Ends the reply of a command and returns its size; `None` if it was excessive, and is removed.
+    /// Ends the reply of a command and returns its size; `None` if the reply exceeded a limit and was removed.
     pub(crate) fn end_command(&mut self) -> Option<usize> {
         self.unchecked_bytes = usize::MAX;
         if !self.is_excessive() {
@@ -116,7 +116,8 @@ impl Reply {
         self.earlier_dropped_bytes > 0
     }
 
-    /// Writes bytes, unless they exceed a limit. Each item ends with this; only a type and a number bypass it.
+    /// Writes bytes, unless they exceed a limit. Every item ends with a call to this method; only type bytes and
+    /// numbers bypass it.
     #[inline]
     fn append(&mut self, bytes: &[u8]) {
         if self.bytes.len() + bytes.len() <= self.unchecked_bytes || self.make_room(bytes.len()) {
@@ -128,7 +129,7 @@ impl Reply {
     #[cold]
     fn make_room(&mut self, more: usize) -> bool {
         let length = self.bytes.len() + more;
-        // Work is counted for pairs of bytes, so an entry has room for one more.
+        // Work is counted per pair of bytes, so an entry has room for one extra byte.
         self.is_truncated |= length + self.dropped_bytes > self.bytes_max.saturating_add(1);
         let length_max = self.allowance.as_ref().map_or(usize::MAX, |(allowance, start)| {
             usize::try_from(allowance.bytes()).unwrap_or(usize::MAX).saturating_add(*start)
@@ -292,7 +293,7 @@ impl Reply {
         }
     }
 
-    /// A text for people, such as that of `INFO`.
+    /// Human-readable text, such as the output of `INFO`.
     pub fn verbatim(&mut self, text: &str) {
         match self.version {
             ProtocolVersion::Resp2 => self.bulk(text.as_bytes()),

@@ -28,8 +28,8 @@ pub struct ReadConditions {
     pub seed: u64,
     /// The cluster time that `TTL` and `TIME` report. It does not decide which keys exist.
     pub cluster_time: ClusterTime,
-    /// The node's wall clock in microseconds since 1970, or 0. `TIME` reports no earlier time, because a node that has
-    /// received the last entry late underestimates the cluster time.
+    /// The node's wall clock in microseconds since 1970, or 0. `TIME` never reports a time before this, because a node
+    /// that received the last entry late underestimates the cluster time.
     pub wall_us: u64,
 }
 
@@ -94,7 +94,8 @@ pub fn run_read_only_within(
         let is_truncated = core::mem::take(&mut reply.is_truncated);
         executed?;
         if is_truncated {
-            // Only a read without a budget shows whether the reply is too long for the node.
+            // The budget may have caused the truncation. Only a read without a budget shows whether the reply exceeds
+            // the node's limit.
             budget.reserve(u64::MAX)?;
             reply.bytes.truncate(start);
             reply.error(TOO_LONG);

@@ -32,13 +32,13 @@ impl Keyspace<'_> {
             tables,
             changed_keys,
             removed_keys,
-            // These are restored after every script.
+            // These fields are restored after every script.
             database: _,
             memory: _,
-            // These count what was executed, whatever became of it.
+            // These fields record what was executed, even if it is rolled back.
             lookups: _,
             script_trace: _,
-            // What a command adds to these caches follows from its key alone.
+            // Anything that a command adds to these caches is determined by the cache key alone, so it stays valid.
             script_cache: _,
             last_row_key: _,
             // No command changes these.

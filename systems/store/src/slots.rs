@@ -84,7 +84,7 @@ mod tests {
     use super::{crc16, slot};
 
     #[test]
-    fn slots_are_those_that_clients_compute() {
+    fn hash_slots_match_what_clients_compute() {
         assert_eq!(crc16(b"123456789"), 0x31c3);
         assert_eq!(slot(b"{user1000}.following"), 3443);
         assert_eq!(slot(b"{user1000}.followers"), slot(b"user1000"));

@@ -1,7 +1,8 @@
 //! Sorted sets as two trees: scores by member, and members ordered by score.
 //!
-//! The first tree is authoritative. Up to format 5 a range removal that removed nothing could damage the second one. So
-//! it can be rebuilt from the first: when a command finds it damaged, and by [`repair`](crate::repair) for all sets.
+//! The member tree is authoritative. Up to format 5, a range removal that removed nothing could damage the score tree.
+//! So the score tree can be rebuilt from the member tree: when a command finds it damaged, and by
+//! [`repair`](crate::repair) for all sets.
 
 use alloc::vec::Vec;
 use core::ops::{ControlFlow, Range};
@@ -23,14 +24,14 @@ pub(crate) fn decode_score(bytes: &[u8]) -> f64 {
     f64::from_bits(u64::from_be_bytes(*bytes.first_chunk().expect("a score has eight bytes")))
 }
 
-/// Encodes a score so that bytes have the order of the numbers.
+/// Encodes a score so that byte order matches numeric order.
 pub(crate) fn encode_ordered(score: f64) -> [u8; 8] {
     let bits = score.to_bits();
     let flipped = if bits >> 63 == 0 { bits | 1 << 63 } else { !bits };
     flipped.to_be_bytes()
 }
 
-/// Decodes a key of the second tree: a score, then the member.
+/// Decodes a key of the score tree: a score, then the member.
 pub(crate) fn decode_ordered(key: &[u8]) -> (f64, &[u8]) {
     let (score, member) =
         key.split_first_chunk().expect("a key of the second tree begins with a score");
@@ -39,7 +40,7 @@ pub(crate) fn decode_ordered(key: &[u8]) -> (f64, &[u8]) {
     (f64::from_bits(bits), member)
 }
 
-/// The position of a member in the first tree, whether it exists or not.
+/// The position of a member in the member tree, whether or not the member exists.
 pub(crate) struct MemberEntry {
     /// Its tree key.
     name: Vec<u8>,
@@ -80,7 +81,7 @@ impl SortedSet {
         self.put_at(tables, entry, member, score)
     }
 
-    /// As [`SortedSet::put`], after [`SortedSet::find`].
+    /// Like [`SortedSet::put`], but reuses the result of [`SortedSet::find`].
     pub(crate) fn put_at(
         &mut self,
         tables: &mut StoreTables<'_>,
@@ -169,7 +170,7 @@ impl SortedSet {
         Ok(range.end - range.start)
     }
 
-    /// Fails unless each member exists once in the first tree, before a removal changes anything.
+    /// Checks, before a removal changes anything, that each member exists exactly once in the member tree.
     fn check_members(
         &self,
         tables: &StoreTables<'_>,
@@ -186,7 +187,7 @@ impl SortedSet {
         Ok(())
     }
 
-    /// Changes the second tree after the first one. If it is damaged, it is rebuilt instead.
+    /// Updates the score tree after the member tree has changed. If the score tree is damaged, it is rebuilt instead.
     fn change_order(
         &mut self,
         tables: &mut StoreTables<'_>,
@@ -206,14 +207,14 @@ impl SortedSet {
         Ok(())
     }
 
-    /// Rebuilds the second tree from the first.
+    /// Rebuilds the score tree from the member tree.
     pub(crate) fn rebuild_order(&mut self, tables: &mut StoreTables<'_>) -> Result<(), TreeError> {
         tables.mark_garbage(self.order.object)?;
         self.order = build_order(&self.members, tables)?;
         Ok(())
     }
 
-    /// True if both trees have the same members and scores. Reads all of both.
+    /// True if both trees contain the same members and scores. Reads both trees in full.
     pub(crate) fn is_intact(&self, tables: &StoreTables<'_>) -> Result<bool, FatalError> {
         let mut members = 0_u128;
         let mut ordered = 0_u128;
@@ -243,7 +244,7 @@ fn remove_from_order(
     if was_there { Ok(()) } else { Err(TreeError::Damaged) }
 }
 
-/// Builds the second tree from the first.
+/// Builds the score tree from the member tree.
 pub(crate) fn build_order(members: &Tree, tables: &mut StoreTables<'_>) -> Result<Tree, TreeError> {
     let mut names = Vec::new();
     members.walk(tables, 0..members.len(), Direction::Forward, |item| {

@@ -42,10 +42,10 @@ use crate::{
     wall_clock, watch,
 };
 
-/// How many due timers of each kind an entry with commands fires first.
+/// How many due timers of each kind an entry fires before it executes its commands.
 const TIMERS_PER_COMMAND: usize = 16;
 
-/// How many a tick fires.
+/// How many due timers of each kind a tick fires.
 const TIMERS_PER_TICK: usize = 1024;
 
 /// How many garbage nodes are deleted by an entry with commands, and by a tick.
@@ -63,8 +63,8 @@ const EVICTS_AT_ONCE: FormatVersion = FormatVersion(7);
 /// Since this format the replies to a pipeline are limited.
 const LIMITS_PIPELINES: FormatVersion = FormatVersion(14);
 
-/// An entry is refused if another command of a pipeline follows so many bytes of replies. Every replica builds them in
-/// its memory, while a client that sends the commands one by one needs memory for one reply on one node.
+/// An entry is refused if a pipeline still has commands left after this many bytes of replies. Every replica builds all
+/// these replies in memory, whereas commands that are sent one by one need memory for only one reply on one node.
 pub const PIPELINE_REPLY_BYTES_MAX: usize = 64 << 20;
 
 const ABORTED: &[u8] = b"EXECABORT Transaction discarded because of: ";
@@ -77,7 +77,7 @@ const DAMAGED: &[u8] = b"ERR This value is damaged. If it is a sorted set, it wi
 const CHUNKS_EXPIRED: &[u8] =
     b"ERR The value took too long to arrive, so nothing was done. Send it again.";
 
-/// Since this format, a chunk beyond the limit of all chunks has an error of its own.
+/// Since this format, a chunk that exceeds the total limit for chunks gets a specific error.
 const NAMES_CHUNK_LIMIT: FormatVersion = FormatVersion(17);
 const TOO_MANY_CHUNKS: &[u8] =
     b"ERR Too many large requests are arriving, so nothing was done. Send it again later.";
@@ -87,11 +87,12 @@ const TOO_MANY_CHUNKS: &[u8] =
 pub struct StoreMachine {
     volatile: Volatile,
     listener: OnceCell<Arc<dyn ChangeListener>>,
-    /// The last entry that was begun. Tables that are rebuilt after its rollback are at the one before.
+    /// The last entry that the machine began to apply. If that entry is rolled back, the rebuild sees tables at the
+    /// preceding entry.
     last_begun: u64,
 }
 
-/// All that entries leave in memory. A rollback or a snapshot drops it as a whole.
+/// All in-memory state that persists between entries. A rollback or a snapshot discards all of it.
 #[derive(Clone, Debug, Default)]
 struct Volatile {
     script_cache: ScriptCache,
@@ -131,7 +132,7 @@ impl StateMachine for StoreMachine {
         let needs_hashes = listener.is_some_and(|listener| listener.needs_key_hashes());
         let mut tables = StoreTables::read_write(tables)?;
         tables.garbage_cursor = core::mem::take(&mut self.volatile.garbage_cursor);
-        // Timers must fire, whatever that takes.
+        // The memory limit applies only to entries with a command: timers must fire however much memory they need.
         tables.memory.is_limited &= command.is_some();
         let before = (tables.metadata.clone(), tables.overhead);
         let grown = tables.grown()?;
@@ -219,7 +220,7 @@ impl StateMachine for StoreMachine {
         Ok(deadline.into_iter().chain(overhead::next_deadline(view, &tables)?).min())
     }
 
-    /// The tables may be those of a snapshot, with other scripts.
+    /// The tables may come from a snapshot that contains different scripts.
     fn rebuild(&mut self, view: &ReadView) -> Result<(), FatalError> {
         let is_rollback = view.meta().applied.index.0 < self.last_begun;
         if let Some(listener) = self.listener.get()
@@ -307,8 +308,8 @@ fn execute_entry(
     Ok(reply)
 }
 
-/// Changes a setting. If the memory is now over its limit, some keys are evicted at once, and the reply is 1 if others
-/// have to follow.
+/// Changes a setting. If the memory is now over its limit, some keys are evicted at once, and the reply is 1 if more
+/// must be evicted.
 fn configure(
     keyspace: &mut Keyspace<'_>,
     setting: Setting,
@@ -360,8 +361,8 @@ const fn start_tracking(tables: &mut StoreTables<'_>, now: ClusterTime) -> u64 {
     since
 }
 
-/// A malformed command of a known kind is an error on every replica. One of an unknown kind may be valid for newer
-/// replicas, so this one must stop.
+/// Decodes the command of an entry. A malformed command of a known kind is an error on every replica. A command of an
+/// unknown kind may be valid for newer replicas, so this replica must stop.
 fn read(entry: &Entry) -> Result<Command, FatalError> {
     if let Some(kind) = command::unknown_kind(entry.data()) {
         return Err(FatalError::unknown_command(entry.id(), kind));
@@ -369,7 +370,7 @@ fn read(entry: &Entry) -> Result<Command, FatalError> {
     Ok(Command::from_bytes(entry.data().clone()).unwrap_or(Command::Batch(Batch::default())))
 }
 
-/// Executes a batch. If it asks for a trace of its scripts, that precedes the replies.
+/// Executes a batch. If the batch requests a script trace, the trace precedes the replies.
 fn execute(
     keyspace: &mut Keyspace<'_>,
     batch: &Batch,
@@ -605,7 +606,7 @@ mod tests {
 
     /// During an upgrade, replicas of both versions must store the same bytes and refuse the same entries.
     #[test]
-    fn collections_of_format_12_have_the_bytes_and_the_work_of_that_version() {
+    fn collections_in_format_12_keep_their_original_encoding_and_work() {
         let machine = &mut StoreMachine::default();
         let tables = &mut tables();
         tables.put(FORMATS, &[], &FormatVersion(12).to_bytes()).unwrap();

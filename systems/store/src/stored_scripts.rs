@@ -1,5 +1,5 @@
-//! Eviction of scripts: the sources that `EVALSHA` finds are a cache with a limit, from which the least recently used
-//! ones are deleted. Otherwise a program that puts its values into the text of its scripts would fill the disk.
+//! Script eviction: the sources that `EVALSHA` finds form a size-limited LRU cache. Otherwise a program that embeds its
+//! values in the text of its scripts would fill the disk.
 //!
 //! ```text
 //! SCRIPT_USES   class u8 | entry u64, big-endian | digest     nothing: the order of eviction
@@ -34,7 +34,8 @@ pub(crate) enum ScriptClass {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ClassUsage {
     pub(crate) bytes: u64,
-    /// None was last used before this entry. A scan begins there, so that it does not pass deleted rows.
+    /// A lower bound on the entries in which these scripts were last used. A scan starts there, so that it need not
+    /// skip deleted rows.
     pub(crate) oldest_use: u64,
 }
 
@@ -47,7 +48,7 @@ struct ScriptUse {
 }
 
 impl ScriptClass {
-    /// The limit of its scripts. A longer script is kept alone.
+    /// The size limit for the scripts of this class. A single script that exceeds it is kept, but evicts all others.
     pub(crate) const fn bytes_max(self) -> u64 {
         match self {
             Self::Evaluated => 8 << 20,
@@ -55,7 +56,8 @@ impl ScriptClass {
         }
     }
 
-    /// Uses are only recorded above half of the limit. So in most stores, running a script writes no row here.
+    /// Uses are recorded only once a class exceeds half of its limit. So in most stores, running a script writes no row
+    /// here.
     fn records_uses(self, tables: &StoreTables<'_>) -> bool {
         let usage = tables.overhead.as_ref().map(|overhead| overhead.scripts[self as usize]);
         usage.is_some_and(|usage| usage.bytes > self.bytes_max() / 2)

@@ -1,6 +1,7 @@
 //! [`StreamGroups`]: the consumer groups of a stream, and the entries that their consumers have not acknowledged.
 //!
-//! All of them are in one tree. Groups and consumers have numbers, so that long names are stored once.
+//! Groups, consumers and pending entries are all stored in one tree. Groups and consumers are numbered, so that long
+//! names are stored only once.
 //!
 //! ```text
 //! 0        | 0 | name of a group       group u64 | last delivered id | entries read u64
@@ -32,7 +33,7 @@ use crate::{
 const NAMES: u8 = 0;
 const PENDING: u8 = 1;
 
-/// The owner of the names of groups.
+/// The owner number under which group names are stored: the stream itself.
 const STREAM: u64 = 0;
 
 /// Redis' number for an unknown count of read entries, and for a consumer that was never active.
@@ -64,7 +65,7 @@ pub(crate) struct Consumer {
     number: u64,
     /// When it last tried to read or claim entries.
     pub(crate) seen_ms: u64,
-    /// When that last made an entry pending for it.
+    /// When a read or a claim last gave the consumer a pending entry.
     pub(crate) active_ms: Option<u64>,
 }
 
@@ -77,11 +78,11 @@ pub(crate) struct PendingEntry {
     pub(crate) deliveries: u64,
 }
 
-/// Reads pending entries one after the other. Those that were returned may be removed meanwhile.
+/// Iterates over pending entries. Entries that were already returned may be removed during the iteration.
 #[derive(Clone, Debug)]
 pub(crate) struct PendingCursor {
     owner: u64,
-    /// Where the next page begins; `None` behind the last id.
+    /// Where the next page begins; `None` after the last id.
     from: Option<StreamId>,
     page: vec::IntoIter<StreamId>,
 }
@@ -139,13 +140,13 @@ fn key(owner: u64, kind: u8, name: &[u8]) -> Vec<u8> {
     [&owner.to_be_bytes()[..], &[kind], name].concat()
 }
 
-/// The part of a key behind the owner and the kind.
+/// The part of a key after the owner and the kind.
 fn name_of(key: &[u8]) -> &[u8] {
     &key[9..]
 }
 
 impl StreamGroups {
-    /// True if the stream has no groups, and their rows no bytes.
+    /// True if the stream has no groups, and so no group rows.
     pub(crate) const fn is_empty(&self) -> bool {
         self.rows.len() == 0
     }
@@ -329,7 +330,7 @@ impl StreamGroups {
         Ok((consumer, found.is_none()))
     }
 
-    /// Deletes a consumer with its pending entries. Returns how many these were.
+    /// Deletes a consumer with its pending entries. Returns the number of these entries.
     pub(crate) fn remove_consumer(
         &mut self,
         tables: &mut StoreTables<'_>,
@@ -401,7 +402,8 @@ impl StreamGroups {
         self.pending_ids(tables, start..end.min(start.saturating_add(limit)))
     }
 
-    /// The times and ids of the pending entries that are idle for `idle_ms_min`. This reads all those of the group.
+    /// The times and ids of the pending entries that have been idle for at least `idle_ms_min`. This reads all pending
+    /// entries of the group.
     pub(crate) fn idle_for(
         &self,
         tables: &StoreTables<'_>,
@@ -471,8 +473,8 @@ impl StreamGroups {
         self.put(tables, &key(new.consumer, PENDING, &id.key()), &[])
     }
 
-    /// Adds entries that follow each other and are new for the group, if none of them or behind them is pending.
-    /// Returns false and does nothing otherwise.
+    /// Appends consecutive, newly delivered entries to the group's pending entries. Returns false and does nothing if
+    /// one of them, or any later entry, is already pending.
     pub(crate) fn append_pending(
         &mut self,
         tables: &mut StoreTables<'_>,

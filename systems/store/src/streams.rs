@@ -29,10 +29,11 @@ pub(crate) struct Stream {
     pub(crate) groups: StreamGroups,
 }
 
-/// Counts how many entries a group has read, as long as deleted entries do not make that unknown.
+/// Counts the entries that a group has read, unless deletions make the count unknown.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadCounter {
-    /// True if entries count that were removed before the group read them. Earlier formats overlook them.
+    /// True if the count includes entries that were removed before the group read them. Earlier formats ignore such
+    /// entries.
     counts_skipped: bool,
     length: u64,
     first_id: StreamId,
@@ -101,7 +102,7 @@ impl Stream {
         Ok(top.map_or_else(StreamId::default, |(key, _)| StreamId::of_key(&key)))
     }
 
-    /// The range of up to `count` entries behind an id.
+    /// The range of up to `count` entries after an id.
     pub(crate) fn entries_after(
         &self,
         tables: &StoreTables<'_>,
@@ -182,7 +183,7 @@ impl Stream {
 }
 
 impl ReadCounter {
-    /// True if an entry was deleted at this id or behind it.
+    /// True if an entry at or after this id was deleted.
     fn has_gap_from(&self, id: StreamId) -> bool {
         self.length > 0
             && self.max_deleted_id != StreamId::default()

@@ -70,7 +70,7 @@ impl StringValue {
         Ok(Bytes::from(bytes))
     }
 
-    /// Writes some bytes at an offset. A gap behind the old end is filled with zeros.
+    /// Writes bytes at an offset. Any gap after the old end is filled with zeros.
     pub(crate) fn write(
         self,
         tables: &mut StoreTables<'_>,

@@ -1,4 +1,4 @@
-//! Timers: when keys and fields of hashes expire, and when chunks do that no batch has used.
+//! Timers for the expiry of keys, hash fields and unused chunks.
 //!
 //! ```text
 //! 1 u8 | cluster time in nanoseconds u64 | namespace u8 | key
@@ -6,8 +6,8 @@
 //! 3 u8 | cluster time in nanoseconds u64 | object u64           chunks that no batch has used
 //! 4, 5   as 1 and 2, for the first field of a hash that expires by this clock; since format 11
 //! ```
-//! The metadata has a time for each kind, before which no timer is due. So an entry compares five numbers to see that
-//! there is nothing to do. A timer that is deleted early leaves its time there until the next check.
+//! For each kind of timer, the metadata stores a time before which none is due. So an entry compares five numbers to
+//! see that there is nothing to do. When a timer is deleted early, its time stays in the metadata until the next check.
 
 use alloc::vec::Vec;
 
@@ -149,7 +149,7 @@ pub(crate) fn run_due_timers(keyspace: &mut Keyspace<'_>, limit: usize) -> Resul
         {
             continue;
         }
-        // A scan from the beginning would pass all rows that were deleted since the last flush.
+        // A scan from the beginning would have to skip all rows that were deleted since the last flush.
         let mut from = lower_bound(kind, keyspace.tables.metadata.next_timers[kind_index]);
         let end = lower_bound(kind, now.saturating_add(1));
         let mut left = limit as u64;
@@ -178,7 +178,7 @@ pub(crate) fn next_expiring_key(
                 tables.scan(TIMERS, &lower_bound(kind, next_timer), Some(&[kind + 1]), 1)?.pop()
             && let Some(database) = tables.metadata.namespaces.database_of(timer[9])
         {
-            // The next search need not pass the deleted timers again.
+            // The next search then need not skip the deleted timers again.
             tables.metadata.next_timers[usize::from(kind - 1)] = time_of(&timer);
             return Ok(Some((database, timer[10..].to_vec())));
         }
@@ -186,7 +186,7 @@ pub(crate) fn next_expiring_key(
     Ok(None)
 }
 
-/// The first key that a timer of this kind can have at a time.
+/// The smallest row key that a timer of this kind can have at `time`.
 fn lower_bound(kind: u8, time: u64) -> Vec<u8> {
     [&[kind][..], &time.to_be_bytes()].concat()
 }
@@ -201,7 +201,7 @@ fn fire(
     if kind == CHUNK_EXPIRY {
         let object = timer.last_chunk().expect("a chunk timer ends with the object");
         keyspace.tables.delete(TIMERS, timer)?;
-        // A batch may have used them already.
+        // A batch may already have consumed the chunks.
         return chunks::delete(&mut keyspace.tables, u64::from_be_bytes(*object)).map(|()| 1);
     }
     let namespace = timer[9];
@@ -256,7 +256,7 @@ pub fn expiring_keys(view: &ReadView) -> Result<[ExpiringKeys; DATABASES as usiz
         if let Some(database) = metadata.namespaces.database_of(timer[9])
             && let Some(row) = view.get(KEYS, &row_key(timer[9], &timer[10..]))?
         {
-            // A hash with timers by both clocks counts once.
+            // A hash with timers on both clocks is counted once.
             let is_first =
                 timer[0] == CLUSTER_FIELD_EXPIRY || decode_row(row)?.value.field_timers()[0] == 0;
             found[usize::from(database)].hashes += u64::from(is_first);
@@ -274,7 +274,7 @@ pub(crate) fn next_deadline(
     let [cluster_expiry, wall_expiry, chunk_expiry, cluster_field, wall_field] =
         metadata.next_timers;
     let convert = |wall_ms: u64| match (wall_ms, metadata.wall_ahead_ns) {
-        // There is none, or the wall clock is unknown.
+        // There is no timer, or the wall clock is unknown.
         (0, _) | (_, 0) => 0,
         // A date after the year 2554 is never reached, even if the wall clock was set beyond it.
         (ms, ahead_ns) => {

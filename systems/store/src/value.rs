@@ -114,7 +114,7 @@ impl Value {
         }
     }
 
-    /// The timers that its key has for fields that expire.
+    /// The field expiry timers that are set for this value's key.
     pub(crate) const fn field_timers(&self) -> TimeByClock {
         if let Self::Hash(hash) = self { hash.timers } else { [0; 2] }
     }
@@ -144,7 +144,7 @@ impl Value {
         }
     }
 
-    /// True for an empty collection, which does not exist. A stream may be empty.
+    /// True for an empty collection, whose key counts as nonexistent. A stream may exist while empty.
     pub(crate) const fn is_empty(&self) -> bool {
         match self {
             Self::String(_) | Self::Stream(_) => false,
@@ -156,9 +156,9 @@ impl Value {
 }
 
 impl StoredValue {
-    /// The row, in a buffer that has not had to grow.
+    /// Encodes the row into a buffer that is preallocated, so that it never has to grow.
     pub(crate) fn to_row(&self) -> Vec<u8> {
-        /// The head of a row, and the numbers of two trees.
+        /// Room for the row header and the numeric fields of two trees.
         const FIXED_BYTES: usize = 96;
         let bytes = match &self.value {
             Value::String(StringValue::Whole(bytes)) => bytes.len(),

@@ -1,4 +1,4 @@
-//! Sets the wall clock of the store, which is stored as its distance to cluster time.
+//! Sets the store's wall clock, which is stored as an offset from cluster time.
 
 use kernel::{
     Entry, FatalError, Tables, Wire,
@@ -23,7 +23,7 @@ pub(crate) fn set_by_leader(tables: &mut Tables, entry: &Entry) -> Result<bool, 
     Ok(true)
 }
 
-/// Sets the clock from [`Command::Clock`]. While it is unknown, any entry with a time does it.
+/// Sets the clock from [`Command::Clock`]. While the clock is unknown, any entry that carries a time sets it.
 pub(crate) fn set_by_command(
     tables: &mut StoreTables<'_>,
     entry: &Entry,
@@ -31,7 +31,7 @@ pub(crate) fn set_by_command(
 ) {
     let known_ns = tables.metadata.wall_ahead_ns;
     tables.metadata.wall_ahead_ns = match command {
-        // The command was sent before the upgrade ended, and may have waited for long.
+        // The command was sent before the upgrade finished and may be stale, so it cannot set the clock back.
         Some(Command::Clock { wall_ms }) if tables.writes_format(IN_LOG_SINCE) => {
             ahead_ns(*wall_ms, entry).max(known_ns)
         }

@@ -1,8 +1,8 @@
 //! `WATCH`: whether keys have changed since a client began to watch them.
 //!
-//! An existing key has the number of the entry that wrote it last. Deleted keys are sorted into buckets by a hash, and
-//! each bucket has the last entry that deleted one of its keys. So a key that was created and deleted since is noticed.
-//! Occasionally another key of the same bucket makes a transaction fail, and the client tries again.
+//! An existing key stores the index of the entry that last wrote it. Deleted keys are hashed into buckets, and each
+//! bucket stores the last entry that deleted one of its keys. This detects a key that was created and deleted while it
+//! was watched. Occasionally another key in the same bucket aborts a transaction, and the client retries.
 
 use alloc::vec::Vec;
 

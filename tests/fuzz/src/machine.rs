@@ -10,8 +10,8 @@ use standalone::SingleReplica;
 
 use crate::{check_codec, split_parts};
 
-/// The work limit of an entry. That of a real replica allows minutes and gigabytes. This one allows milliseconds, so a
-/// command that takes long does work that it does not count.
+/// The work limit of an entry. The limit of a real replica allows minutes and gigabytes. This limit allows
+/// milliseconds, so a slow command must be doing work that it does not count.
 const WORK_MAX: u64 = 20_000;
 
 /// A replica that writes the latest format.
@@ -25,7 +25,7 @@ impl<M: StateMachine + Default> Machine<M> {
         Self(replica)
     }
 
-    /// Applies a command and returns its response. It has none if it exceeds the work limit and is rolled back.
+    /// Applies a command and returns its response; `None` if the command exceeds the work limit and is rolled back.
     pub(crate) fn apply(&mut self, command: &impl Wire) -> Option<Bytes> {
         let index = self.0.tables.meta().applied.index.next();
         let origin = Origin { peer: PeerId::default(), ticket: Ticket(index.0) };

@@ -14,8 +14,8 @@ use crate::{
     wait::{wait_for, wait_until},
 };
 
-/// Options for a shorter request timeout than by default, so that a client continues soon after its request was lost
-/// with a node.
+/// Options for a shorter request timeout than the default, so that a client continues soon after its request was lost
+/// in a node failure.
 pub const SHORT_REQUEST_TIMEOUT: [&str; 2] = ["--request-timeout-ms", "1000"];
 
 /// A request timeout that a busy machine does not reach.
@@ -105,7 +105,7 @@ impl Cluster {
         self.connect_through(|_, to| ports[to]);
     }
 
-    /// Like [`Cluster::connect`], with the port at which the node with the first index reaches that with the second.
+    /// Like [`Cluster::connect`], but `port(from, to)` returns the port at which node `from` reaches node `to`.
     fn connect_through(&mut self, port: impl Fn(usize, usize) -> u16) {
         for from in 0..self.nodes.len() {
             let others = self.nodes.iter().enumerate().filter(|(to, _)| *to != from);
@@ -170,8 +170,8 @@ impl Cluster {
         self.wait_for_leader_among(&(0..self.nodes.len()).collect::<Vec<usize>>())
     }
 
-    /// Waits until one of these nodes is the leader, and returns its index. An old leader that has not noticed its
-    /// successor has the lower term.
+    /// Waits until one of these nodes is the leader, and returns its index. A deposed leader may still report itself as
+    /// the leader, so the highest term decides.
     #[track_caller]
     pub fn wait_for_leader_among(&self, indexes: &[usize]) -> usize {
         let term_as_leader = |index: &usize| {
@@ -237,12 +237,12 @@ impl Cluster {
         ports
     }
 
-    /// Returns a client of this node that repeats requests while there is no leader.
+    /// Returns a client of this node that retries requests while there is no leader.
     pub fn client(&self, index: usize) -> Client {
         self.client_without_retries(index).with_retries()
     }
 
-    /// Returns a client of this node that returns every response, also refusals.
+    /// Returns a client of this node that never retries, so it also returns refusals.
     pub fn client_without_retries(&self, index: usize) -> Client {
         Client::new(self.nodes[index].client_port)
     }
@@ -258,7 +258,7 @@ impl Cluster {
         value.unwrap_or_else(|| panic!("node {index} reports no {name}")) as u64
     }
 
-    /// Waits until the copies of all nodes have the same pairs, and returns these.
+    /// Waits until all replicas contain the same key/value pairs, and returns the pairs.
     #[track_caller]
     pub fn wait_until_replicas_agree(&self) -> BTreeMap<String, String> {
         wait_for("the same pairs on all nodes", || {
@@ -268,7 +268,7 @@ impl Cluster {
         })
     }
 
-    /// Waits until each node's own copy has `value` under `key`.
+    /// Waits until each node's local replica stores `value` under `key`.
     #[track_caller]
     pub fn wait_until_replicated(&self, key: &str, value: &str) {
         for index in 0..self.nodes.len() {

@@ -16,14 +16,15 @@ use std::{
 fn parent() -> &'static Path {
     static PARENT: OnceLock<PathBuf> = OnceLock::new();
     PARENT.get_or_init(|| {
-        // Every test that opens many files begins with a folder. This is the usual limit on Linux.
+        // The open-file limit is raised here because every test that opens many files creates a folder first. 1024 is
+        // the usual limit on Linux.
         #[cfg(unix)]
         crate::os::raise_open_files(1024);
         crate::os::temporary_folder()
     })
 }
 
-/// An empty folder that no other test has. It is removed when this value is dropped, unless the test has failed.
+/// An empty folder that is unique to one test. It is removed when this value is dropped, unless the test has failed.
 #[derive(Debug)]
 pub struct Folder(PathBuf);
 

@@ -10,7 +10,7 @@ const ADVICE: &str = "`cargo xtask ci --only tools` installs it";
 /// Checks that a program is on the path.
 ///
 /// # Panics
-/// If it is not.
+/// If the program is not on the path.
 #[track_caller]
 pub fn require_program(program: &str) {
     let paths = env::var_os("PATH").unwrap_or_default();

@@ -11,7 +11,7 @@
 //! A test does not depend on the speed of the machine. It waits for a condition, and [`TIMEOUT`] only ends a test that
 //! would otherwise hang.
 //!
-//! Windows has no servers, so nodes, ports and signals exist only on Linux and macOS.
+//! The servers do not run on Windows, so nodes, ports and signals exist only on Linux and macOS.
 
 #[cfg(unix)]
 mod cluster;

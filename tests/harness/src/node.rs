@@ -77,7 +77,7 @@ impl Node {
     /// Starts the process.
     ///
     /// # Panics
-    /// If it was started before and has not been ended.
+    /// If the node was already started and has not been stopped.
     pub fn start(&mut self) {
         assert!(self.process.is_none(), "{} runs already", self.name);
         let log = File::options().create(true).append(true).open(&self.log);
@@ -89,7 +89,7 @@ impl Node {
     /// Waits until the node serves linearizable reads.
     ///
     /// # Panics
-    /// If it ends instead.
+    /// If the process exits before it is ready.
     #[track_caller]
     pub fn wait_until_ready(&mut self) {
         wait_until(&format!("{} is ready", self.name), || {
@@ -105,7 +105,7 @@ impl Node {
         }
     }
 
-    /// Asks the process to stop, and waits for its end.
+    /// Asks the process to stop, and waits for it to exit.
     #[track_caller]
     pub fn stop(&mut self) -> ExitStatus {
         self.process.take().expect("the node was started").stop()

@@ -1,5 +1,6 @@
-//! Checks that a command of the documentation or the help can be pasted into an interactive bash or zsh. zsh, the shell
-//! of a Mac, has no comments there, and refuses a command with a pattern that matches no file.
+//! Checks that a command from the documentation or the help can be pasted into an interactive bash or zsh. Interactive
+//! zsh, the default shell on macOS, does not recognize comments, and rejects a command with a glob that matches no
+//! file.
 
 /// The programs with which the documentation's commands begin.
 const PROGRAMS: &str = "archipel bin/archipel cargo cat cd curl docker echo etcdctl eval git go kill kubectl ls npm \
@@ -40,7 +41,7 @@ pub fn paste_problem(command: &str) -> Option<&'static str> {
     }
 }
 
-/// Hides what is escaped, or is between one of these kinds of quotes.
+/// Masks the characters that are escaped or enclosed in one of the given `quotes`.
 fn mask(command: &str, quotes: &[char]) -> String {
     let mut open = None;
     let mut is_escaped = false;
@@ -58,7 +59,7 @@ fn mask(command: &str, quotes: &[char]) -> String {
     command.chars().map(hide).collect()
 }
 
-/// A pattern such as `data/node*.pid` is meant to match files.
+/// True if a word is an unintended glob. A pattern such as `data/node*.pid` is intentional: it is meant to match files.
 fn is_stray_pattern(word: &str) -> bool {
     let word = word.replace("$?", "");
     let is_path = word.contains(['/', '.']) && !word.contains([':', '=', '?']);
@@ -83,7 +84,7 @@ mod tests {
     use super::{is_shell_command, paste_problem};
 
     #[test]
-    fn what_a_shell_would_misread_is_found() {
+    fn commands_that_a_shell_would_misread_are_detected() {
         for (command, problem) in [
             ("archipel learn # opens the course", "remark"),
             ("archipel learn   opens the course", "remark"),

@@ -88,13 +88,14 @@ impl Reservations {
     }
 }
 
-/// The clusters in `tests/promises/stored` have their ports in their data: up to three nodes from a thousand and one.
+/// The clusters in `tests/promises/stored` have fixed ports recorded in their data. Each has up to three nodes, whose
+/// HTTP ports end in 001 to 003.
 fn is_for_stored_data(port: u16) -> bool {
     NODE_PORT_OFFSETS.iter().any(|offset| (1..=3).contains(&((port - offset) % 1000)))
 }
 
-/// The socket never listens. A child process started by another thread at this moment holds a copy of it until it runs
-/// its program, and a port with a listening socket cannot be bound again.
+/// The probe socket is bound but never listens. If another thread starts a child process at this moment, the child
+/// holds a copy of the socket until `exec`, and a port with a listening socket cannot be bound again.
 fn can_bind(port: u16) -> bool {
     let bound = without_starts(|| {
         let socket = socket(AddressFamily::INET, SocketType::STREAM, None)?;
@@ -110,7 +111,7 @@ mod tests {
 
     use super::{NODE_PORT_OFFSETS, free_port, free_ports};
 
-    /// Threads lock the file like processes, because each of them opens it.
+    /// The file lock works between threads as it does between processes, because each thread opens the file itself.
     #[test]
     fn no_port_is_given_twice() {
         let reserve = || {
@@ -118,7 +119,7 @@ mod tests {
             let of_nodes = NODE_PORT_OFFSETS.map(|offset| first + offset..first + offset + 3);
             of_nodes.into_iter().flatten().chain([free_port()]).collect::<Vec<u16>>()
         };
-        // So many HTTP ports that they reach the ports for other nodes.
+        // Reserves enough HTTP ports to run into the range of the peer ports.
         let many = move || (0..32).flat_map(|_| reserve()).collect::<Vec<u16>>();
         let threads: Vec<_> = (0..8).map(|_| thread::spawn(many)).collect();
         let ports = threads.into_iter().flat_map(|thread| thread.join().expect("it ends well"));

@@ -60,12 +60,12 @@ pub struct Process {
 #[derive(Debug, Default)]
 struct Lines {
     all: Vec<String>,
-    /// The number of lines that [`Process::wait_for_line`] has passed.
+    /// The number of lines that [`Process::wait_for_line`] has consumed.
     consumed: usize,
 }
 
 impl Process {
-    /// Starts a process with the standard streams that the command has.
+    /// Starts a process with the standard streams that are configured on the command.
     ///
     /// # Panics
     /// If it cannot be started.
@@ -111,7 +111,7 @@ impl Process {
     /// Takes the pipe to its standard input.
     ///
     /// # Panics
-    /// If the command had none.
+    /// If standard input was not piped.
     pub fn take_stdin(&mut self) -> ChildStdin {
         self.child.stdin.take().expect("standard input is piped")
     }
@@ -141,7 +141,7 @@ impl Process {
     /// Waits until a watched process prints a line with `text`, after the line that the last call returned.
     ///
     /// # Panics
-    /// If the output ends without one, or after [`TIMEOUT`].
+    /// If the output ends without such a line, or after [`TIMEOUT`].
     #[track_caller]
     pub fn wait_for_line(&self, text: &str) -> String {
         let found = poll(TIMEOUT, || {
@@ -227,7 +227,7 @@ pub(crate) fn last_lines(log: &str) -> String {
     lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n")
 }
 
-/// A failed test does not invalidate the lines.
+/// Locks the lines and ignores poisoning, because a failed test does not invalidate them.
 fn lock(lines: &Mutex<Lines>) -> MutexGuard<'_, Lines> {
     lines.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -22,8 +22,8 @@ pub fn program() -> &'static Path {
     })
 }
 
-/// Returns a command for [`program`]. Its help lists the old names too, because the tests of promises read from the
-/// help what the program accepts. A test of the ordinary help removes `ARCHIPEL_HELP`.
+/// Returns a command for [`program`]. Its help also lists the old names, because the compatibility tests read the help
+/// to find out what the program accepts. A test of the ordinary help removes `ARCHIPEL_HELP`.
 #[must_use]
 pub fn archipel() -> Command {
     let mut archipel = command(program());
@@ -37,7 +37,7 @@ pub fn example(name: &str) -> PathBuf {
     program().with_file_name("examples").join(name)
 }
 
-/// Returns the path of a next version of the program, which writes what this one cannot read.
+/// Returns the path of a future version of the program, which writes data that the current version cannot read.
 ///
 /// # Panics
 /// If it has not been built.

@@ -51,13 +51,13 @@ fn run_to_end(timeout: Duration, command: &mut Command, input: Option<Vec<u8>>) 
     let mut process = Process::start(command.stdout(Stdio::piped()).stderr(Stdio::piped()));
     if let Some(input) = input {
         let mut stdin = process.take_stdin();
-        // The command may end without reading all of it.
+        // The command may exit without reading all of its input.
         thread::spawn(move || drop(stdin.write_all(&input)));
     }
     let readers = [collect(process.take_stdout()), collect(process.take_stderr())];
     let status = poll(timeout, || process.exit_status());
     drop(process);
-    // A child that has left the process group may still have the pipes.
+    // A child that has left the process group may still hold the pipes open.
     let has_ended = poll_until(TIMEOUT, || readers.iter().all(JoinHandle::is_finished));
     assert!(has_ended, "`{}` has left a process behind", describe(command));
     let [stdout, stderr] = readers.map(|reader| reader.join().expect("reading does not panic"));
@@ -86,10 +86,10 @@ impl CommandResult {
         self.stdout
     }
 
-    /// Checks the exit code, and that standard error has this text and ends with a sentence.
+    /// Checks the exit code, and that standard error contains this text and ends with a complete sentence.
     ///
     /// # Panics
-    /// If one of these is not so.
+    /// If any of these checks fails.
     #[track_caller]
     pub fn expect(&self, code: i32, text: &str) {
         assert_eq!(self.code, Some(code), "{self:?}");

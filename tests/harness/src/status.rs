@@ -1,4 +1,4 @@
-//! Asks a node on this machine how it is.
+//! Queries the status of a node on this machine.
 
 use std::{net::Ipv4Addr, time::Duration};
 

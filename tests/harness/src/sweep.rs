@@ -6,7 +6,7 @@ use std::env;
 /// If this variable is set, sweeps leave nothing out.
 pub const VARIABLE: &str = "ARCHIPEL_SWEEP";
 
-/// The usual sample has one item in so many.
+/// By default, one in this many items is sampled.
 pub const STRIDE: usize = 5;
 
 /// True if sweeps leave nothing out.
@@ -36,7 +36,7 @@ mod tests {
     use super::select;
 
     #[test]
-    fn samples_are_never_empty_and_together_have_all_items() {
+    fn samples_are_never_empty_and_together_cover_all_items() {
         for count in 1..12 {
             let items: Vec<u32> = (0..count).collect();
             let samples = ["a", "b", "c", "d", "e"].map(|name| select(5, name, items.clone()));

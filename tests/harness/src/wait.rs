@@ -5,7 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The longest wait for anything that should happen soon. It is no speed limit: a busy machine stays far below it.
+/// The longest wait for anything that should happen soon. It does not test speed: even a busy machine stays far below
+/// it.
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The pause between two attempts doubles up to this, so that long waits leave the processors to other tests.

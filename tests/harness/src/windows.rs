@@ -1,4 +1,4 @@
-//! What the harness needs of Windows, where only the course is tested.
+//! The Windows-specific parts of the harness. Only the course is tested on Windows.
 
 pub(crate) use std::env::temp_dir as temporary_folder;
 use std::{
@@ -14,7 +14,8 @@ pub(crate) const fn launcher() -> &'static [&'static str] {
     &[]
 }
 
-/// A process and all that it starts, as a job. The system kills them when the job is closed, also if the test dies.
+/// A process and all its descendants, as a job object. The system kills them when the job is closed, even if the test
+/// dies.
 #[derive(Debug)]
 pub(crate) struct Group(Option<Job>);
 
@@ -27,7 +28,7 @@ impl Group {
         Ok((Self(Some(job)), child))
     }
 
-    /// Kills the process that was started and all others.
+    /// Kills the started process and all its descendants.
     pub(crate) fn kill(&mut self, first: &mut Child) {
         drop(self.0.take());
         let _ = first.kill();

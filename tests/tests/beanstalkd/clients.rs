@@ -6,7 +6,7 @@ use harness::{command, foreign, run_within};
 
 use crate::beanstalkd::servers::Server;
 
-/// Ends a script that hangs. It takes many seconds even on an idle machine.
+/// The timeout for a script that hangs. A script takes many seconds even on an idle machine.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(480);
 
 /// Runs a client script against a cluster of three nodes, with the ports of all nodes as arguments.
@@ -25,6 +25,6 @@ fn the_python_package_greenstalk() {
 
 #[test]
 #[ignore = "needs pystalkd: `cargo xtask ci --only foreign` runs it"]
-fn the_python_package_pystalkd() {
+fn the_python_package_pystalkd_works() {
     run_script("pystalkd_calls.py");
 }

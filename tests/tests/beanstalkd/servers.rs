@@ -4,7 +4,7 @@ use std::{env, net::TcpStream};
 
 use harness::{Cluster, Process, command, free_port, require_program, wait_until};
 
-/// The largest job that ours accepts. beanstalkd is configured to accept it too.
+/// The largest job that our server accepts. beanstalkd is configured with the same limit.
 const JOB_BYTES_MAX: u32 = 1 << 20;
 
 /// A server: one beanstalkd process, or a cluster of ours.
@@ -44,7 +44,7 @@ impl Server {
     pub(crate) fn archipel(count: usize) -> Self {
         let mut cluster = Cluster::new("beanstalkd", count);
         cluster.add_options(&["--system", "queue", "--client-timeout-ms", "3600000"]);
-        // A busy machine seldom causes an election, and requests wait for its end.
+        // With these timeouts a busy machine rarely causes an election, and requests wait until an election is over.
         cluster.add_options(&["--election-min-ms", "1000", "--election-max-ms", "2000"]);
         cluster.add_options(&["--request-timeout-ms", "60000"]);
         let ports = cluster.add_ports("--beanstalkd-address");
@@ -55,7 +55,7 @@ impl Server {
     }
 }
 
-/// It sends no request, because the statistics would count it.
+/// Waits until the port accepts connections. It sends no request, because the statistics would count it.
 fn wait_until_it_listens(port: u16) {
     wait_until("the server listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
 }

@@ -1,4 +1,4 @@
-//! A pass means that the faults have had their effect, and a response that is not understood is no violation.
+//! A pass means that the faults took effect. A response that is not understood does not count as a violation.
 
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ not-done = 503
 
 const CUT: [&str; 2] = ["--scenario", "leader-cut-off"];
 
-/// The toy cluster with more keys at the top of its file.
+/// The toy cluster, with additional settings at the top of its configuration file.
 fn cluster(keys: &str) -> Setup {
     Setup::new(&format!("{PATIENT}{keys}\n{CLUSTER}"))
 }
@@ -28,7 +28,7 @@ fn only_scenario(setup: &Setup, name: &str) -> Value {
 }
 
 #[test]
-fn a_cut_lasts_until_a_slow_takeover_and_so_finds_two_primaries() {
+fn a_partition_outlasts_a_slow_failover_and_so_reveals_two_primaries() {
     let scenario = only_scenario(&cluster("env.TAKEOVER = 6"), "leader-cut-off");
     let cut = &scenario["leaderFaults"][0];
     assert_eq!(scenario["verdict"], "violated", "{scenario}");
@@ -41,7 +41,7 @@ fn a_cut_lasts_until_a_slow_takeover_and_so_finds_two_primaries() {
 }
 
 #[test]
-fn without_a_takeover_the_last_line_says_so_unless_the_file_expects_none() {
+fn the_last_line_reports_a_missing_failover_unless_the_file_expects_none() {
     let result = cluster("failover = '1s'").run(&CUT);
     let last = result.stdout.lines().last().unwrap();
     assert!(
@@ -62,8 +62,8 @@ fn a_time_that_ends_the_wait_for_a_takeover_is_no_pass() {
 }
 
 #[test]
-fn copies_that_avoid_the_proxies_make_a_cut_undecided() {
-    // The sidecar sends some bytes through a proxy, and only the cut's own writes show the bypass.
+fn replicas_that_bypass_the_proxies_make_a_partition_undecided() {
+    // The sidecar sends some bytes through a proxy, so only the writes during the partition reveal the bypass.
     let keys = "failover = '4s'\nmodel = 'eventual'\nenv.LOCAL_READS = 1\npeer = '127.0.0.1:{client_port}'
         sidecars = 'python3 toy_cluster.py {name} {spare_port} {n1.spare_address}'\nports = ['spare']
         intercept = false";
@@ -88,7 +88,7 @@ fn a_node_that_fills_the_proxies_is_named() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn random_passes_only_after_each_kind_of_fault() {
+fn the_random_scenario_passes_only_after_injecting_each_kind_of_fault() {
     let keys = "failover = false\nfaults = ['pause', 'partition', 'delay', 'lose-response']";
     let briefly = ["--scenario", "random", "--time", "6s"];
     // A long `recovery` lets the run exceed its time.
@@ -99,8 +99,8 @@ fn random_passes_only_after_each_kind_of_fault() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_cut_that_stops_nothing_is_undecided() {
-    // Only this one request passes a proxy, and the copy serves no read that could show the bypass.
+fn a_partition_that_blocks_no_traffic_is_undecided() {
+    // Only this one request goes through a proxy, and the replica serves no read that could reveal the bypass.
     let keys = r#"intercept = false
         failover = '1s'
         peer = '127.0.0.1:{client_port}'
@@ -110,7 +110,7 @@ fn a_cut_that_stops_nothing_is_undecided() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_copy_that_polls_rarely_is_cut_off_and_gets_time_to_converge() {
+fn a_replica_that_polls_rarely_is_cut_off_and_gets_time_to_converge() {
     let keys =
         "failover = false\nmodel = 'eventual'\nenv = { LOCAL_READS = 1, POLL_INTERVAL = 14 }";
     Setup::new(&format!("{keys}\n{CLUSTER}")).run(&CUT).success();
@@ -118,7 +118,7 @@ fn a_copy_that_polls_rarely_is_cut_off_and_gets_time_to_converge() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_copy_whose_reads_all_fail_has_not_converged() {
+fn a_replica_whose_reads_all_fail_has_not_converged() {
     let run = |status| {
         cluster(&format!("model = 'eventual'\nenv.REFUSAL = {status}"))
             .run(&["--scenario", "no-fault"])
@@ -139,7 +139,7 @@ fn a_node_that_never_serves_is_not_healthy() {
 }
 
 #[test]
-fn a_refusal_with_status_200_is_shown_and_is_no_violation() {
+fn a_refusal_with_status_200_is_shown_and_is_not_a_violation() {
     let setup = cluster("env.REFUSAL = 200");
     let scenario = only_scenario(&setup, "no-fault");
     assert_eq!(
@@ -155,17 +155,17 @@ fn a_refusal_with_status_200_is_shown_and_is_no_violation() {
 }
 
 #[test]
-fn a_port_for_peers_that_only_the_list_of_nodes_has_is_a_second_one() {
+fn a_peer_port_used_only_in_the_node_list_prompts_a_hint_to_declare_a_second_port() {
     let result = cluster("env.PEER_ADDRESS = '{cluster}'").run(&["--scenario", "no-fault"]);
     assert_says(&result, 0, "Add ports = [\"peer\"]");
 }
 
 #[test]
-fn the_leader_is_asked_for_and_a_wrong_question_is_reported() {
+fn the_leader_query_selects_the_leader_and_a_wrong_query_is_reported() {
     let question = |text: &str| {
         format!("failover = false\nleader = {{ request = 'GET /role', match = '{text}' }}")
     };
-    // The answer counts, although the other node acknowledges the writes.
+    // The result of the leader query decides, even though the other node acknowledges the writes.
     let scenario = only_scenario(&cluster(&question("copy")), "leader-cut-off");
     assert_eq!(scenario["leaderFaults"][0]["node"], "n2", "{scenario}");
     let text = format!("recovery = '1s'\n{}\n{CLUSTER}", question("master"));
@@ -174,7 +174,7 @@ fn the_leader_is_asked_for_and_a_wrong_question_is_reported() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn if_a_fault_changes_nothing_the_next_node_gets_it() {
+fn a_fault_that_has_no_effect_moves_on_to_the_next_node() {
     // The sidecars make n2 and n3 exchange far more bytes than the leader, wherever that is.
     let noise =
         "ports = ['noise']\nsidecars = 'python3 noise.py {name} {noise_port} {n3.noise_port}'\n";

@@ -27,7 +27,7 @@ fn assert_passes(text: &str, options: &[&str]) {
     assert_eq!(result.code, Some(0), "{}{}", result.stdout, result.stderr);
 }
 
-/// The path, with these folders below `target/foreign` at its start and PostgreSQL's at its end.
+/// `PATH`, with these folders below `target/foreign` prepended and PostgreSQL's folder appended.
 fn path_with(folders: &[&str]) -> OsString {
     let mut path: Vec<_> = folders.iter().map(|folder| foreign(folder)).collect();
     path.extend(env::split_paths(&env::var_os("PATH").unwrap()));
@@ -114,7 +114,7 @@ fn beanstalkd_passes_with_one_kill_and_with_lost_responses() {
 
 #[test]
 #[ignore = "needs etcd, Redis and PySyncObj: `cargo xtask ci --only real` runs it"]
-fn local_reads_are_stale_and_memory_forgets() {
+fn local_reads_are_stale_and_a_server_without_persistence_loses_writes() {
     ["etcd", "redis-server"].into_iter().for_each(require_program);
     let path = path_with(&["python-pysyncobj/bin"]);
     for (name, scenarios, rule) in [
@@ -132,7 +132,7 @@ fn local_reads_are_stale_and_memory_forgets() {
 
 #[test]
 #[ignore = "needs Redis and PostgreSQL: `cargo xtask ci --only real` runs it"]
-fn replicas_and_shards_that_are_cut_off_lose_writes_or_serve_old_ones() {
+fn partitioned_replicas_and_shards_lose_writes_or_serve_stale_reads() {
     let quick = example("redis-cluster")
         .replace("--cluster-enabled", "--cluster-node-timeout 2000 --cluster-enabled");
     for (text, rule) in [(example("postgresql-replica"), "stale-read"), (quick, "lost-write")] {
@@ -173,7 +173,7 @@ fn serializable_reads_of_etcd_are_sequential() {
 
 #[test]
 #[ignore = "takes two hours: `cargo xtask soak` runs it"]
-fn soak_servers_with_asynchronous_copies_have_a_violation_in_nine_of_ten_runs() {
+fn soak_servers_with_asynchronous_replication_show_a_violation_in_nine_of_ten_runs() {
     for name in ["mongodb-w1", "redis-sentinel", "postgresql-replica", "redis-cluster"] {
         let codes = [(); 10].map(|()| run_with_servers(&example(name), &[]).code);
         let count = |code| codes.iter().filter(|actual| **actual == Some(code)).count();
@@ -183,7 +183,7 @@ fn soak_servers_with_asynchronous_copies_have_a_violation_in_nine_of_ten_runs() 
 
 #[test]
 #[ignore = "takes an hour: `cargo xtask soak` runs it"]
-fn soak_mongodb_with_majorities_has_takeovers_and_no_violation_in_ten_runs() {
+fn soak_mongodb_with_majorities_fails_over_without_a_violation_in_ten_runs() {
     (0..10).for_each(|_| {
         assert_passed_with_takeovers(&run_with_servers(&example("mongodb-majority"), &[]));
     });

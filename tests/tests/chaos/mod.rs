@@ -16,7 +16,7 @@ use std::{
 use harness::{CommandResult, Folder, archipel, run_within};
 use serde_json::Value;
 
-/// With these keys, the speed of the machine decides no verdict.
+/// With these settings, no verdict depends on the speed of the machine.
 const PATIENT: &str = "recovery = '2m'\ntimeout = '5s'\n";
 
 fn repository() -> PathBuf {
@@ -61,7 +61,7 @@ fn assert_says(result: &CommandResult, code: i32, text: &str) {
     assert!(result.code == Some(code) && says, "{result:?}");
 }
 
-/// The rules that a run with `--json` has found broken, or else its verdict.
+/// The rules that a run with `--json` reports as violated, or its verdict if there are none.
 fn findings(result: &CommandResult) -> Vec<String> {
     let report: Value = serde_json::from_str(&result.stdout).unwrap();
     let scenarios = report["scenarios"].as_array().unwrap_or_else(|| panic!("{result:?}"));

@@ -1,4 +1,4 @@
-//! A power cut finds a missing flush, and blames no server that flushes.
+//! A power cut detects a missing flush, and reports no violation for a server that flushes.
 
 use super::{
     PATIENT, Setup, assert_says,
@@ -57,7 +57,7 @@ fn the_power_is_cut_only_on_request() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
-fn a_response_before_the_flush_is_told_with_the_write_the_file_and_its_last_flush() {
+fn a_response_before_the_flush_is_reported_with_the_write_the_file_and_its_last_flush() {
     let setup = Setup::new(&format!(
         "{PATIENT}command = 'python3 late_flush_server.py {{port}} {{folder}}'\nnodes = 1\nrate = 100\n\
          [client]\nprotocol = 'lines'\nwrite = '{{key}} {{value}}'\nread = '{{key}}'\nmissing = ['none']\n\
@@ -99,7 +99,7 @@ fn a_read_only_file_does_not_escape_the_power_cut_of_an_ordinary_user() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn mistakes_in_snapshots_and_in_group_commit_are_reached() {
+fn power_cuts_expose_bugs_in_snapshots_and_in_group_commit() {
     for mistake in
         ["unflushed-snapshot", "snapshot-in-place", "delete-before-rename", "joins-running-flush"]
     {
@@ -111,7 +111,7 @@ fn mistakes_in_snapshots_and_in_group_commit_are_reached() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn folders_and_torn_writes_matter_only_on_request() {
+fn unflushed_folders_and_torn_writes_are_simulated_only_on_request() {
     let run = |mistake, keys| Setup::new(&log_store(mistake, keys)).run(&POWER_CUT);
     run("none", DISK_FAULTS).success();
     run("unflushed-folder", "").success();
@@ -125,7 +125,8 @@ fn folders_and_torn_writes_matter_only_on_request() {
     }
 }
 
-/// A process can have only one seccomp listener, so a run within a node of another run cannot have its own.
+/// A process can have only one seccomp listener, so a run that is nested inside a node of another run cannot install
+/// its own listener.
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
 fn a_power_cut_that_the_system_does_not_allow_is_reported_as_not_injected() {

@@ -25,7 +25,7 @@ fn payments() -> Setup {
 }
 
 #[test]
-fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
+fn a_lost_write_is_reported_with_its_requests_its_fault_and_the_log() {
     let setup = toy("PUT /", "PUT /moved/");
     let result = setup.run(&[
         "--scenario",
@@ -88,7 +88,7 @@ fn a_node_that_does_not_start_or_restart_shows_its_own_error() {
 }
 
 #[test]
-fn a_wrong_file_is_no_violation() {
+fn a_mistake_in_the_cluster_file_is_not_reported_as_a_violation() {
     assert_says(
         &toy("{value}", "{valeu}").run(&[]),
         2,
@@ -118,14 +118,14 @@ fn a_cluster_that_serves_nothing_does_not_pass_and_no_redirect_leads_out_of_it()
 }
 
 #[test]
-fn a_redirect_after_a_write_is_no_refusal() {
+fn a_redirect_after_a_write_is_not_a_refusal() {
     let result = toy("PUT /", "PUT /then-redirect/").run(&["--scenario", "no-fault", "--json"]);
     assert_eq!(findings(&result), ["passed"], "{result:?}");
 }
 
 #[test]
 #[ignore = "kills nodes under load: the full level runs it"]
-fn a_forwarded_write_that_is_redirected_to_a_dead_node_is_no_refusal() {
+fn a_forwarded_write_that_is_redirected_to_a_dead_node_is_not_a_refusal() {
     let cluster = "command = 'python3 redirecting_store.py {port} {n1.folder} {n1.port} {n2.port} {n3.port}'\n\
                    nodes = 3\nfailover = false\n[client]\nprotocol = 'http'\n\
                    write = 'PUT /{key} {value}'\nread = 'GET /{key}'\nmissing = 404\n";
@@ -138,7 +138,7 @@ fn a_forwarded_write_that_is_redirected_to_a_dead_node_is_no_refusal() {
 }
 
 #[test]
-fn a_write_is_repeated_after_301_or_302_only_if_that_means_not_done() {
+fn a_write_is_retried_after_301_or_302_only_if_that_status_means_not_done() {
     for (status, path) in [(503, "then-refuse"), (302, "found")] {
         let setup = toy("write = 'PUT /", &format!("not-done = {status}\nwrite = 'PUT /{path}/"));
         let result = setup.run(&["--scenario", "no-fault", "--json"]);
@@ -160,7 +160,7 @@ fn ctrl_c_leaves_no_process() {
 }
 
 #[test]
-fn a_node_gets_its_files_and_steps_and_a_failed_step_shows_its_error() {
+fn a_node_is_set_up_with_its_files_and_commands_and_a_failed_command_shows_its_error() {
     let file =
         "command = 'python3 server.py {port} {folder}'\nworking-folder = '{n1.folder}'\nnodes = 1
         prepare = ['cp {here}/toy_server.py first.py']\ninit = 'python3 conf/init.py'

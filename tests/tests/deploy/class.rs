@@ -39,7 +39,7 @@ impl Host {
         serde_json::from_str(&run(&mut self.command(&line)).stdout).unwrap_or_default()
     }
 
-    /// Repeats a request until its reply has this value at this place.
+    /// Polls with a request until the reply contains `value` at the JSON pointer `pointer`.
     fn wait_for(&self, kind: &str, fields: &Value, pointer: &str, value: impl Into<Value>) {
         let value = value.into();
         wait_until(&format!("{kind} gives {value}"), || {
@@ -69,7 +69,7 @@ impl<const COUNT: usize> Class<COUNT> {
         folder
     }
 
-    /// The page's command that begins like this, with the changes that a reader makes.
+    /// The page's command that begins with `start`, with the substitutions that a reader would make.
     fn typed(&self, laptop: usize, start: &str, changes: &[(&str, &str)]) -> Command {
         let block = &PAGE[PAGE.find(&format!("\n{start}")).unwrap() + 1..];
         let typed = choose(block.split("\n```").next().unwrap(), CodeLanguage::Python);
@@ -104,7 +104,7 @@ fn wait_for_quote(node: &Process, quote: &str) {
 
 #[test]
 #[ignore = "needs root and Node: `cargo xtask ci --only pages` runs it"]
-fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
+fn three_laptops_form_a_raft_cluster_and_identify_the_faulty_program() {
     let class = Class::<3>::new();
     let languages = ["--python", "--typescript", "--python"];
     let folders =
@@ -116,7 +116,7 @@ fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
     let third = |change| class.serve(2, "raft-together", &[("--node n0", "--node n2"), change]);
     wait_for_quote(&third(("green", "grey")), "Give all nodes the same --secret");
     wait_for_quote(&third((",n1=192.0.2.2:3001", "")), "Give all nodes the same --peers");
-    // The firewall lets no reply of the port for peers out.
+    // The firewall drops all outgoing replies from the peer port.
     class.laptops[2].0.run("ip rule add sport 4001 blackhole");
     let mut last = third(("main", "main"));
     wait_for_quote(&first, "a firewall blocks the port");
@@ -145,7 +145,7 @@ fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
         assert!(!node.output().contains("breaks the rule"), "{}", node.output());
     }
 
-    // The third program returns with a mistake. It lacks an entry, so it cannot lead.
+    // The third program is restarted with a bug. It lacks an entry, so it cannot become the leader.
     assert!(last.stop().success());
     class.laptops[0].wait_for("write", &write("red"), "/type", "write_ok");
     let solution = fs::read_to_string(folders[2].join("main.py")).unwrap();

@@ -52,7 +52,8 @@ fn recover(system: &'static str) {
     let before_backup = wait_for_writes();
     let mut page = steps("disaster.md").into_iter();
     run(&page.next().unwrap());
-    // The remaining host has acknowledged these writes, so its copy has them. The second restore goes back further.
+    // The remaining host has acknowledged these writes, so its replica contains them. The second restore goes back
+    // further.
     let mut expected = vec![before_backup, wait_for_writes()];
     let host5 = Cluster::new(addresses[4..].to_vec()).with_timeout(TIMEOUT);
     for step in page {
@@ -108,7 +109,7 @@ fn recover_with_login(system: &str, options: &str, [before, after]: [&str; 2]) {
     hosts.run("host1", after);
     for step in steps("disaster.md") {
         let (host, text) = match step {
-            // The key/value store checks no password without a majority, so the page says to read the data folder.
+            // The key/value store cannot check passwords without a majority, so the page says to read the data folder.
             Step::Commands { host, text } if system == "kv" && text.contains("--stale") => {
                 let backup = "env -u ARCHIPEL_USER archipel backup --dir /var/lib/archipel/old /mnt/backup/rest.backup";
                 (host, format!("{}\n{backup}", &text[text.find("sudo systemctl stop").unwrap()..]))

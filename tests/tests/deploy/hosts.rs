@@ -15,7 +15,7 @@ const CAN_WRITE: &str = "there is room for temporary files";
 
 /// The hosts of one page. Their processes are killed when this value is dropped.
 pub(crate) struct Hosts {
-    /// The shells of all blocks so far. A service belongs to the one that has started it.
+    /// The shells of all blocks so far. A service belongs to the shell that started it.
     shells: Vec<Process>,
     root: Folder,
     port: u16,
@@ -91,7 +91,7 @@ impl Hosts {
     /// Replaces the addresses and folders in the commands by those of this machine.
     fn localize(&self, host: &str, commands: &str) -> String {
         let path_text = |folder: &Path| folder.display().to_string();
-        // The port comes first, because the folders have numbers in their names.
+        // The port is replaced first, because the folder names contain numbers that could match it.
         commands
             .replace("3000", &self.port.to_string())
             .replace("/etc/archipel", &path_text(&self.root.join(host).join("etc/archipel")))

@@ -85,13 +85,13 @@ impl Client {
             let written = serde_json::from_str::<serde_json::Value>(&pair).expect("it is JSON");
             assert_eq!(output, written, "a client reads what it has written");
             rounds.fetch_add(1, Ordering::Relaxed);
-            // The pace of the load.
+            // The sleep paces the load.
             sleep(PAUSE);
         }
     }
 
-    /// Returns the body of the response. Repeats the request at the next node if one is gone; a repeat takes effect
-    /// once.
+    /// Returns the body of the response. If a node is down, retries on the next node; a retried request takes effect
+    /// only once.
     fn request(&mut self, what: &str, body: &str) -> String {
         self.serial += 1;
         let (method, path) = what.split_once(' ').expect("a method and a path");

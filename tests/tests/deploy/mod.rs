@@ -39,7 +39,7 @@ fn do_steps(hosts: &mut Hosts, page: &str) {
 }
 
 #[test]
-fn three_hosts() {
+fn a_cluster_is_set_up_on_three_hosts() {
     follow(&["hosts.md"]);
 }
 

@@ -70,7 +70,7 @@ pages! {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
-fn faults_in_an_interactive_zsh() {
+fn the_faults_page_works_in_an_interactive_zsh() {
     follow("docs/faults.md", ZSH);
 }
 

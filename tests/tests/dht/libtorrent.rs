@@ -32,7 +32,7 @@ fn write_file(folder: &Folder, name: &str) -> PathBuf {
 
 #[test]
 #[ignore = "needs python3-libtorrent: `cargo xtask ci --only foreign` runs it"]
-fn both_find_each_others_values_and_refuse_the_same_requests() {
+fn libtorrent_and_our_nodes_find_each_others_values_and_refuse_the_same_requests() {
     let network = Network::up(10);
     let mut python = python("dht_libtorrent.py", network.port(3));
     let target = network.run_dht(0, &["put", "hello"]);
@@ -77,7 +77,7 @@ fn we_fetch_a_file_from_libtorrent() {
     let mut share = python("dht_files_libtorrent.py", network.port(3));
     let folder = Folder::new("libtorrent");
     let file = write_file(&folder, "theirs");
-    // It shares until its standard input ends.
+    // The process shares the file until its standard input is closed.
     let sharing = Process::watch(share.arg("share").arg(&file).stdin(Stdio::piped()));
     let line = sharing.wait_for_line("id: ");
     let id = line.strip_prefix("id: ").unwrap();

@@ -14,7 +14,7 @@ fn mainline() -> Command {
     command(foreign("rust/debug/mainline-calls"))
 }
 
-/// Each client finds at `node` what the other has stored.
+/// Checks that each client finds, through `node`, what the other client has stored.
 fn check_both_directions(node: &str) {
     let mainline_client = |arguments: &[&str]| output(mainline().arg(node).args(arguments));
     let archipel_client = |arguments: &[&str]| run_dht(node, arguments);
@@ -43,15 +43,15 @@ fn check_both_directions(node: &str) {
 
 #[test]
 #[ignore = "needs the crate mainline: `cargo xtask ci --only foreign` runs it"]
-fn on_archipel_nodes() {
+fn both_clients_interoperate_on_archipel_nodes() {
     let network = Network::up(10);
     check_both_directions(&format!("127.0.0.1:{}", network.port(4)));
 }
 
 #[test]
 #[ignore = "needs the crate mainline: `cargo xtask ci --only foreign` runs it"]
-fn on_mainline_nodes() {
-    // The nodes end with their standard input.
+fn both_clients_interoperate_on_mainline_nodes() {
+    // The nodes exit when their standard input is closed.
     let nodes = Process::watch(mainline().args(["nodes", "10"]).stdin(Stdio::piped()));
     check_both_directions(&nodes.wait_for_line("127.0.0.1:"));
 }

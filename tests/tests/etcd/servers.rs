@@ -8,8 +8,8 @@ use harness::{Node, Process, TIMEOUT, archipel, command, require_program, run, w
 use tokio::{runtime::Builder, time::timeout};
 use tonic::transport::Endpoint;
 
-/// The election timeouts of etcd, and a long timeout for requests. With our defaults, a busy machine causes elections
-/// and failed requests, which etcd's clients do not repeat.
+/// The election timeouts of etcd, and a long request timeout. With our defaults, a busy machine causes elections and
+/// failed requests, which etcd's clients do not retry.
 const TIMING: [&str; 3] =
     ["--election-min-ms=1000", "--election-max-ms=2000", "--request-timeout-ms=30000"];
 
@@ -27,14 +27,15 @@ impl Program {
     pub(crate) fn under_test() -> Self {
         match env::var("ARCHIPEL_UNDER_TEST").as_deref() {
             Ok("archipel") | Err(_) => Self::Archipel,
-            // With etcd itself, the tests show that they are right.
+            // Running against etcd itself validates the tests.
             Ok("etcd") => Self::Etcd,
             Ok(other) => panic!("ARCHIPEL_UNDER_TEST is etcd or archipel, not {other}"),
         }
     }
 }
 
-/// A cluster of either program. Members of etcd have the names, ports and folders of nodes that are never started.
+/// A cluster of either program. etcd members borrow the names, ports and folders of archipel nodes that are never
+/// started.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     program: Program,
@@ -59,7 +60,7 @@ impl Cluster {
         Self::new(program, count).start_with(&[])
     }
 
-    /// Starts three members of ours with TLS, and creates certificates for these users.
+    /// Starts three archipel members with TLS, and creates certificates for these users.
     pub(crate) fn start_inside_tls(users: &[&str]) -> Self {
         let mut cluster = Self::new(Program::Archipel, 3);
         let certs = cluster.certs.insert(cluster.members.folder.join("certs"));

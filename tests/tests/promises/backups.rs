@@ -20,7 +20,7 @@ use crate::promises::{
 const FIRST_FORMAT: u16 = 11;
 
 #[test]
-fn every_backup_restores_whole() {
+fn every_backup_is_restored_with_all_its_data() {
     let backups = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("promises/backups");
     for format in FIRST_FORMAT..=FormatVersion::LATEST.0 {
         for kind in &KINDS {

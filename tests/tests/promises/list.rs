@@ -117,7 +117,7 @@ POST /d
 ";
 
 #[test]
-fn a_list_is_read_as_it_is_written() {
+fn a_list_survives_being_written_and_read_back() {
     assert_eq!(List::read(OLD).write(), OLD);
 }
 

@@ -15,7 +15,7 @@ use harness::{
     run, wait_for, wait_until,
 };
 
-/// The outcome of what a release did not offer yet.
+/// The placeholder outcome for a case that a release did not support yet.
 const NOT_OFFERED: &str = "-";
 
 /// An outcome that has changed on purpose.
@@ -24,7 +24,7 @@ struct Change {
     case: &'static str,
     before: &'static str,
     now: &'static str,
-    /// The words with which the upgrade guide tells operators about it.
+    /// The text with which the upgrade guide announces the change to operators.
     words: &'static str,
 }
 
@@ -147,7 +147,7 @@ struct Server(Cluster);
 impl Server {
     fn start(system: &str) -> Self {
         let cluster = Cluster::start("recorded", 1, &["--system", system]);
-        // The first release has neither number.
+        // The first release reports neither format number.
         let is_latest = |status: Value| status["format"]["reads"] == status["format"]["writes"];
         wait_until("the node writes its latest format", || {
             system == "dynamo" || cluster.nodes[0].status().is_some_and(is_latest)
@@ -163,7 +163,7 @@ impl Server {
             Some(arguments) => self.run_command(arguments),
             None => self.send(&case),
         };
-        // On a busy machine, a deadline may pass. Nothing was done then.
+        // On a busy machine a request may miss its deadline, in which case it has had no effect.
         let is_late = |outcome: &str| outcome.starts_with("503") || outcome == "exit 3";
         wait_for(&case, || {
             Some(attempt()).filter(|outcome| !is_late(outcome) || case.contains("--cluster {free}"))

@@ -69,7 +69,8 @@ fn request_with(address: &str, headers: &str, line: &str) -> Value {
     response.json()
 }
 
-/// Sends a request about the chat room `room` as a user who has joined it, because it is secret in some folders.
+/// Sends a request about the chat room `room` as a user who has joined it, because the room is secret in some stored
+/// folders.
 fn request_from_room(address: &str, line: &str) -> Value {
     let mut irc: SocketAddr = address.parse().expect("it has a port");
     irc.set_port(irc.port() + IRC.port_offset);
@@ -88,9 +89,9 @@ fn request_from_room(address: &str, line: &str) -> Value {
     request_with(address, login, line)
 }
 
-/// Sends a request, given as a method, a path and an optional body with spaces between them. Before them can be
-/// `SERIAL 1` for a write that is repeated, or `ANN` for a request of the customer ann. `REDIS` begins a Redis command.
-/// Returns the response.
+/// Sends a request, given as a method, a path and an optional body, separated by spaces, and returns the response. The
+/// prefix `SERIAL 1` marks a write that is retried, and `ANN` marks a request from the customer ann. `REDIS` begins a
+/// Redis command.
 ///
 /// # Panics
 /// If the request is refused for any other reason than a missing leader.

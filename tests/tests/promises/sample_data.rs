@@ -1,5 +1,5 @@
 //! The data that is written to the stored folder of a new format: at least one example of everything that a system
-//! stores. Whoever adds a format also adds an example of its purpose here.
+//! stores. When you add a format, add an example here of what it introduces.
 
 #![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
@@ -13,7 +13,7 @@ use harness::{Folder, Up, wait_until};
 
 use crate::promises::requests::{IRC, REDIS, request, talk};
 
-/// Writes with a serial. Later builds repeat them, which must have no effect.
+/// Writes with a serial. Later builds retry them, and the retries must have no effect.
 const ONE_PUT: &str = r#"SERIAL 1 POST /kv {"key":"once","value":"1"}"#;
 const ONE_TASK: &str = r#"SERIAL 1 POST /task {"type":"once","queue":"once","payload":1}"#;
 
@@ -58,7 +58,8 @@ pub(crate) fn fill_kv(address: &str) -> Vec<&'static str> {
     ]
 }
 
-/// Cancels a call for the lock `l`. Its key `l/9` was put before, so it stays, with one withdrawal.
+/// Cancels a call for the lock `l`. The call's key `l/9` was already put once, so it remains, with a withdrawal count
+/// of 1.
 fn withdraw_from_lock(address: &str) {
     for line in [
         r#"POST /v3/lease/grant {"ID":"8","TTL":"8000000"}"#,
@@ -122,7 +123,7 @@ pub(crate) fn fill_queue(address: &str) -> Vec<&'static str> {
 /// One value of each type, some of them larger than a tree node.
 pub(crate) fn fill_store(address: &str) -> Vec<&'static str> {
     request(address, r#"PUT /key/text {"n":1,"text":"Grüße"}"#);
-    // These databases are large enough to change their namespaces.
+    // These databases are large enough that flushing or swapping them reassigns their namespaces.
     let many: String = (0..600).map(|number| format!(" k{number} v")).collect();
     let mut lines = format!("select 1\r\nmset{many}\r\nflushdb\r\nmset{many}\r\nselect 0\r\n");
     lines += "move text 1\r\nswapdb 0 1\r\n";
@@ -338,7 +339,7 @@ pub(crate) fn fill_dynamo(address: &str) -> Vec<&'static str> {
     for number in 0..300 {
         request(address, &format!(r#"PUT /key/many-{number} {{"value": "{number:080}"}}"#));
     }
-    // So many additions become a running total.
+    // This many additions are folded into a running total.
     for _ in 0..20 {
         request(address, r#"POST /counter/hits {"add": 3}"#);
     }

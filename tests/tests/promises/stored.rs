@@ -44,32 +44,32 @@ pub(crate) const KINDS: [Kind; 8] = [KV, QUEUE, STORE, CHAT, SHOP, BANK, MARKET,
 pub(crate) type StoredResponses = BTreeMap<String, Value>;
 
 #[test]
-fn every_store_that_a_cluster_left_opens_whole() {
+fn every_stored_key_value_folder_opens_with_all_its_data() {
     open_all(&KV);
 }
 
 #[test]
-fn every_queue_that_a_node_left_opens_whole() {
+fn every_stored_queue_folder_opens_with_all_its_data() {
     open_all(&QUEUE);
 }
 
 #[test]
-fn every_replicated_store_that_a_node_left_opens_whole() {
+fn every_stored_redis_folder_opens_with_all_its_data() {
     open_all(&STORE);
 }
 
 #[test]
-fn every_chat_that_a_node_left_opens_whole() {
+fn every_stored_chat_folder_opens_with_all_its_data() {
     open_all(&CHAT);
 }
 
 #[test]
-fn every_shop_and_every_bank_that_a_node_left_opens_whole() {
+fn every_stored_shop_and_bank_folder_opens_with_all_its_data() {
     [SHOP, BANK, MARKET].iter().for_each(open_all);
 }
 
 #[test]
-fn every_store_without_a_leader_opens_whole() {
+fn every_stored_leaderless_store_folder_opens_with_all_its_data() {
     open_all(&DYNAMO);
 }
 
@@ -108,7 +108,8 @@ fn packed_path(format: u16, kind: &Kind) -> PathBuf {
     stored.join(format!("format-{format}")).join(format!("{}.packed", kind.system))
 }
 
-/// The JSON file beside the packed folder. A format has none if its predecessor's would be the same.
+/// The JSON file beside the packed folder. A format omits this file if it would be identical to the previous format's
+/// file.
 fn expected_responses(format: u16, kind: &Kind) -> Option<String> {
     let read = |format| fs::read_to_string(packed_path(format, kind).with_extension("json")).ok();
     (kind.since..=format).rev().find_map(read)
@@ -120,7 +121,7 @@ fn create(format: u16, kind: &Kind) {
     let data = folder.join("data");
     let port = kind.port.to_string();
     let nodes = kind.nodes.to_string();
-    // With so small a cache, the keys of the store are in a sorted run.
+    // With a cache this small, the store's keys end up in a sorted run.
     let args =
         ["--system", kind.system, "--port", &port, "--nodes", &nodes, "--", "--cache-mib", "1"];
     let up = Up::start_on_fixed_ports(&data, kind.port, kind.nodes, &args);

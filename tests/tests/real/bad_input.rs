@@ -190,7 +190,7 @@ fn time_out_slow_clients() -> Duration {
     took
 }
 
-/// Connects clients that send half a head, half a body, and nothing.
+/// Connects three clients: one sends half a request head, one sends half a body, and one sends nothing.
 fn connect_slow_clients(cluster: &Cluster) -> [TcpStream; 3] {
     let half_body = "POST /kv HTTP/1.1\r\nHost: a\r\nContent-Length: 40\r\n\r\n{\"key\"";
     ["POST /kv HTTP/1.1\r\nHost: arch", half_body, ""].map(|sent| {

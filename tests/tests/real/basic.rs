@@ -42,7 +42,7 @@ fn a_delete_reports_whether_the_key_existed_and_a_missing_key_is_404() {
 }
 
 #[test]
-fn debug_has_exactly_the_fields_of_the_chapter() {
+fn debug_returns_exactly_the_fields_shown_in_the_chapter() {
     let cluster = Cluster::start_steady("debug", 3, &[]);
     let leader = cluster.wait_for_leader();
     cluster.client(leader).put("foo", "bar").unwrap();
@@ -68,7 +68,7 @@ fn debug_has_exactly_the_fields_of_the_chapter() {
 }
 
 #[test]
-fn any_text_is_a_key_and_a_value() {
+fn any_text_can_be_a_key_or_a_value() {
     let cluster = Cluster::start_steady("text", 1, &[]);
     let mut client = cluster.client(0);
     let texts = [

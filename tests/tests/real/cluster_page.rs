@@ -10,7 +10,7 @@ use serde_json::Value;
 
 /// How many people watch at the same time.
 const VIEWERS: usize = 100;
-/// How often each of them looks.
+/// How many times each viewer requests the report.
 const LOOKS: usize = 5;
 /// Requests to each other node in one collection: its status and its metrics.
 const REQUESTS: u64 = 2;
@@ -39,7 +39,7 @@ fn any_node_reports_which_others_do_not_respond() {
         });
     }
     cluster.nodes[2].kill();
-    // The first report of a node that nobody has watched so far says it too.
+    // Even the first report from a node that has had no viewers so far shows that `node3` is silent.
     let node3 = wait_for("the silence", || {
         reported(&cluster, 0, "node3").filter(|node| node["status"].is_null())
     });
@@ -74,7 +74,7 @@ fn a_hundred_viewers_cost_the_other_nodes_no_more_than_one() {
     harness::require_open_files(1000);
     let cluster = Cluster::start_steady("viewers", 3, &[]);
     wait_for("the members", || reported(&cluster, 0, "node2")?["status"]["term"].as_u64());
-    // The number of requests that the second node has answered, without those for this number.
+    // Counts the requests that the second node has answered, excluding the test's own requests for this metric.
     let mut own_requests = 0;
     let mut answered = || {
         own_requests += 1;

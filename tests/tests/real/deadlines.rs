@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::redis::resp::{Connection, Reply, ok};
 
-/// The error of time that the manual allows if all nodes have the same clock.
+/// The timing error that the manual allows if all nodes have the same clock.
 const ERROR_MS: u128 = 150;
 
 fn now_ms() -> u128 {
@@ -22,7 +22,7 @@ fn wait_until_past(time_ms: u128) {
 fn a_delay_that_begins_with_a_new_leader_does_not_end_early() {
     let mut cluster = Cluster::start("early-delay", 2, &["--system", "queue"]);
     cluster.wait_for_latest_format();
-    // The next leader's cluster time lacks this idle second.
+    // This idle second will be missing from the next leader's cluster time.
     wait_until_past(now_ms() + 1000);
     cluster.kill_all();
     cluster.nodes.iter_mut().for_each(harness::Node::start);
@@ -48,7 +48,7 @@ fn store_with_token(test: &str, nodes: usize) -> (Cluster, u16, u128) {
     (cluster, port, date_ms)
 }
 
-/// The first reply that is no error.
+/// Returns the first reply that is not an error.
 fn call(port: u16, request: &[&str]) -> Reply {
     wait_for("a reply", || {
         let reply = Connection::open(port).ok()?.execute(request).ok()?;
@@ -57,7 +57,7 @@ fn call(port: u16, request: &[&str]) -> Reply {
 }
 
 #[test]
-fn the_first_requests_after_an_outage_have_the_right_time() {
+fn the_first_requests_after_an_outage_see_the_correct_time() {
     let (mut cluster, port, date_ms) = store_with_token("outage-time", 2);
     cluster.kill_all();
     wait_until_past(date_ms);
@@ -84,7 +84,7 @@ fn the_first_read_after_a_pause_finds_no_expired_key() {
 }
 
 #[test]
-fn a_node_without_a_leader_serves_no_key_after_its_date() {
+fn a_node_without_a_leader_serves_no_key_past_its_expiry_date() {
     let (mut cluster, port, date_ms) = store_with_token("stale-time", 2);
     call(port, &["get", "token"]);
     cluster.nodes[1].kill();
@@ -94,7 +94,7 @@ fn a_node_without_a_leader_serves_no_key_after_its_date() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_lease_ends_although_no_leader_lives_as_long_as_it() {
+fn a_lease_expires_even_if_every_leader_dies_sooner_than_its_ttl() {
     let mut cluster = Cluster::start("lease-kills", 3, &SHORT_REQUEST_TIMEOUT);
     cluster.wait_for_latest_format();
     let post = |cluster: &Cluster, path, body| {
@@ -104,7 +104,7 @@ fn a_lease_ends_although_no_leader_lives_as_long_as_it() {
     };
     let start = Instant::now();
     let id = post(&cluster, "/v3/lease/grant", json!({ "TTL": 8 })).json()["ID"].to_string();
-    // Listing leases makes no entry, so only checkpoints carry the time over.
+    // Listing leases appends no log entry, so only checkpoints carry the elapsed time over to the next leader.
     let has_ended = (0..40).any(|_| {
         wait_until_past(now_ms() + 1000);
         let leader = cluster.wait_for_leader();

@@ -1,4 +1,4 @@
-//! Nodes whose own data fills a small disk: deleting works, returns space and ends the refusal. The tests need
+//! Nodes whose own data fills a small disk: deleting still works, frees space, and lets writes resume. The tests need
 //! permission to mount a file system.
 
 use std::{fs, os::unix::fs::MetadataExt, time::Duration};
@@ -24,7 +24,7 @@ pub(super) const FLUSH_WAIT_MAX: Duration = Duration::from_mins(10);
 
 /// Nodes of one system, each with a small disk.
 pub(super) struct SmallCluster {
-    /// They are unmounted first, so that the cluster can remove its folder.
+    /// The disks are unmounted first, so that the cluster can remove its folder.
     pub(super) disks: Vec<SmallDisk>,
     pub(super) cluster: Cluster,
     redis_ports: Vec<u16>,
@@ -60,7 +60,8 @@ impl SmallCluster {
         Connection::open_with_timeout(self.redis_ports[index], FLUSH_WAIT_MAX).unwrap()
     }
 
-    /// Fills the disk of a store. Its ballast can still have room for one segment, which the store then uses up itself.
+    /// Fills the disk of a store. The node's ballast may still leave room for one segment, so the store then writes
+    /// until that is used up too.
     fn leave_only_the_reserve(&self) {
         self.disks[0].fill();
         let mut redis = self.redis(0);
@@ -68,7 +69,7 @@ impl SmallCluster {
         assert!((1000..3000).any(|number| !set(&mut redis, number..number + 1, &value)));
     }
 
-    /// What the tables of the first node take on its disk.
+    /// The disk space that the first node's tables use, in MiB.
     fn tables_mib(&self) -> u64 {
         let files = fs::read_dir(self.cluster.nodes[0].folder.join("tables")).unwrap();
         let blocks = files.filter_map(|file| Some(file.ok()?.metadata().ok()?.blocks()));
@@ -145,7 +146,7 @@ fn a_full_store_deletes_restarts_and_accepts_writes_again() {
     assert!(count > 50_000, "{count}");
     assert_eq!(nodes.redis(0).execute(&["DEL", "key:1"]).unwrap(), Reply::Integer(1));
 
-    // Another program takes the rest.
+    // Another program fills the rest of the disk.
     nodes.disks[0].fill();
     nodes.restart();
     assert!(nodes.doctor().contains("is full"), "{}", nodes.doctor());
@@ -162,7 +163,7 @@ fn a_full_store_deletes_restarts_and_accepts_writes_again() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn scattered_deletions_end_the_refusal_of_a_leader_with_smaller_followers() {
+fn scattered_deletions_unblock_a_leader_whose_followers_have_smaller_disks() {
     let nodes = SmallCluster::start("store", &[100, 100, 300], &OPTIONS);
     nodes.cluster.transfer_leadership(2);
     let mut redis = nodes.redis(2);
@@ -203,7 +204,7 @@ fn deleting_a_quarter_of_the_keys_needs_no_second_copy_of_the_tables() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_backup_is_ended_before_clients_are_refused() {
+fn a_backup_is_aborted_before_clients_are_refused() {
     let nodes = SmallCluster::start("store", &[200], &[]);
     let mut redis = nodes.redis(0);
     let mut client = nodes.cluster.client(0);
@@ -227,7 +228,7 @@ fn a_full_node_that_is_not_written_to_can_be_backed_up() {
     let nodes = SmallCluster::start("store", &[100], &OPTIONS);
     assert!(set(&mut nodes.redis(0), 0..100, "kept"));
     nodes.disks[0].fill();
-    // The ballast can still have room for one segment.
+    // The node's ballast may still leave room for one segment.
     wait_until("the disk is full", || nodes.cluster.metric(0, ROOM) <= 9 * MIB);
     let file = nodes.cluster.folder.join("full.backup").display().to_string();
     archipel(&["backup", &file, "--cluster", &nodes.cluster.addresses()]).success();
@@ -317,7 +318,7 @@ fn a_full_queue_completes_and_purges_tasks() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_full_store_without_a_leader_deletes_on_all_replicas() {
+fn a_full_leaderless_store_deletes_on_all_replicas() {
     let nodes = SmallCluster::start("dynamo", &[90, 90, 90], &OPTIONS);
     let mut client = nodes.cluster.client(0);
     let body = json!({ "value": large_value() }).to_string();
@@ -325,7 +326,7 @@ fn a_full_store_without_a_leader_deletes_on_all_replicas() {
         |number| client.request("PUT", &format!("/key/k{number}"), &[], body.as_bytes()).unwrap();
     let count = (0..2000).find(|number| put(*number).status != 200).unwrap();
     assert!(count > 100, "{count}");
-    // The last node with room takes changes that then lack a quorum.
+    // The last node with free space still accepts writes, which then fail to reach a quorum.
     let count = (count..4000).find(|number| put(*number).status == 507).unwrap();
     let mut client = nodes.cluster.client(1);
     for number in 0..count {

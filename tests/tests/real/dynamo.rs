@@ -28,10 +28,11 @@ const NODES: usize = 5;
 /// How many carts are filled at the same time.
 const CARTS: u64 = 8;
 
-/// After so many items, customers take new carts, so that none becomes too large in a long test.
+/// Customers switch to new carts after this many items, so that no cart grows too large in a long test.
 const ITEMS_BEFORE_NEW_CARTS: u64 = 5_000;
 
-/// Puts an item into a cart, which also counts its items. Both are one change, so the count is always right.
+/// Adds an item to a cart and increments the cart's item count. Both happen in one change, so the count is always
+/// correct.
 fn add(client: &mut Client, cart: &str, item: &str) -> Result<u16, RequestError> {
     let fields =
         json!({ "items": { "set": { "insert": [item] } }, "count": { "counter": { "add": 1 } } });
@@ -60,7 +61,8 @@ struct Customers {
 }
 
 impl Customers {
-    /// `name` is the start of their items' names. `ARCHIPEL_PAUSE_MS` is the time between two items of a customer.
+    /// `name` is the prefix of the customers' item names. `ARCHIPEL_PAUSE_MS` is the time between two items of a
+    /// customer.
     fn start(name: &'static str, ports: &[u16], count: u64) -> Self {
         let pause = Duration::from_millis(number("ARCHIPEL_PAUSE_MS", 5));
         let acknowledged = Arc::new(Mutex::new(BTreeSet::new()));
@@ -138,7 +140,7 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     assert_eq!(replicas(&plan, &plan["plan"]), replicas(&ring, &ring), "the plan was exact");
     cluster.nodes[2].kill();
 
-    // The disk of this one is lost. A node with its name takes its place.
+    // This node loses its disk. A new node with the same name replaces it.
     let id_of = |client: &mut Client| {
         let members = client.get("/members").ok()?.json();
         let member =
@@ -168,7 +170,7 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
 #[test]
 fn a_replacement_waits_until_the_old_member_is_silent() {
     let mut cluster = Cluster::start("dynamo-replacement", 2, &["--system", "dynamo"]);
-    // The first node is asked first, and never takes itself for silent.
+    // The first node is asked first, and never considers itself silent.
     let mut new = joiner(&cluster, "new", &["--system", "dynamo", "--replace", "node1"]);
     new.start();
     wait_until("a refusal", || new.lines().contains("node1 still responds"));
@@ -242,7 +244,7 @@ impl Faults {
             2 => drop(cluster.nodes[victims[0]].stop()),
             _ => victims.iter().for_each(|victim| cluster.nodes[*victim].kill()),
         }
-        // The length of the fault is part of the input.
+        // The duration of the fault is a test input.
         thread::sleep(duration);
         paused.iter().for_each(|victim| cluster.nodes[*victim].resume());
         self.pauses += u64::from(fault == 0);
@@ -253,7 +255,7 @@ impl Faults {
     }
 }
 
-/// The test continues until there were `ARCHIPEL_KILLS` kills and `ARCHIPEL_SECONDS` have passed.
+/// The test runs until it has done `ARCHIPEL_KILLS` kills and `ARCHIPEL_SECONDS` have passed.
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn no_acknowledged_item_is_lost_from_a_cart_after_kills() {
@@ -284,7 +286,7 @@ fn no_acknowledged_item_is_lost_from_a_cart_after_kills() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn both_sides_of_a_cut_accept_writes_and_later_have_all_of_them() {
+fn both_sides_of_a_partition_accept_writes_and_later_converge() {
     let cluster = Cluster::start_with_network("dynamo-cut", NODES, &["--system", "dynamo"]);
     cluster.network().cut_off(&[0, 1]);
     let ports = cluster.client_ports();
@@ -327,7 +329,7 @@ fn both_sides_of_a_cut_accept_writes_and_later_have_all_of_them() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_metrics_count_writes_that_are_discarded_where_the_last_one_wins() {
+fn the_metrics_count_writes_discarded_by_last_write_wins() {
     let cluster = Cluster::start("dynamo-discarded", 1, &["--system", "dynamo"]);
     let mut client = cluster.client_without_retries(0);
     let mut put = |path: &str, body: Value| {
@@ -371,7 +373,7 @@ fn a_node_that_was_away_gets_what_it_missed() {
     let own: Vec<usize> = (0..KEYS).filter(has_key).collect();
     assert!(own.len() > KEYS / 3, "a node stores three keys of five: {}", own.len());
     cluster.nodes[AWAY].start();
-    // Nobody has read the keys, so only the exchange between the nodes can bring them.
+    // Nobody has read the keys, so only the background exchange between the nodes can deliver them.
     let hashes = |index: usize| {
         let response = cluster.client_without_retries(index).get("/hashes").ok()?;
         (response.status == 200).then(|| response.json()["hashes"].clone())

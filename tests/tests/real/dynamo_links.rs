@@ -28,7 +28,7 @@ fn write_at_both_ends(cluster: &Cluster, prefix: &str) {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn doctor_names_a_cut_link_and_writes_go_around_it() {
+fn doctor_reports_a_cut_link_and_writes_are_routed_around_it() {
     let cluster = Cluster::start_with_network("dynamo-link", 5, &["--system", "dynamo"]);
     let one = &cluster.nodes[0].name;
     let other = &cluster.nodes[1].name;

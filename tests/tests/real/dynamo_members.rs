@@ -21,7 +21,7 @@ fn member(port: u16, name: &str) -> Value {
     members.into_iter().flatten().find(|member| member["name"] == name).unwrap_or_default()
 }
 
-/// Waits until the report of `archipel doctor` has this text, and nothing about the network.
+/// Waits until the report of `archipel doctor` contains this text and no finding about the network.
 fn wait_for_finding(addresses: &str, text: &str) {
     wait_until(&format!("the finding {text:?}"), || {
         let words = archipel(&["doctor", "--cluster", addresses]).stdout;
@@ -37,7 +37,8 @@ fn start_last(cluster: &mut Cluster) {
     let checkpoint = |port: &u16| member(*port, &name)["checkpoint"].as_u64().unwrap_or_default();
     cluster.nodes[2].start();
     wait_for_role(ports[2], "replica");
-    // What the node reports after its start may be the last checkpoint of its previous run, so it needs a later one.
+    // Right after its start, the node may still report the last checkpoint of its previous run, so the test waits for a
+    // later checkpoint.
     let first = checkpoint(&ports[2]);
     wait_until("a new checkpoint", || {
         let _ = Client::new(ports[2]).post("/counter/starts?w=3", &json!({ "add": 1 }));
@@ -99,7 +100,7 @@ fn a_node_on_an_old_copy_of_its_folder_is_noticed_and_returns_as_a_new_member() 
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_removed_node_that_still_runs_is_shown_as_removed_and_holds_up_no_fault() {
+fn a_removed_node_that_still_runs_is_shown_as_removed_and_does_not_block_fault_injection() {
     let folder = Folder::new("dynamo-removed");
     let port = free_ports(5);
     let up = Up::start_with(SYSTEM, folder.path(), port, 5, &[]);
@@ -114,7 +115,7 @@ fn a_removed_node_that_still_runs_is_shown_as_removed_and_holds_up_no_fault() {
     archipel(&["status", "--ready", "--cluster", &(port + 3).to_string()]).expect(3, "was removed");
     archipel(&["fault", "cut", "node1", "node2", "--dir", dir]).success();
 
-    // It returns as a new member, and no message speaks of a system with a leader.
+    // The node returns as a new member, and no message assumes a leader-based system.
     archipel(&["fault", "heal", "--dir", dir]).success();
     archipel(&["fault", "kill", "node4", "--dir", dir]).success();
     up.process.wait_for_line("has stopped, and stays stopped");

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::real::{archipel, members::joiner};
 
-/// Repeats a request until its status is 200, and returns the body.
+/// Retries a request until its status is 200, and returns the body.
 fn send(client: &mut Client, method: &str, path: &str, body: &Value) -> Value {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     wait_for(&format!("{method} {path}"), || {
@@ -16,7 +16,7 @@ fn send(client: &mut Client, method: &str, path: &str, body: &Value) -> Value {
     })
 }
 
-/// All pages of a listing, each from another one of `nodes`.
+/// Fetches all pages of a listing, rotating through `nodes` from page to page.
 fn list(cluster: &Cluster, nodes: &[usize], query: &str) -> Vec<Vec<Value>> {
     let mut pages = Vec::new();
     let mut next = Some(String::new());
@@ -68,7 +68,7 @@ fn the_chosen_number_of_replicas_holds_after_a_restart_and_for_a_node_that_joins
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_repair() {
+fn a_listing_returns_each_key_once_while_a_node_is_down_and_the_metrics_show_the_repair() {
     let mut cluster = Cluster::start("dynamo-list", 4, &["--system", "dynamo"]);
     let mut client = cluster.client_without_retries(0);
     let mut expected = BTreeMap::new();
@@ -98,7 +98,7 @@ fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_rep
     let pages = list(&cluster, &running, "prefix=a/&limit=4&values=true");
     assert!(pages.iter().all(|page| page.len() <= 4));
     let pair = |key: &Value| {
-        // A write that was repeated after a timeout leaves equal siblings.
+        // A write that was retried after a timeout leaves identical siblings.
         let value = key["value"].as_str().or_else(|| key["siblings"][0]["value"].as_str());
         (key["key"].as_str().unwrap().to_owned(), value.unwrap().to_owned())
     };

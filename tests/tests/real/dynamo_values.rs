@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 const VALUE_BYTES: usize = 250_000;
 
-/// So many values are larger than an entry of the log.
+/// Together, this many values exceed the size of a log entry.
 const VALUES: usize = 20;
 
 #[test]
@@ -55,7 +55,8 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
     wait_until("the repair", || {
         let Some(big) = read() else { return false };
         let Some(siblings) = big["siblings"].as_array() else { return big["value"] == "small" };
-        // A write that seemed to fail may have been made. After it, only such writes are left.
+        // A repair write that seemed to fail may have taken effect. In that case only siblings from repair writes
+        // remain.
         assert!(
             siblings.len() >= written || siblings.iter().all(|sibling| sibling["value"] == "small")
         );
@@ -63,7 +64,7 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
         put(stand_ins[1], "/key/big", body.to_string());
         false
     });
-    // Nobody restarts the nodes of this test, so none of them has stopped.
+    // Nothing restarts the nodes in this test, so if all of them respond, none has crashed.
     for index in 0..5 {
         wait_for("a node that responds", || get(index, "/status"));
     }

@@ -1,10 +1,10 @@
-//! A request that is repeated with the same client id and serial takes effect once.
+//! A request that is retried with the same client id and serial takes effect only once.
 
 use harness::{Cluster, SHORT_REQUEST_TIMEOUT, http::Response, wait_for};
 use serde_json::{Value, json};
 
 #[test]
-fn a_repeat_through_another_node_and_after_a_kill_takes_effect_once() {
+fn a_retry_through_another_node_and_after_a_kill_takes_effect_once() {
     let mut cluster = Cluster::start("once", 3, &SHORT_REQUEST_TIMEOUT);
 
     let first = create(&cluster, 0, "client", 1);
@@ -33,7 +33,7 @@ fn a_repeat_through_another_node_and_after_a_kill_takes_effect_once() {
     assert_eq!(stranger.error(), (409, "mismatch".to_owned()), "serials are each client's own");
 }
 
-/// Creates a key through the node with this index, and repeats the request until its outcome is known.
+/// Creates a key through the node with this index, and retries the request until its outcome is known.
 fn create(cluster: &Cluster, index: usize, client: &str, serial: u64) -> Response {
     let body = json!({ "key": "a", "value": "1", "expect": Value::Null });
     wait_for("a known outcome", || {

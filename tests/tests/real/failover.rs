@@ -48,7 +48,7 @@ fn writes_go_on_under_a_new_leader_and_the_old_one_comes_back_as_a_follower() {
             let Some(status) = cluster.status(old) else { return false };
             let Some(committed) = commit(&cluster, new) else { return false };
             let is_caught_up = status["applied"].as_u64() >= Some(committed);
-            // On a busy machine it may win a later election.
+            // On a busy machine the old leader may win a later election.
             let is_back = status["role"] == "follower" || leads_after(&cluster, old, new_term);
             is_back && is_caught_up
         });

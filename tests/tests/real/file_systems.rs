@@ -105,7 +105,7 @@ struct Writer {
 }
 
 impl Writer {
-    /// Whether the next value was accepted.
+    /// Writes the next value, and returns whether it was accepted.
     fn write(&mut self, cluster: &Cluster) -> bool {
         self.count += 1;
         let key = format!("key{}", self.count % KEYS);

@@ -31,7 +31,7 @@ impl SmallDisk {
         Self::mount_for(cluster, 0, mib)
     }
 
-    /// The same for the node with this index.
+    /// Like `mount`, but for the node with this index.
     pub(crate) fn mount_for(cluster: &mut Cluster, index: usize, mib: u64) -> Self {
         let disk = Self::create(cluster, index, None);
         let size = format!("size={mib}m");
@@ -61,7 +61,8 @@ impl SmallDisk {
     pub(crate) fn fill(&self) {
         let mut file = File::options().create(true).append(true).open(self.filler()).unwrap();
         let piece = vec![1; 64 << 10];
-        // Some file systems notice only at a flush what fits, and free the rest. A node frees its ballast meanwhile.
+        // Filling takes several attempts: some file systems determine only at a flush what fits, and free the rest. A
+        // node also frees its ballast meanwhile.
         let is_still_full = |_| {
             let is_full = (0..PIECES_MAX).any(|_| file.write_all(&piece).is_err());
             assert!(is_full, "this is not the small disk");
@@ -79,7 +80,7 @@ impl SmallDisk {
         self.release_deleted_blocks();
     }
 
-    /// Some file systems free space only when they have recorded that it is free.
+    /// Some file systems release deleted blocks only after they have committed the deletion.
     pub(crate) fn release_deleted_blocks(&self) {
         run(command("sync").arg("--file-system").arg(&self.path)).success();
     }
@@ -170,7 +171,7 @@ fn fill_the_disk_of_one_node() -> Duration {
     start.elapsed()
 }
 
-/// Whether the node did not start and reported that the disk is full.
+/// Starts the node. Returns true if it failed to start and reported that the disk is full.
 pub(crate) fn start_on_a_full_disk(cluster: &mut Cluster) -> bool {
     cluster.nodes[0].start();
     let is_refused = wait_for("the node to start or to say why not", || {
@@ -194,7 +195,7 @@ pub(crate) fn start_on_a_full_disk(cluster: &mut Cluster) -> bool {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn one_full_disk_of_three_keeps_voting_and_nothing_is_lost() {
+fn one_of_three_nodes_keeps_voting_with_a_full_disk_and_nothing_is_lost() {
     let mut cluster = Cluster::new("full-one-of-three", 3);
     let disk = SmallDisk::mount(&mut cluster, 100);
     cluster.add_options(&[OPTIONS, SHORT_REQUEST_TIMEOUT].concat());

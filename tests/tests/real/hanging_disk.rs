@@ -1,4 +1,4 @@
-//! A disk that hangs: the calls of a node that write to it do not return. Nodes whose disk works are not disturbed.
+//! A hanging disk: a node's write calls do not return. Nodes with working disks are not affected.
 
 use std::{
     path::{Path, PathBuf},
@@ -112,8 +112,8 @@ fn keep_leases_while_all_disks_hang(nodes: usize) {
     cluster.kill_all();
 }
 
-/// Lets the disk hang while its node leads, and again while it follows. Returns the time without writes in the first
-/// case.
+/// Hangs the disk while its node is the leader, and again while it is a follower. Returns how long writes were
+/// unavailable in the first case.
 fn hang_disk_of_first_node(start: fn(&mut Cluster)) -> Duration {
     let mut cluster = Cluster::new("hanging-disk", 3);
     let disk = SmallDisk::format(&mut cluster, "ext4", 320);

@@ -16,7 +16,7 @@ fn erase(node: &mut Node) {
     fs::remove_dir_all(&node.folder).unwrap();
 }
 
-/// Waits until a node reports this isolation, and checks that it then names no leader on any route.
+/// Waits until a node reports this kind of isolation, and checks that none of its routes then reports a leader.
 fn wait_for_isolation(node: &Node, isolation: &str) {
     let status =
         wait_for(isolation, || node.status().filter(|status| status["isolation"] == isolation));
@@ -129,7 +129,7 @@ fn a_new_node_stores_nothing_while_only_a_fenced_node_responds() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_doctor_names_a_node_that_has_joined_the_wrong_cluster() {
+fn the_doctor_reports_a_node_that_has_joined_the_wrong_cluster() {
     let cluster = Cluster::start("right", 3, &[]);
     let addresses = cluster.addresses();
     // The node stores the id of another cluster, whose data cannot reach it.
@@ -141,7 +141,7 @@ fn the_doctor_names_a_node_that_has_joined_the_wrong_cluster() {
     let id = wait_for("the node runs", || Some(node.status()?["node"]["id"].as_str()?.to_owned()));
     node.kill();
     drop(wrong);
-    // Earlier versions then added themselves to the right cluster.
+    // In this state, nodes of earlier versions went on to add themselves to the correct cluster.
     let peer = format!("127.0.0.1:{}", node.peer_port);
     let add = [
         "member",
@@ -207,7 +207,7 @@ fn commands_rely_on_the_majority_while_the_first_node_is_partitioned_and_then_re
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_fenced_node_that_has_led_a_cluster_of_its_own_is_no_leader_and_no_source_of_backups() {
+fn a_fenced_node_that_has_led_its_own_cluster_is_neither_a_leader_nor_a_backup_source() {
     let mut cluster = grown_cluster();
     let addresses = cluster.addresses();
     cluster.kill_all();
@@ -234,7 +234,7 @@ fn a_new_node_does_not_join_a_removed_node_that_has_started_a_cluster_of_its_own
     let addresses = cluster.addresses();
     erase(&mut cluster.nodes[0]);
     remove(&addresses, "node1");
-    // A restart ends their attempts to reconnect.
+    // A restart ends the other members' attempts to reconnect to the removed node.
     cluster.kill_all();
     cluster.nodes[1..].iter_mut().for_each(Node::start);
     cluster.wait_until_ready();
@@ -246,7 +246,7 @@ fn a_new_node_does_not_join_a_removed_node_that_has_started_a_cluster_of_its_own
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn commands_of_the_store_without_a_leader_pass_over_a_fenced_node() {
+fn commands_of_the_leaderless_store_skip_a_fenced_node() {
     let mut cluster = Cluster::start("fenced-dynamo", 3, &["--system", "dynamo"]);
     let addresses = cluster.addresses();
     erase(&mut cluster.nodes[0]);

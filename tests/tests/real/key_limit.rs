@@ -10,7 +10,7 @@ use crate::real::{
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn the_limit_of_keys_is_reported_and_stops_neither_deletions_nor_the_command_line() {
+fn the_idempotency_key_limit_is_reported_and_blocks_neither_deletions_nor_the_command_line() {
     let mut cluster = Cluster::new("key-limit", 1);
     let _disk = SmallDisk::mount(&mut cluster, 127);
     cluster.start_all_steady(&OPTIONS);
@@ -21,7 +21,7 @@ fn the_limit_of_keys_is_reported_and_stops_neither_deletions_nor_the_command_lin
         let key = [("X-Client-Id", name), ("X-Serial", "1")];
         client.request(method, path, &key, body.to_string().as_bytes()).unwrap()
     };
-    // Each response has the previous value of the key "a".
+    // Each response contains the previous value of the key "a".
     let swap = json!({ "key": "YQ==", "value": "x".repeat(5200), "prev_kv": true });
     let mut responses = (0..3000).map(|id| send_as(&id.to_string(), "POST", "/v3/kv/put", &swap));
     let refused = responses.find(|response| response.status == 429).expect("the keys have a limit");

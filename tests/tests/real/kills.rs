@@ -73,7 +73,7 @@ fn choose_victims(random: &mut Rng) -> Vec<usize> {
     (0..count).map(|step| (first + step) % 3).collect()
 }
 
-/// Pauses a node for a while. Afterwards it believes that no time has passed.
+/// Pauses a node for a while. It then resumes as if no time had passed.
 fn pause_node(cluster: &Cluster, random: &mut Rng) {
     let node = &cluster.nodes[usize::try_from(random.below(3)).expect("below 3")];
     node.pause();

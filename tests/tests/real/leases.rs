@@ -48,7 +48,7 @@ fn benchmark_ten_thousand_leases_of_one_client_outlive_two_leaders() {
     keep_leases(number("ARCHIPEL_LEASES", 10_000), SHORT_TTL_S, if is_long() { 60 } else { 3 });
 }
 
-/// Changes the leader twice. Before, between and after, the leases are renewed `rounds` times.
+/// Changes the leader twice. The leases are renewed `rounds` times before, between and after these changes.
 fn keep_leases(count: u64, ttl_s: i64, rounds: u64) {
     let mut cluster = Cluster::start("leases", 3, &SHORT_REQUEST_TIMEOUT);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
@@ -108,7 +108,8 @@ fn grant(client: &LeaseClient<Channel>, count: i64, ttl: i64) -> mpsc::Unbounded
         let there = there.clone();
         tokio::spawn(async move {
             for id in (first..=count).step_by(usize::try_from(GRANTS_AT_ONCE).unwrap()) {
-                // A grant may meet an election. If it has taken effect all the same, the lease exists.
+                // A grant may fail because of an election. If it has taken effect anyway, the retry finds that the
+                // lease exists.
                 while let Err(status) = client.lease_grant(LeaseGrantRequest { ttl, id }).await {
                     if status.code() == Code::FailedPrecondition {
                         break;

@@ -96,8 +96,8 @@ const IRC: Protocol = Protocol {
     full_response: "ERROR :",
 };
 
-/// Defines `PORTS`, and the tests of each port. A row has a system, the option for one of its ports besides HTTP, and
-/// the protocol of the port.
+/// Defines `PORTS` and the tests for each port. A row consists of a system, the option that opens the port unless it is
+/// HTTP, and the port's protocol.
 macro_rules! ports {
     ($($name:ident: $row:expr,)*) => {
         const PORTS: &[(&str, Option<&str>, Protocol)] = &[$($row),*];
@@ -153,7 +153,7 @@ fn read_until(stream: &mut TcpStream, expected: &str) -> String {
     read_enough(stream, |text| text.contains(expected))
 }
 
-/// Reads until the text is enough, or until the connection ends. Returns everything received.
+/// Reads until `is_enough` accepts the text, or until the connection ends. Returns everything received.
 fn read_enough(stream: &mut TcpStream, is_enough: impl Fn(&str) -> bool) -> String {
     let mut received = Vec::new();
     let mut piece = vec![0; 64 << 10];
@@ -326,7 +326,7 @@ fn every_port_has_a_row() {
     let (_, of_system) = help.split_once("--system").expect("there is such an option");
     let (_, systems) = of_system.split_once("possible values: ").expect("they are listed");
     let mut systems: BTreeSet<&str> = systems.split(']').next().unwrap().split(", ").collect();
-    // The rows have the other names of these two, as in data folders.
+    // The rows list these two systems under the names that data folders use for them.
     systems.retain(|system| !["redis", "shop+bank"].contains(system));
     let with_http = PORTS.iter().filter(|row| row.1.is_none()).map(|row| row.0);
     assert_eq!(with_http.collect::<BTreeSet<_>>(), systems);

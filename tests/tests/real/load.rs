@@ -78,7 +78,7 @@ impl Load {
         )
     }
 
-    /// Repeats each of these steps on a thread of its own, with a pause after each time.
+    /// Runs each of these steps in a loop on its own thread, with a pause after each iteration.
     pub(crate) fn repeat(
         pause: Duration,
         steps: impl IntoIterator<Item = impl FnMut() + Send + 'static>,
@@ -112,7 +112,7 @@ impl Drop for Load {
     }
 }
 
-/// Sets a flag when it is dropped. Scoped threads that run until then also end if the test fails.
+/// Sets a flag when it is dropped. So scoped threads that run until the flag is set also stop if the test fails.
 pub(crate) struct SetOnDrop<'a>(pub(crate) &'a AtomicBool);
 
 impl Drop for SetOnDrop<'_> {

@@ -50,7 +50,7 @@ fn a_fourth_node_joins_and_the_leader_leaves_while_clients_write() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_learner_has_the_data_and_no_vote_until_it_is_promoted() {
+fn a_learner_gets_the_data_but_cannot_vote_until_it_is_promoted() {
     let mut cluster = Cluster::start_steady("learner", 3, &[]);
     assert_eq!(cluster.client(0).put("a", "1").unwrap().status, 200);
     let node = joiner(&cluster, "node4", &["--learner"]);
@@ -88,7 +88,7 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
     assert_eq!(cluster.client(3).put("a", "1").unwrap().status, 200);
     let remove = |cluster: &Cluster| {
         let addresses = cluster.nodes[..3].iter().map(Node::address).collect::<Vec<_>>().join(",");
-        // The entry that gives it a vote may not be committed yet.
+        // The entry that makes the node a voter may not be committed yet.
         wait_for("the removal", || {
             let removed = archipel(&["member", "remove", "node4", "--cluster", &addresses]);
             let is_early =

@@ -53,7 +53,7 @@ impl Tally {
         (self.done.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
     }
 
-    /// The load lasts for some time, and then until there were results of both kinds.
+    /// The load runs for a minimum time, and then until there have been both completed and refused requests.
     fn is_over(&self) -> bool {
         let least = Duration::from_secs(if is_long() { 120 } else { 8 });
         let (done, refused) = self.counts();

@@ -13,7 +13,7 @@ const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/foreign/schemathesi
 /// Hundreds of examples for each operation take minutes.
 const RUN_TIMEOUT: Duration = Duration::from_secs(1800);
 
-/// The routes that all systems share. They are checked once with a leader, and once without.
+/// The routes that all systems share. They are checked once on a leader-based system, and once on the leaderless store.
 const COMMON_PATHS: &str = "^/($|openapi|status|health|livez|ready|metrics|cluster|token$|access|members|leader|\
                             recording|backups|last-backup)";
 
@@ -48,7 +48,7 @@ fn the_stores_answer_as_their_openapi_documents_say() {
 #[ignore = "needs schemathesis: `cargo xtask ci --only real` runs it"]
 fn the_other_systems_answer_as_their_openapi_documents_say() {
     ["queue", "chat", "market"].into_iter().for_each(check_against_document);
-    // The market has the routes of both.
+    // The market already covers the routes of both the shop and the bank.
     if is_long() {
         ["shop", "bank"].into_iter().for_each(check_against_document);
     }

@@ -80,8 +80,8 @@ fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2], limit: 
     }
 }
 
-/// Checks a node that reaches at most one other: it refuses in time what needs a majority, and still serves its own
-/// copy.
+/// Checks a node that can reach at most one other node: it promptly refuses requests that need a majority, and still
+/// serves reads from its local replica.
 fn refuses(cluster: &Cluster, index: usize, limit: Duration) {
     let in_time = |request: fn(&mut Client) -> Outcome| {
         let start = Instant::now();

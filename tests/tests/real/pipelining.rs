@@ -11,8 +11,8 @@ use harness::{Cluster, TIMEOUT, free_port, wait_until};
 /// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
 const REQUESTS_PER_TURN_MAX: u64 = 300;
 
-/// Pipelines `request` on several connections and repeats it on another. In its response, the number of requests that
-/// the node has served follows `counter`.
+/// Pipelines `request` on several connections, and sends it repeatedly as a probe on another connection. In the
+/// response, `counter` precedes the number of requests that the node has served.
 fn assert_clients_take_turns(port: u16, request: &str, counter: &str) {
     let connect = || TcpStream::connect(("127.0.0.1", port)).unwrap();
     let start_pipelining = |()| {

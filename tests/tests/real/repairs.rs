@@ -1,5 +1,5 @@
-//! Follows each repair procedure in `docs/deploy` on clusters of three origins, because their configurations and ids
-//! differ: one that three first members created, one grown from a single node, and one restored from a backup.
+//! Follows each repair procedure in `docs/deploy` on three kinds of cluster, because their configurations and ids
+//! differ: one bootstrapped by three founders, one grown from a single node, and one restored from a backup.
 //!
 //! Each cluster consists of `host1`, `host2` and `host3`, and stores the key `greeting`.
 
@@ -102,7 +102,8 @@ fn rename(text: &str, from: u8, to: u8) -> String {
     text.replace(&format!("192.0.2.{from}"), &format!("192.0.2.{to}"))
 }
 
-/// Checks that exactly these hosts are the voters, that the doctor is content, and that each host serves the data.
+/// Checks that exactly these hosts are the voters, that the doctor finds no problem, and that each host serves the
+/// data.
 fn check_cluster(hosts: &mut Hosts, numbers: [u8; 3]) {
     for number in numbers {
         let commands = format!(
@@ -142,7 +143,7 @@ fn a_lost_disk_is_replaced(origin: Origin) {
     check_cluster(&mut hosts, [1, 2, 3]);
 }
 
-/// The node is `host1`, which is a first member in all three clusters.
+/// The fenced node is `host1`, which is a founder of all three clusters.
 fn a_fenced_node_gets_its_disk_back_or_joins_again(origin: Origin) {
     let mut hosts = start(origin);
     hosts.run("host1", START_ERASED);

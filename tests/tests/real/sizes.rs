@@ -11,7 +11,7 @@ fn a_single_node_serves_and_survives_a_restart() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn two_nodes_serve_and_one_of_two_is_no_majority() {
+fn two_nodes_serve_and_one_of_two_is_not_a_majority() {
     let mut cluster = Cluster::start("two", 2, &SHORT_REQUEST_TIMEOUT);
     serves_and_survives(&mut cluster);
     cluster.nodes[1].kill();
@@ -22,7 +22,7 @@ fn two_nodes_serve_and_one_of_two_is_no_majority() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn four_nodes_serve_and_two_of_four_are_no_majority() {
+fn four_nodes_serve_and_two_of_four_are_not_a_majority() {
     let mut cluster = Cluster::start("four", 4, &SHORT_REQUEST_TIMEOUT);
     serves_and_survives(&mut cluster);
     cluster.nodes[3].kill();

@@ -70,8 +70,8 @@ impl Collector {
         spans.map(|(node, _)| node.clone()).collect()
     }
 
-    /// The trace of the write that was sent with this span as its parent. The server may send its node other requests
-    /// for it, which have no entry: a read that learns the cluster's format, and attempts that are refused.
+    /// The trace of the write that was sent with this span as its parent. For the same write, the server may send its
+    /// node other requests that produce no log entry: a read of the cluster's format, and attempts that are refused.
     fn trace_of(&self, span: &str) -> Option<Value> {
         let spans = self.0.lock().unwrap().clone();
         let ours = |(_, child): &&(String, Value)| {

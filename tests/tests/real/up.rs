@@ -11,7 +11,7 @@ fn start(arguments: &[&str]) -> Process {
     Process::watch(harness::archipel().arg("up").args(arguments))
 }
 
-/// Waits until the output has this text, also if it came before a line that the test has waited for.
+/// Waits until the output contains this text, even if the text precedes a line that the test has already waited for.
 #[track_caller]
 fn wait_for_text(up: &Process, text: &str) {
     wait_until(text, || up.output().contains(text));
@@ -56,7 +56,7 @@ fn process_id(client: &mut Client) -> Option<u32> {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn one_command_starts_a_cluster_watches_over_it_and_stops_it() {
+fn one_command_starts_supervises_and_stops_a_cluster() {
     let setup = TestSetup::new("up");
     let port = setup.port.to_string();
     let mut up = setup.up(&["--port", &port]);
@@ -85,7 +85,7 @@ fn one_command_starts_a_cluster_watches_over_it_and_stops_it() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn nodes_do_not_outlive_an_up_that_is_killed_and_nothing_is_lost() {
+fn nodes_do_not_outlive_a_killed_supervisor_and_nothing_is_lost() {
     let setup = TestSetup::new("up-killed");
     let port = setup.port.to_string();
     let mut up = setup.up(&["--port", &port, "--nodes", "1"]);

@@ -25,7 +25,7 @@ use crate::real::{
     report::report,
 };
 
-/// The least number of writes between two steps.
+/// The minimum number of writes between two upgrade steps.
 const WRITES: u64 = 300;
 
 #[test]
@@ -120,7 +120,7 @@ impl HttpClient for FailoverClient {
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Outcome {
         self.serial += 1;
         let serial = self.serial.to_string();
-        // With a client id and a serial, a repeated request takes effect once.
+        // With a client id and a serial, a retried request takes effect only once.
         let session = [("X-Client-Id", self.name.as_str()), ("X-Serial", serial.as_str())];
         wait_for(&format!("a node that responds to {method} {path}"), || {
             let index = self.current % self.clients.len();

@@ -1,5 +1,5 @@
-//! Blocked pops: they are served in their order, no other client sees an item that was pushed for a client that waits
-//! at the same node, and other writes do not wake them.
+//! Blocked pops are served in FIFO order, and unrelated writes do not wake them. No other client sees an item that is
+//! pushed for a client waiting on the same node.
 
 use crate::redis::{
     event_loop::{connect_to_event_loop, enter_event_loop},
@@ -12,7 +12,7 @@ fn a_pushed_item_belongs_to_the_client_that_waits_for_it() {
     let server = Server::archipel(1);
     let [mut waiting, mut pushing, mut other, mut control] = [(); 4].map(|()| server.open(0));
     for round in 0..60 {
-        // Every other client is served by an event loop.
+        // In round 30, these writes move the two other clients to an event loop.
         for _ in 0..if round == 30 { 20 } else { 0 } {
             pushing.execute(&["set", "a", "1"]).unwrap();
             other.execute(&["set", "a", "1"]).unwrap();
@@ -33,7 +33,7 @@ fn a_blocked_client_that_disconnects_behind_a_long_pipeline_takes_no_item() {
     let mut other = server.open(0);
     waiting.send(&["blpop", "q", "0"]).unwrap();
     other.wait_until_blocked(1);
-    // The node reads only 16 KiB ahead, so the end of the connection is behind unread bytes.
+    // The node reads only 16 KiB ahead, so the EOF comes after unread bytes.
     waiting.send(&["set", "long", &"x".repeat(50_000)]).unwrap();
     drop(waiting);
     other.wait_until_blocked(0);
@@ -91,7 +91,7 @@ fn an_item_from_another_node_reaches_a_waiting_client() {
 }
 
 #[test]
-fn a_pop_that_waits_is_no_entry_and_a_push_that_serves_it_wakes_no_thread() {
+fn a_blocked_pop_writes_no_log_entry_and_the_push_that_serves_it_wakes_no_thread() {
     const ROUNDS: i64 = 50;
     let server = Server::archipel(1);
     let [mut first, mut idle, mut other] = [(); 3].map(|()| server.open(0));
@@ -110,13 +110,13 @@ fn a_pop_that_waits_is_no_entry_and_a_push_that_serves_it_wakes_no_thread() {
         std::mem::swap(&mut first, &mut idle);
     }
     let after = counts(&mut other);
-    // The node's clock is an entry now and then.
+    // The node occasionally writes a log entry to update its clock.
     assert!(after[0] - before[0] < 2 * ROUNDS, "{before:?} {after:?}");
     assert_eq!(after[1], before[1]);
 }
 
 #[test]
-fn a_pop_at_a_node_that_is_behind_finds_what_was_written_before() {
+fn a_pop_on_a_lagging_node_sees_earlier_writes() {
     let mut server = Server::archipel(3);
     let follower = (server.cluster().wait_for_leader() + 1) % 3;
     let mut other = server.open((follower + 2) % 3);
@@ -137,7 +137,7 @@ fn a_pop_at_a_node_that_is_behind_finds_what_was_written_before() {
 }
 
 #[test]
-fn a_wait_on_the_event_loop_ends_in_every_way() {
+fn every_way_of_ending_a_blocked_pop_works_on_the_event_loop() {
     let server = Server::archipel(1);
     let mut other = server.open(0);
     let block = |other: &mut Connection, timeout: &str| {
@@ -201,7 +201,7 @@ fn pops_that_arrive_together_with_a_push_are_served_in_their_order() {
 }
 
 #[test]
-fn a_write_wakes_nobody_whom_it_does_not_concern() {
+fn a_write_wakes_only_the_clients_that_it_affects() {
     let server = Server::archipel(1);
     let mut writer = server.open(0);
     assert_eq!(writer.execute(&["xgroup", "create", "g", "g", "$", "mkstream"]).unwrap(), ok());
@@ -234,7 +234,7 @@ fn a_write_wakes_nobody_whom_it_does_not_concern() {
     {
         writer.execute(&args(request)).unwrap();
     }
-    // The wake-ups by which the clients have begun to wait may come late.
+    // The wake-ups from when the clients began to wait may be counted late.
     assert!(wakeups(&mut writer) <= before + 2);
     for (client, (waiting, write)) in clients.iter_mut().zip(kinds) {
         writer.execute(&args(write)).unwrap();
@@ -251,7 +251,7 @@ fn clients_that_wait_for_a_missing_disk_continue_when_it_returns() {
     let mut clients = [(); 4].map(|()| server.open(leader));
     assert_eq!(clients[0].execute(&["set", "a", "1"]).unwrap(), ok());
     clients[1..].iter_mut().for_each(|client| client.send(&["wait", "2", "0"]).unwrap());
-    // By the end of this wait, the others share their requests.
+    // By the time this `WAIT` ends, the other waiting clients are sharing their requests.
     assert_eq!(clients[0].execute(&["wait", "2", "200"]).unwrap(), Reply::Integer(1));
     server.cluster().start_all();
     clients[1..]

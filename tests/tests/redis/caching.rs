@@ -9,7 +9,7 @@ fn open(server: &Server) -> Connection {
     Connection::open(server.ports[0]).unwrap()
 }
 
-/// The push that names these keys, or all of them.
+/// The invalidation push for these keys, or for all keys.
 fn invalidation(keys: &[&str]) -> Reply {
     let keys = if keys.is_empty() {
         Reply::Nothing
@@ -62,7 +62,7 @@ fn keys_are_tracked_that_a_script_reads_without_naming_them() {
         writer.execute(&["del", "a"]).unwrap();
         assert_eq!(client.read().unwrap(), invalidation(&["a"]));
     }
-    // What the script itself changes after reading it is invalid as well.
+    // A key that the script itself changes after reading it is invalidated too.
     let write = "redis.call('get', 'b') return redis.call('set', 'b', '1')";
     assert_eq!(client.execute(&["eval", write, "0"]).unwrap(), ok());
     assert_eq!(client.read().unwrap(), invalidation(&["b"]));

@@ -107,7 +107,7 @@ fn paused_clients_wait() {
 }
 
 #[test]
-fn invalidations_can_be_redirected_to_a_client_of_the_older_protocol() {
+fn invalidations_can_be_redirected_to_a_resp2_client() {
     let server = Server::archipel(1);
     let [mut reader, mut receiver, mut writer] = [(); 3].map(|()| open(&server));
     let receiver_id = receiver.id();
@@ -129,7 +129,7 @@ fn invalidations_can_be_redirected_to_a_client_of_the_older_protocol() {
 }
 
 #[test]
-fn a_client_can_do_without_invalidations_for_its_own_writes() {
+fn a_client_can_opt_out_of_invalidations_for_its_own_writes() {
     let server = Server::archipel(1);
     let mut client = open(&server);
     let mut other = open(&server);
@@ -177,7 +177,7 @@ fn commands_about_the_connection_can_be_part_of_a_transaction() {
     assert!(matches!(&replies[5], Reply::List(role) if role[0] == text("master")));
     assert_eq!(replies[6..8], [Reply::Integer(0), Reply::List(Vec::new())]);
     assert_eq!(replies.len(), requests.len());
-    // A transaction that fails executes none of them.
+    // An aborted transaction executes none of the connection commands.
     client.execute(&["watch", "a"]).unwrap();
     open(&server).execute(&["set", "a", "2"]).unwrap();
     client.execute(&["multi"]).unwrap();

@@ -6,7 +6,7 @@ use harness::{command, foreign, require_program, run, run_within};
 
 use crate::redis::servers::Server;
 
-/// Ends a program that hangs. These take many seconds even on an idle machine.
+/// The timeout for a program that hangs. These programs take many seconds even on an idle machine.
 pub(crate) const PROGRAM_TIMEOUT: Duration = Duration::from_secs(480);
 
 /// Returns a command for a client script, with the libraries of a folder.

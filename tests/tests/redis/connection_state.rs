@@ -57,7 +57,7 @@ fn client_caching_no_applies_to_one_read() {
     other.execute(&["set", "a", "1"]).unwrap();
     other.execute(&["set", "b", "1"]).unwrap();
     assert_eq!(client.read().unwrap(), forget("b"));
-    // Without the option, all reads are tracked, and those before stay so.
+    // Without the option, all reads are tracked, and earlier reads remain tracked.
     assert_eq!(client.execute(&["get", "b"]).unwrap(), text("1"));
     assert_eq!(client.execute(&["client", "tracking", "on"]).unwrap(), ok());
     other.execute(&["set", "b", "2"]).unwrap();
@@ -130,7 +130,7 @@ fn a_disconnected_clients_commands_are_not_read() {
     let mut all = vec!["mset".to_owned()];
     all.extend((0..30_000).flat_map(|number| [format!("key{number}"), "x".to_owned()]));
     assert_eq!(client.execute(&all).unwrap(), ok());
-    // The node finds the requests and the end of the connection together.
+    // The pause makes the node see the requests and the EOF at the same time.
     server.cluster().nodes[0].pause();
     client.send_raw(&encode(&["keys", "other*"]).repeat(1000)).unwrap();
     drop(client);

@@ -33,7 +33,7 @@ fn each_entry_goes_to_one_of_the_waiting_consumers() {
             consumer
         })
         .collect();
-    // They are served in the order in which they began to wait.
+    // The consumers are served in the order in which they began to wait.
     for (number, mut consumer) in consumers.into_iter().enumerate() {
         let id = format!("{}-0", number + 1);
         assert_eq!(producer.execute(&["xadd", "jobs", &id, "f", "v"]).unwrap(), text(&id));

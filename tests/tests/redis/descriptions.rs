@@ -1,4 +1,4 @@
-//! What commands say of themselves, compared with Redis.
+//! Compares the command descriptions that `COMMAND` returns with those of Redis.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::redis::{
 /// Commands that Redis does not have.
 const OWN: [&str; 4] = ["importing", "level", "revision", "sentinel"];
 
-/// Removes the notes to the keys, and sorts everything, because flags and categories are sets.
+/// Removes the notes from the key specifications, and sorts everything, because flags and categories are sets.
 fn sorted(reply: Reply) -> Reply {
     let Reply::List(mut items) = reply else {
         return match reply {
@@ -45,7 +45,7 @@ fn descriptions(server: &Server) -> BTreeMap<String, Reply> {
     found
 }
 
-/// True if Redis 7.4 did not have a command yet. The store has only some of those.
+/// True if a command was added after Redis 7.4. The store implements only some of these commands.
 pub(super) fn is_of_redis_8(redis: &Server, name: &str) -> bool {
     let docs = format!("{:?}", redis.open(0).execute(&["command", "docs", name]).unwrap());
     let since = docs.split_once(r#"Bulk("since"), Bulk(""#);

@@ -12,7 +12,8 @@ const DOCS: &str = include_str!("../../../docs/store.md");
 /// What the error of a refused command contains.
 const REFUSALS: [&str; 3] = ["is not supported", "cluster support disabled", "Users are changed"];
 
-/// Differences that one client sees at once: the last request has different replies. An argument `-` is empty.
+/// Differences that a single client can see immediately: the last request gets different replies. `-` stands for an
+/// empty argument.
 const VISIBLE: [(&str, &[&str]); 20] = [
     ("order of hashes and sets", &["sadd s a b c d e f g h i j k", "smembers s"]),
     ("`lru`, `lfu`", &["config set maxmemory-policy allkeys-lfu", "config get maxmemory-policy"]),
@@ -75,7 +76,7 @@ fn text(reply: &Reply) -> &str {
     }
 }
 
-/// The element of `COMMAND INFO` of each command.
+/// The `COMMAND INFO` entry of each command.
 fn described(server: &Server) -> Vec<Vec<Reply>> {
     let reply = Connection::open(server.ports[0]).unwrap().execute(&["command"]).unwrap();
     let Reply::List(commands) = reply else { panic!("{reply:?}") };

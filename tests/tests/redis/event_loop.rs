@@ -25,7 +25,8 @@ pub(crate) fn enter_event_loop(client: &mut Connection) {
     }
 }
 
-/// Returns a connection that the event loop of the first node serves. With a short timeout, requests may fail before.
+/// Returns a connection that the first node's event loop serves. It retries, because with a short timeout the warm-up
+/// requests may fail.
 pub(crate) fn connect_to_event_loop(server: &Server) -> Connection {
     wait_for("the event loop serves a client", || {
         let mut client = server.open(0);
@@ -93,7 +94,7 @@ fn split_and_pipelined_requests_get_replies_in_order() {
     for piece in all.chunks(1009) {
         client.send_raw(piece).unwrap();
         sent += piece.len();
-        // After these replies the node has read the piece, so it gets the next one separately.
+        // Once these replies arrive, the node has read this piece, so it receives the next piece separately.
         let complete = replies.partition_point(|(end, _)| *end <= sent);
         for (_, reply) in replies.drain(..complete) {
             assert_eq!(client.read().unwrap(), reply);
@@ -155,7 +156,7 @@ fn long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn() {
     let script = "return redis.call('mget', 'long', 'long', 'long', 'long', 'long', 'long')";
     assert!(client.execute(&["eval", script, "0"]).unwrap() == Reply::List(vec![text(&long); 6]));
 
-    // The first `RANDOMKEY` passes many deleted keys.
+    // The first `RANDOMKEY` has to skip many deleted keys.
     assert_eq!(client.execute(&["select", "1"]).unwrap(), ok());
     let script = "for i = 1, 20000 do redis.call('set', i, 1) redis.call('del', i) end";
     assert_eq!(client.execute(&["eval", script, "0"]).unwrap(), Reply::Nothing);

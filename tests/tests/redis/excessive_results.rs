@@ -1,4 +1,4 @@
-//! Short requests whose results would fill the memory end no node, neither at once nor when it starts again.
+//! Short requests whose results would fill the memory never crash a node, either immediately or after a restart.
 
 use crate::redis::{
     resp::{Connection, Reply, encode, ok},
@@ -44,7 +44,7 @@ fn replies_to_writes_that_nobody_reads_do_not_fill_the_memory() {
     client.execute(&["setrange", "long", "30000000", "x"]).unwrap();
     let pipeline = [encode(&["incr", "done"]), encode(&["get", "long"])].concat();
     let mut others: Vec<_> = (0..20).map(|_| server.open(0)).collect();
-    // Each reads only the reply to `INCR`.
+    // Each client reads only the reply to `INCR`.
     let refused = others.iter_mut().position(|other| {
         other.send_raw(&pipeline).unwrap();
         matches!(other.read().unwrap(), Reply::Error(_))

@@ -29,7 +29,7 @@ fn load(release: Release, folder: &Folder, header: &str) -> Server {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn an_export_has_the_oldest_version_that_holds_the_data() {
+fn an_export_uses_the_oldest_rdb_version_that_can_hold_the_data() {
     let folder = Folder::new("export");
     let archipel = Server::archipel(1);
     let port = archipel.ports[0];
@@ -51,7 +51,7 @@ fn an_export_has_the_oldest_version_that_holds_the_data() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn an_export_is_of_one_moment_after_all_acknowledged_writes() {
+fn an_export_is_a_consistent_snapshot_that_includes_all_acknowledged_writes() {
     let folder = Folder::new("export-moment");
     let archipel = Server::archipel(3);
     let mut client = archipel.open(0);

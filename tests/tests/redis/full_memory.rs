@@ -14,7 +14,7 @@ fn published_messages_evict_no_key() {
     }
     let fill = "for key = 1, 1000 do redis.call('set', key, key) end";
     client.execute(&["eval", fill, "0"]).unwrap();
-    // The last one is sent in chunks.
+    // The last message is large enough to be sent in chunks.
     for bytes in [100_000; 20].into_iter().chain([3_000_000]) {
         let reply = client.execute(&["publish", "nobody", &"x".repeat(bytes)]).unwrap();
         assert_eq!(reply, Reply::Integer(0));

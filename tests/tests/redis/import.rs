@@ -20,7 +20,7 @@ use crate::redis::{
     servers::Server,
 };
 
-/// How the content of each type is read completely.
+/// For each type, the command that reads a whole value.
 const READS: [(&str, &[&str]); 6] = [
     ("string", &["get", "K"]),
     ("list", &["lrange", "K", "0", "-1"]),
@@ -82,7 +82,7 @@ pub(super) fn content(server: &mut Connection, key: &str) -> Reply {
     };
     let args: Vec<&str> = read.iter().map(|arg| if *arg == "K" { key } else { arg }).collect();
     match (kind.as_str(), server.execute(&args).unwrap()) {
-        // These have no order.
+        // The items of these types have no defined order.
         ("set", Reply::List(mut items)) => {
             items.sort();
             Reply::List(items)
@@ -106,7 +106,7 @@ pub(super) fn content(server: &mut Connection, key: &str) -> Reply {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn payloads_travel_to_our_store_and_back() {
+fn payloads_round_trip_between_redis_and_our_store() {
     let redis = Server::redis();
     let archipel = Server::archipel(1);
     let mut theirs = Connection::open(redis.ports[0]).unwrap();
@@ -194,7 +194,7 @@ impl Writer {
                     let reply = client.execute(command).unwrap();
                     assert!(!matches!(reply, Reply::Error(_)), "{command:?}: {reply:?}");
                 }
-                // The pace of the load, which leaves the processors to the import.
+                // The sleep paces the load, which leaves CPU time for the import.
                 thread::sleep(Duration::from_millis(2));
             }
             round
@@ -238,7 +238,7 @@ fn last_entry_ms(client: &mut Connection) -> Option<u64> {
     id.split_once('-')?.0.parse().ok()
 }
 
-/// Waits until the writer's keys have expired, so that none does while an import compares both sides.
+/// Waits until the writer's keys have expired, so that no key expires while an import compares both sides.
 fn wait_for_expiry(source: &mut Connection) {
     wait_until("the writer's keys have expired", || {
         integer(source, &["exists", "session", "kept", "recent"]) == 0
@@ -253,7 +253,7 @@ pub(super) fn integer(client: &mut Connection, args: &[&str]) -> i64 {
     }
 }
 
-/// Asserts that everything that the client wrote in so many rounds is in our store, once.
+/// Asserts that our store contains everything that the client wrote in `rounds` rounds, exactly once.
 fn assert_complete(client: &mut Connection, rounds: i64) {
     assert_eq!(client.execute(&["select", "0"]).unwrap(), ok());
     for (args, expected) in [
@@ -279,7 +279,7 @@ fn assert_complete(client: &mut Connection, rounds: i64) {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn nothing_is_lost_or_doubled_when_clients_switch() {
+fn nothing_is_lost_or_duplicated_when_clients_switch() {
     let redis = Server::redis();
     let archipel = Server::archipel(3);
     let mut source = Connection::open(redis.ports[0]).unwrap();
@@ -297,13 +297,13 @@ fn nothing_is_lost_or_doubled_when_clients_switch() {
         source.execute(&push).unwrap();
     }
     let writer = Writer::start(redis.ports[0]);
-    // As by default, the source sends empty lines while it waits for more replicas.
+    // As with the default settings, the source sends empty lines while it waits for more replicas.
     assert_eq!(source.execute(&["config", "set", "repl-diskless-sync-delay", "2"]).unwrap(), ok());
     let import = import(&redis, &archipel, &[]);
     let mut target = archipel.open(0);
     wait_until("keys are copied", || integer(&mut target, &["llen", "results"]) >= 500);
-    // Keys that are extended all the time do not expire on the way. The source itself deletes them if the client is
-    // slow.
+    // Keys whose expiry is constantly extended must not expire during the import. The source itself deletes them if the
+    // client is slow.
     let begin_ms = wait_for("the source has an entry", || last_entry_ms(&mut source));
     wait_until("the changes of two more seconds are copied", || {
         last_entry_ms(&mut target) >= Some(begin_ms + 2000)
@@ -333,10 +333,10 @@ fn nothing_is_lost_or_doubled_when_clients_switch() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn an_interrupted_import_continues_where_it_was() {
+fn an_interrupted_import_resumes_where_it_stopped() {
     let redis = Server::redis();
     let archipel = Server::archipel(1);
-    // By default the source keeps about a second of these changes, and the import may be further behind.
+    // By default the source's backlog holds about a second of these changes, and the import may lag further behind.
     let backlog = ["config", "set", "repl-backlog-size", "1gb"];
     assert_eq!(Connection::open(redis.ports[0]).unwrap().execute(&backlog).unwrap(), ok());
     let writer = Writer::start(redis.ports[0]);
@@ -350,7 +350,7 @@ fn an_interrupted_import_continues_where_it_was() {
     };
     for _ in 0..3 {
         let mut import = import(&redis, &archipel, &[]);
-        // The first import copies what exists as a whole, and cannot continue before that is done.
+        // The first import makes a full copy of the existing data, and cannot be resumed until that copy is complete.
         wait_until("keys are copied", || length() > 0);
         let before = length();
         wait_until("changes are copied", || length() > before + 200);
@@ -378,7 +378,7 @@ fn an_import_until_idle_continues_while_the_source_changes() {
     holds_for(Duration::from_secs(4), "the import continues", || {
         let has_ended = import.exit_status().is_some();
         count = integer(&mut source, &["incr", "count"]);
-        // On a busy machine this client may itself pause for so long.
+        // On a busy machine this client may itself pause for long enough to make the source look idle.
         was_idle |= written_at.elapsed() > Duration::from_secs(1);
         written_at = Instant::now();
         !has_ended || was_idle
@@ -405,7 +405,7 @@ fn a_store_with_keys_is_not_overwritten() {
     let (status, tried) = summary(import(&redis, &archipel, &["--dry-run"]));
     assert_eq!((status, &tried["keys"]), (0, &1.into()));
     assert_eq!(target.execute(&["get", "both"]).unwrap(), Reply::Bulk("old".to_owned()));
-    // What only our store has is reported.
+    // Keys that exist only in our store are reported.
     let (status, replaced) =
         summary(import(&redis, &archipel, &["--once", "--existing", "replace"]));
     assert_eq!((status, &replaced["different"]), (1, &1.into()), "{replaced}");
@@ -420,7 +420,7 @@ fn a_store_with_keys_is_not_overwritten() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_source_that_does_not_list_its_keys_is_not_taken_for_empty() {
+fn a_source_that_does_not_list_its_keys_is_not_mistaken_for_empty() {
     let redis = Server::redis();
     let archipel = Server::archipel(1);
     let mut source = Connection::open(redis.ports[0]).unwrap();

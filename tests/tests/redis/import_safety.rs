@@ -1,5 +1,5 @@
-//! `archipel import` loses nothing: not what clients write after the switch, not what the store had before a failure,
-//! and not what Redis keeps from its replicas.
+//! `archipel import` loses nothing: neither what clients write after the switch, nor what the store held before a
+//! failure, nor the state that Redis does not send to its replicas.
 
 use harness::{Process, Signal, free_port, wait_until};
 
@@ -67,7 +67,7 @@ fn wait_for_a_lock_to_expire(target: &mut Connection) {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn writes_after_the_switch_survive_and_are_no_difference() {
+fn writes_after_the_switch_survive_and_are_not_reported_as_differences() {
     for method in METHODS {
         let (redis, archipel) = servers();
         let mut source = redis.open(0);
@@ -88,7 +88,7 @@ fn writes_after_the_switch_survive_and_are_no_difference() {
             "fcall mine 0",
         ];
         let written = replies(&mut target, &reads);
-        // Redis sends a key that expires as such a deletion.
+        // Redis replicates the expiry of a key as a deletion like these.
         execute_all(&mut source, &["del set extended", "unlink kept unused hash"]);
         wait_for_changes(&mut source, &mut target);
         let (code, output) = finish(import);
@@ -100,13 +100,13 @@ fn writes_after_the_switch_survive_and_are_no_difference() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_late_change_of_the_source_is_added_or_named_but_overwrites_nothing() {
+fn a_late_change_of_the_source_is_added_or_reported_but_overwrites_nothing() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);
     execute_all(&mut source, &["mset a old b old gone old count 1"]);
     let import = import_until_switch(&redis, &archipel, &[]);
-    // Swaps give keys new revisions, which are not those of clients.
+    // Swaps give keys new revisions, which must not be mistaken for client writes.
     execute_all(&mut source, &["swapdb 0 15", "swapdb 0 15", "mset a 1 b 1 gone 1 own 1"]);
     wait_for_changes(&mut source, &mut target);
     execute_all(&mut source, &["swapdb 0 0"]);
@@ -129,14 +129,14 @@ fn a_late_change_of_the_source_is_added_or_named_but_overwrites_nothing() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn keys_expire_after_an_import_was_killed_and_it_continues_without_a_loss() {
+fn keys_expire_after_an_import_is_killed_and_the_import_resumes_without_loss() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);
     execute_all(&mut source, &["mset before old during old unused old", "hset session a 1"]);
     let mut first = import_until_switch(&redis, &archipel, &[]);
     execute_all(&mut target, &["set before new"]);
-    // Only the first of two dates reaches the store.
+    // Only the first of two expiry times reaches the store.
     execute_all(&mut source, &["pexpire session 8000", "set unused newer"]);
     wait_for_changes(&mut source, &mut target);
     first.kill();
@@ -151,7 +151,7 @@ fn keys_expire_after_an_import_was_killed_and_it_continues_without_a_loss() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_source_that_refuses_or_breaks_off_leaves_the_store_as_it_was() {
+fn a_source_that_refuses_or_disconnects_leaves_the_store_unchanged() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);
@@ -223,7 +223,7 @@ fn an_import_that_fails_removes_an_incomplete_copy_and_keeps_a_complete_one() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn one_shard_of_a_cluster_is_not_taken_for_all_data() {
+fn one_shard_of_a_cluster_is_not_mistaken_for_all_data() {
     let bus_port = free_port().to_string();
     let redis = Server::redis_with(&["--cluster-enabled", "yes", "--cluster-port", &bus_port]);
     let archipel = Server::archipel(1);
@@ -256,7 +256,7 @@ fn streams_and_functions_arrive_with_all_that_a_client_can_read() {
         execute_all(&mut source, &["xadd s nomkstream limit 5 minid ~ 0 4 a 1"]);
         execute_all(&mut source, &["xadd t 1 a 1", "xtrim t maxlen ~ 0 limit 100"]);
         wait_for_changes(&mut source, &mut target);
-        // None of these has a keyspace event.
+        // None of these commands publishes a keyspace event.
         execute_all(&mut source, &["xreadgroup group g ann count 2 streams s >", "xack s g 1 2"]);
         execute_all(&mut source, &["function delete old"]);
         load_library(&mut source, "new", 2);
@@ -264,7 +264,7 @@ fn streams_and_functions_arrive_with_all_that_a_client_can_read() {
         wait_until("they are copied before the switch", || {
             replies(&mut target, &reads) == replies(&mut source, &reads)
         });
-        // Replicas do not get these either: a second delivery, and a consumer without entries.
+        // Redis does not even replicate these changes: a second delivery, and a consumer without entries.
         execute_all(&mut source, &["xreadgroup group g ann streams s 0"]);
         execute_all(&mut source, &["xreadgroup group g bob streams s 0"]);
         let (code, output) = finish(import);
@@ -289,7 +289,8 @@ fn a_scan_of_the_present_state_ends_while_a_key_is_busy() {
     assert_eq!(integer(&mut archipel.open(0), &["exists", "quiet", "busy"]), 2);
 }
 
-/// Starts an import, and kills it once it has asked for the switch and `meanwhile` is copied.
+/// Starts an import and waits until it asks for the switch. Then runs `meanwhile`, lets the import catch up, and kills
+/// it.
 fn interrupt_import(redis: &Server, archipel: &Server, options: &[&str], meanwhile: impl FnOnce()) {
     let mut import = import_until_switch(redis, archipel, options);
     meanwhile();
@@ -299,7 +300,7 @@ fn interrupt_import(redis: &Server, archipel: &Server, options: &[&str], meanwhi
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn the_same_command_continues_an_import_whatever_it_says_about_existing_keys() {
+fn rerunning_the_command_resumes_an_import_with_any_policy_for_existing_keys() {
     for existing in ["delete", "replace"] {
         let (redis, archipel) = servers();
         let mut source = redis.open(0);
@@ -353,15 +354,15 @@ fn a_flush_of_the_source_spares_the_keys_that_the_store_had() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn an_import_that_continues_tells_old_writes_of_clients_from_its_own() {
+fn a_resumed_import_distinguishes_earlier_client_writes_from_its_own() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);
     execute_all(&mut source, &["set session 1"]);
     interrupt_import(&redis, &archipel, &[], || {
         execute_all(&mut source, &["set unused 1"]);
-        // Before and after the client's write, more transactions than the bookmark can list,
-        // with other log entries between them.
+        // Before and after the client's write, the import runs more transactions than the bookmark can list, with other
+        // log entries between them.
         for round in 0..300 {
             execute_all(&mut target, &[if round == 150 { "set session 2" } else { "del missing" }]);
             wait_for_changes(&mut source, &mut target);
@@ -394,7 +395,7 @@ fn a_deleted_key_is_not_brought_back_because_another_has_expired() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn functions_that_were_not_compared_are_not_called_equal() {
+fn functions_that_were_not_compared_are_not_reported_as_equal() {
     let (redis, archipel) = servers();
     execute_all(&mut redis.open(0), &["set a 1", "acl setuser default -function"]);
     let (code, output) = finish(import_until_switch(&redis, &archipel, &[]));
@@ -404,7 +405,7 @@ fn functions_that_were_not_compared_are_not_called_equal() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn keys_that_were_evicted_before_an_import_continues_are_differences() {
+fn keys_evicted_before_an_import_resumes_are_reported_as_differences() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);

@@ -13,7 +13,7 @@ const MOMENT: Duration = Duration::from_millis(300);
 
 const VALUE_BYTES: usize = 100_000;
 
-/// They exceed 64 MiB by more than the buffers of the sockets hold.
+/// Enough request pairs to exceed 64 MiB by more than the socket buffers hold.
 const PAIRS: usize = 1300;
 
 /// Sends pairs of `SET` and `GET`, and returns the replies.
@@ -37,7 +37,7 @@ fn a_pipeline_that_is_larger_than_the_memory_for_requests_is_served() {
 }
 
 #[test]
-fn each_request_beyond_the_limit_of_a_pipeline_gets_an_error_that_names_it() {
+fn each_request_beyond_the_pipeline_limit_gets_an_error_that_names_the_limit() {
     let mut server = Server::archipel_with(1, &["--memory-mib", "256"]);
     let replies = set_and_get(&mut server.open(0));
     let executed = replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_))).count();
@@ -93,7 +93,7 @@ fn large_replies_wait_for_memory() {
 
 #[test]
 fn a_pipeline_without_memory_gets_an_error_for_each_request() {
-    // The pipeline waits for memory for half of this time. The other half must suffice on a busy machine.
+    // The pipeline waits for memory for half of the client timeout. The other half must suffice on a busy machine.
     let options = ["--memory-mib", "256", "--client-timeout-ms", "40000"];
     let server = Server::archipel_with(1, &options);
     // This request is above the budget, and may take a minute to arrive.

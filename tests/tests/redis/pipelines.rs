@@ -65,7 +65,7 @@ fn every_command_shares_one_entry_with_the_writes_around_it() {
         // The self-test takes seconds.
         let request = if name == "pfselftest" { "pfselftest 0" } else { &request };
         for middle in [&[request, "discard"][..], &["multi", request, "exec"]] {
-            // In an entry, `REVISION` is the number of that entry.
+            // Inside a log entry, `REVISION` returns the index of that entry.
             let requests = [&["set a 1", "revision"], middle, &["set b 1", "revision"]].concat();
             let replies = pipeline(&mut client, &requests);
             let is_exception = middle.len() == 3 && (name == "select" || name == "client|reply");
@@ -94,7 +94,8 @@ fn two_hundred_steps_of_a_mixed_pipeline_are_one_entry() {
     for mut client in [server.open(0), connect_to_event_loop(&server)] {
         for step in steps {
             let requests = [&["revision"], &step.repeat(200)[..], &["revision"]].concat();
-            // So all of it has arrived when the node reads, although that takes several calls.
+            // The node is paused so that the whole pipeline has arrived when it reads, even though that takes several
+            // calls.
             server.cluster().nodes[0].pause();
             client.send_raw(&encode_all(&requests)).unwrap();
             server.cluster().nodes[0].resume();
@@ -174,13 +175,13 @@ fn the_replies_of_a_mixed_pipeline_keep_their_order() {
 }
 
 #[test]
-fn reads_whose_replies_are_sent_in_parts_see_one_moment() {
+fn reads_whose_replies_are_sent_in_parts_share_one_read_view() {
     let server = Server::archipel(1);
     let mut reader = server.open(0);
     let mut writer = server.open(0);
     let long = "x".repeat(1 << 20);
     assert_eq!(writer.execute(&["mset", "long", &long, "a", "old"]).unwrap(), ok());
-    // More than the buffers of the sockets hold.
+    // These replies exceed the socket buffers.
     let requests = [&["get long"; 24][..], &["select 0", "keys b", "get a"]].concat();
     reader.send_raw(&encode_all(&requests)).unwrap();
     assert!(reader.read().unwrap() == text(&long));
@@ -228,7 +229,7 @@ fn a_subscriber_gets_all_messages_of_many_pipelines() {
     let server = Server::archipel(1);
     let mut subscriber = server.open(0);
     subscriber.execute(&["subscribe", "c"]).unwrap();
-    // Together they are more than the store keeps.
+    // Together these clients publish more messages than the store retains.
     let mut clients = [(); 25].map(|()| server.open(0));
     let requests = encode_all(&["publish c x"; 1000]);
     clients.iter_mut().for_each(|client| client.send_raw(&requests).unwrap());
@@ -237,7 +238,7 @@ fn a_subscriber_gets_all_messages_of_many_pipelines() {
 }
 
 #[test]
-fn the_level_all_loses_no_item_while_a_node_is_down() {
+fn consistency_level_all_loses_no_item_while_a_node_is_down() {
     let mut server = Server::archipel_with(3, &["--request-timeout-ms", "500"]);
     server.cluster().wait_for_latest_format();
     let leader = server.cluster().wait_for_leader();

@@ -61,12 +61,13 @@ fn check_times_follow_the_clock(client: &mut Connection) {
     let tolerance = Duration::from_millis(200);
     assert!(passed + tolerance >= least && passed <= most + tolerance, "{first:?}\n{last:?}");
     assert!(last.left_s < first.left_s && last.now_s > first.now_s, "{first:?}\n{last:?}");
-    // The cluster measures anew how far its clock is behind the date.
+    // The expiry time may shift slightly, because the cluster measures the offset between cluster time and the wall
+    // clock again.
     assert!(last.expires_at_ms.abs_diff(first.expires_at_ms) <= 20, "{first:?}\n{last:?}");
 }
 
 #[test]
-fn the_remaining_time_of_a_key_passes_while_nobody_writes() {
+fn the_ttl_of_a_key_decreases_while_nobody_writes() {
     let server = Server::archipel(3);
     assert_eq!(server.open(0).execute(&["set", "a", "1", "ex", "100000"]).unwrap(), ok());
     for node in 0..3 {

@@ -1,5 +1,5 @@
-//! A connection to a Redis server, with the waits and the form of replies that tests need. That form tells apart types
-//! that clients treat alike, such as a set and an array.
+//! A connection to a Redis server, with the wait helpers and the reply type that tests need. The reply type
+//! distinguishes RESP types that clients treat alike, such as a set and an array.
 
 use std::{io, time::Duration};
 

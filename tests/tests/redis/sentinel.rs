@@ -1,4 +1,4 @@
-//! Clients that ask Sentinels for the master. Every node answers as one.
+//! Clients that ask Sentinels for the master. Every node also acts as a Sentinel.
 
 use std::fs;
 
@@ -31,8 +31,8 @@ fn master(clients: &mut [Connection], server: &Server) -> usize {
     })
 }
 
-/// Waits until the node has looked up the master. The task that does so, at least in every third round, also takes a
-/// sample of the traffic in each round.
+/// Waits until the node has looked up the master. One task does this lookup at least every third round and samples the
+/// traffic in every round, so the test counts samples.
 fn wait_until_master_is_noticed(client: &mut Connection) {
     let mut sample = || client.info("stats", "instantaneous_output_kbps");
     for _ in 0..5 {

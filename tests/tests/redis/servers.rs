@@ -12,7 +12,8 @@ use harness::{
 
 use crate::redis::resp::{Connection, Reply};
 
-/// Options that a test may replace. With them a busy machine seldom causes an election, and requests wait for its end.
+/// Default options, which a test may override. With them a busy machine rarely causes an election, and requests wait
+/// until an election is over.
 const DEFAULT_OPTIONS: [[&str; 2]; 4] = [
     ["--election-min-ms", "1000"],
     ["--election-max-ms", "2000"],
@@ -41,7 +42,7 @@ pub(crate) enum Release {
     Redis7,
     /// Redis 8.8.
     Redis8,
-    /// Valkey 9.1, which also has its programs under the names of Redis.
+    /// Valkey 9.1, which also installs its programs under the Redis names.
     Valkey9,
 }
 
@@ -90,7 +91,7 @@ impl Server {
         }
     }
 
-    /// Starts a cluster of `count` nodes, and waits until it has all features.
+    /// Starts a cluster of `count` nodes, and waits until all features are enabled.
     pub(crate) fn archipel(count: usize) -> Self {
         let mut server = Self::archipel_with(count, &[]);
         server.cluster().wait_for_latest_format();
@@ -130,7 +131,7 @@ impl Server {
         server
     }
 
-    /// The nodes of a server of ours.
+    /// The underlying cluster of an archipel server.
     pub(crate) fn cluster(&mut self) -> &mut Cluster {
         let Processes::Archipel(cluster) = &mut self.processes else {
             panic!("Redis is no cluster")

@@ -31,7 +31,7 @@ fn run(server: &Server) -> Vec<(&'static str, String)> {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn clients_that_block_watch_and_subscribe_get_the_replies_of_redis() {
+fn clients_that_block_watch_and_subscribe_get_the_same_replies_as_from_redis() {
     let redis = run(&Server::release(Release::Redis8, &[]));
     let archipel = run(&Server::archipel(1));
     let different: Vec<String> = redis

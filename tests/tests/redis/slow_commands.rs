@@ -20,7 +20,7 @@ fn slow_commands_are_logged() {
     assert_eq!(run("config set slowlog-log-slower-than 0 slowlog-max-len 30"), ok());
     assert_eq!(run("client setname ann"), ok());
     assert_eq!(run("slowlog reset"), ok());
-    // The event loop serves the client after some of them.
+    // After a few of these requests, the client moves to the event loop.
     for number in 0..20 {
         run(&format!("set a {number}"));
         run("get a");

@@ -7,7 +7,7 @@ use harness::{command, foreign, free_port, run_within};
 
 use crate::redis::servers::Server;
 
-/// Ends a part of a suite that hangs.
+/// The timeout for one part of a suite, in case it hangs.
 const PART_TIMEOUT: Duration = Duration::from_secs(480);
 
 #[derive(Clone, Copy)]
@@ -16,7 +16,7 @@ struct Suite {
     passed_min: usize,
 }
 
-/// The arguments that select the parts of redis-py's tests, and how many tests pass at least.
+/// The arguments that select the parts of redis-py's tests, and the minimum number of tests that must pass.
 const REDIS_PY: Suite = Suite {
     parts: &[
         &["tests/test_commands.py", "-k", "test_b or test_g or test_x or test_z"],
@@ -75,7 +75,7 @@ const REDIS_PY_FAILURES: [&str; 19] = [
     "test_xgroup_setid",
     // `MAXLEN ~` is exact.
     "test_xtrim_minlen_and_length_args",
-    // They use a fixture that the suite does not define.
+    // These tests use a fixture that the suite does not define.
     "test_cache_clears_on_disconnect",
     "test_cache_lru_eviction",
 ];
@@ -90,7 +90,7 @@ const WITH_TIME_LIMITS: [&str; 26] = [
     // A key that lives for a second is read afterwards.
     "test_commands.py::TestRedisCommands::test_psetex",
     "test_commands.py::TestRedisCommands::test_psetex_timedelta",
-    // `TTL` must round to the time that was set, so it has half a second.
+    // `TTL` must round to the time that was set, so the request must arrive within half a second.
     "test_commands.py::TestRedisCommands::test_getex",
     "test_commands.py::TestRedisCommands::test_set_px_timedelta",
     // Entries must be idle for less than a second, three requests after their delivery.
@@ -122,8 +122,8 @@ const WITH_TIME_LIMITS: [&str; 26] = [
     "test_pubsub.py::TestPubSubWorkerThread::test_pubsub_worker_thread_exception_handler",
 ];
 
-/// The files of Redis' own tests, in parts, and how many tests pass at least. `unit/multi` ends its part, because it
-/// leaves a limit of the memory behind.
+/// The files of Redis' own tests, grouped into parts, and the minimum number of tests that must pass. `unit/multi`
+/// comes last in its part, because it leaves a memory limit set.
 const REDIS: Suite = Suite {
     parts: &[&["unit/type/incr", "unit/keyspace"], &["unit/multi"], &["unit/pubsub", "unit/quit"]],
     passed_min: 127,
@@ -138,7 +138,7 @@ const REDIS_FAILURES: [&str; 16] = [
     // At the limit of the memory, `EXEC` is refused instead of each command.
     "EXEC fails if there are errors while queueing commands #2",
     "DISCARD should not fail during OOM",
-    // The previous test leaves the limit behind, and no script makes the server reply `BUSY`.
+    // The previous test leaves the memory limit set, and scripts never make our server reply `BUSY`.
     "MULTI and script timeout",
     "EXEC and script timeout",
     "MULTI-EXEC body and script timeout",
@@ -155,7 +155,7 @@ const REDIS_FAILURES: [&str; 16] = [
 
 /// Tests of Redis that can fail against Redis too. They run once, and their results do not count.
 const REDIS_UNRELIABLE: [&str; 4] = [
-    // They publish on one connection without waiting for the end of the subscriptions on another.
+    // These tests publish on one connection without waiting for the unsubscription on another connection.
     "PUBLISH/SUBSCRIBE after UNSUBSCRIBE without arguments",
     "PUBLISH/PSUBSCRIBE after PUNSUBSCRIBE without arguments",
     // The next request must find a key that lives for a second.

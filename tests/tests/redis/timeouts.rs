@@ -1,4 +1,4 @@
-//! Clients that give up after a timeout and repeat the request on another connection. The abandoned request must not be
+//! Clients that give up after a timeout and retry the request on another connection. The abandoned request must not be
 //! executed as well.
 
 use std::time::{Duration, Instant};

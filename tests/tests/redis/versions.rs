@@ -35,8 +35,8 @@ fn content(values: [Reply; 4], count: i64) -> Reply {
     Reply::List(vec![Reply::List(values.into()), Reply::Integer(count)])
 }
 
-/// Checks that no node executes a command that one member does not know: neither the node that receives the request,
-/// nor one that finds it in the log.
+/// Checks that no node executes a command that some member does not support: neither the node that receives the
+/// request, nor a node that finds it in the log.
 fn assert_unknown(server: &Server, next: &[usize]) {
     for node in 0..server.ports.len() {
         let mut client = server.open(node);

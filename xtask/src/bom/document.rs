@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::tree::{Package, Packages};
 use crate::lab_modules::{COMPONENTS, Component};
 
-/// Our packages, which are in no registry, have names that begin like this.
+/// The name prefix of our own packages, which are not in any registry.
 const OURS: &str = "archipel";
 
 /// The document for a program that contains the packages `linked` and needed `all` for its build. `lock` is the text of

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::tree::{Package, Packages};
 use crate::output_of;
 
-/// The names of licence files begin like this.
+/// The name prefixes of licence files.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
 /// The licence texts of all third-party packages.
@@ -65,7 +65,7 @@ fn of_metadata(response: &str) -> Option<BTreeMap<String, PathBuf>> {
     outside.map(folder_of).collect()
 }
 
-/// The licence texts of a package. If there is a choice that includes MIT, that is chosen.
+/// The licence texts of a package. If it offers a choice of licences that includes MIT, MIT is chosen.
 fn texts(folder: &Path, package: &Package) -> std::io::Result<Vec<String>> {
     let mut files: Vec<(String, PathBuf)> = Vec::new();
     for entry in folder_listing::read_dir(folder)? {
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packages_with_the_same_licence_stand_above_it_together() {
+    fn packages_with_the_same_licence_are_listed_together_above_its_text() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let package = |name: &str, version: &str| {
             let id = format!("{name}@{version}");

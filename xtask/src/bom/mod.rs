@@ -66,7 +66,7 @@ pub(crate) fn write_for(root: &Path, targets: &[Target], folder: &Path) -> Resul
         .map_err(|error| format!("Cargo.lock cannot be read: {error}"))?;
     let document = document::of(&linked, &all, &lock);
     let mut licences = LICENCES_HEAD.to_owned() + &licences::text(root, &linked)?;
-    // A program that was built with the modules for browsers contains these programs too.
+    // A program that was built with the browser modules also contains the third-party programs in those modules.
     let of_modules = crate::target_folder(root).join("play/modules").join(lab_modules::LICENCES);
     licences.extend(fs::read_to_string(of_modules).map(|text| format!("\n{text}")));
     let file = folder.join(NAME);
@@ -77,7 +77,7 @@ pub(crate) fn write_for(root: &Path, targets: &[Target], folder: &Path) -> Resul
     Ok(file)
 }
 
-/// The licence texts of the packages of Rust in the modules for browsers, which a site must have.
+/// The licence texts of the Rust packages in the browser modules, which a site must include.
 ///
 /// # Errors
 /// If Cargo fails.

@@ -46,8 +46,8 @@ pub(super) fn read_with(workspace: &Path, options: &[&str]) -> Result<Packages, 
         .ok_or_else(|| "the output of `cargo tree` has an unknown format".to_owned())
 }
 
-/// Each line is a dependency of the last line before it with a depth one smaller. The dependencies of a package are
-/// listed only at its first occurrence; later lines of it end with `(*)`.
+/// Each line is a dependency of the nearest preceding line that is one level shallower. The dependencies of a package
+/// are listed only at its first occurrence; later occurrences end with `(*)`.
 fn of_lines(text: &str) -> Option<Packages> {
     let mut packages = Packages::new();
     let mut above: Vec<String> = Vec::new();

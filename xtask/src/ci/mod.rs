@@ -1,6 +1,6 @@
 //! `cargo xtask ci`: the checks, in two levels. The quick level must pass before a change is merged, and the full level
-//! before a release. Each level has the same steps in every run, and each step gets one try. What gives other results
-//! each time belongs to `cargo xtask soak`.
+//! before a release. Each level runs the same steps every time, and no step is retried. Nondeterministic checks belong
+//! in `cargo xtask soak`.
 //!
 //! ```text
 //!   steps         what is checked, at which level, and what must end before
@@ -101,7 +101,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     }
 }
 
-/// Runs those of these steps of the full level that have not passed yet, with all data on the disk.
+/// Runs the given steps of the full level, skipping those that have already passed. All data is kept on disk.
 fn run_full(root: &Path, steps: &[&'static Step], tests: &[&str]) -> Result<(), String> {
     let passed_steps = PassedSteps::open(root, &crate::target_folder(root), tests)?;
     let on_disk = format!("TMPDIR={}", env::temp_dir().display());
@@ -137,7 +137,7 @@ fn run_one(root: &Path, step: &Step, tests: &[&str]) -> Result<(), String> {
     }
 }
 
-/// Runs the tests with these names, or all if there is no name. Each name must be that of a test.
+/// Runs the named tests, or all tests if no name is given. Each name must match a test.
 fn run_tests(mut command: Command, tests: &[&str]) -> Result<(), String> {
     if tests.is_empty() {
         return succeed(&mut command);

@@ -38,7 +38,7 @@ impl PassedSteps {
         self.folder.join(step).exists()
     }
 
-    /// Records that a step has passed, unless it may have seen other sources.
+    /// Records that a step has passed, unless the sources have changed during this run.
     pub(super) fn record(&self, step: &str) -> Result<(), String> {
         if hash_sources(&self.root)? != self.sources {
             return Err("the sources have changed during this run".to_owned());

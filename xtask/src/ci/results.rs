@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-/// The beginnings of the states of a test that has failed.
+/// The status prefixes that mark a failed test.
 const FAILURES: [&str; 4] = ["FAIL", "TIMEOUT", "SIG", "ABORT"];
 
 /// The failed tests, each once.
@@ -10,7 +10,7 @@ pub(super) fn failed_tests(output: &str) -> BTreeSet<String> {
     tests_with(output, |state| FAILURES.iter().any(|failure| state.starts_with(failure)))
 }
 
-/// Those of `names` under which no test has run.
+/// The `names` that match no test that ran.
 pub(super) fn tests_not_run<'a>(output: &str, names: &[&'a str]) -> Vec<&'a str> {
     let run = tests_with(output, |state| !state.starts_with("ignored"));
     names.iter().copied().filter(|name| !run.contains(*name)).collect()

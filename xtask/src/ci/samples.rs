@@ -1,5 +1,5 @@
-//! The long tests of the quick level, by the names of their functions. They run with the program that `cargo test` has
-//! built. A test belongs here if it protects much for its seconds: the whole level has half an hour on two cores.
+//! The long tests of the quick level, by function name. They run with the program that `cargo test` has built. A test
+//! belongs here if it covers a lot for its running time: the whole level must fit in half an hour on two cores.
 
 use std::{path::Path, process::Command};
 
@@ -10,10 +10,10 @@ use crate::{
 };
 
 pub(super) const LABS: &[&str] = &[
-    // Each lab has these two tests. In TypeScript, the solution gets only a sample of the check.
+    // Each lab has these two tests. The TypeScript solution runs only a sample of the check.
     "only_the_solution_passes_in_python",
     "only_the_solution_passes_in_typescript",
-    // A project, from its starter on
+    // A project, beginning with its starter
     "only_the_starter_fails_without_a_story_and_hints_and_progress_follow",
     // Mutation testing
     "a_sample_of_mutants_is_rejected",

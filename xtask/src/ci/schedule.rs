@@ -1,8 +1,8 @@
 //! Runs steps side by side. Each is a process of its own, with the priority of its lane. Its output goes to a file
 //! below `target/ci`, and is printed when it has ended.
 //!
-//! If one of the first steps does not pass, the run ends with them. After any other failure it continues, so that one
-//! run reports everything.
+//! If one of the first steps does not pass, no later step runs. After any other failure the run continues, so that it
+//! reports everything at once.
 
 use std::{
     env,
@@ -44,7 +44,7 @@ pub(super) fn run(
     let xtask =
         &env::current_exe().map_err(|error| format!("xtask cannot find its own file: {error}"))?;
     let start = Instant::now();
-    // A third-party program may have been removed since, without a change of the sources.
+    // A third-party program may have been removed since the step passed, even though the sources are unchanged.
     let has_passed = |step: &&Step| {
         step.name != TOOLS && passed_steps.is_some_and(|steps| steps.has_passed(step.name))
     };

@@ -3,7 +3,7 @@
 
 use super::steps::{Level, Step, TOOLS};
 
-/// The shard of all steps that no other names, so that a new step cannot be forgotten.
+/// The catch-all shard for steps that no other shard lists, so that a new step cannot be forgotten.
 const REST: &str = "sources";
 
 const SHARDS: [(&str, &[&str]); 6] = [

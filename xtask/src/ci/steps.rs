@@ -10,7 +10,8 @@ use crate::{
 
 /// The step that runs the README's test command.
 pub(super) const TEST: &str = "test";
-/// The step that installs what the other steps of a run need. Alone, it installs what any step needs.
+/// The step that installs what the other steps of a run need. When run alone, it installs the requirements of all
+/// steps.
 pub(super) const TOOLS: &str = "tools";
 /// The only step that may be left out, except on GitHub, because it needs the internet.
 pub(super) const ADVISORIES: &str = "advisories";
@@ -20,11 +21,12 @@ type Action = fn(&Path) -> Result<(), String>;
 /// One step.
 pub(super) struct Step {
     pub(super) name: &'static str,
-    /// What is true if it passes.
+    /// The property that holds if the step passes.
     pub(super) holds: &'static str,
     pub(super) levels: &'static [Level],
     pub(super) lane: Lane,
-    /// Steps that must have ended before it begins, if the run has them, because it uses what they install or build.
+    /// The steps that must finish before this step begins, if they are part of the run, because it uses what they
+    /// install or build.
     pub(super) after: &'static [&'static str],
     /// Installs its requirements.
     pub(super) needs: Action,
@@ -60,13 +62,13 @@ pub(super) enum Work {
 /// How a step shares the processors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lane {
-    /// It finds a mistake within minutes. Only `tools` begins before these steps have passed.
+    /// Steps that find mistakes within minutes. Only `tools` begins before these steps have passed.
     First,
-    /// It starts clusters and mostly waits for them. They get a processor whenever they need one.
+    /// Steps that start clusters and mostly wait for them. The clusters get CPU time whenever they need it.
     Clusters,
-    /// It installs or builds something that other steps wait for.
+    /// Steps that install or build something that other steps wait for.
     Builds,
-    /// It uses the time that is left.
+    /// Steps that use whatever CPU time is left.
     Idle,
 }
 
@@ -88,7 +90,7 @@ const BOTH: &[Level] = &[Level::Quick, Level::Full];
 const QUICK: &[Level] = &[Level::Quick];
 const FULL: &[Level] = &[Level::Full];
 
-/// All steps. In each lane, the first one that can begin does.
+/// All steps. Each lane starts the first of its steps that is ready.
 #[rustfmt::skip]
 pub(super) const STEPS: &[Step] = &[
     Step { name: "lints", holds: "clippy reports nothing, also in tests",
@@ -97,7 +99,7 @@ pub(super) const STEPS: &[Step] = &[
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::format) },
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
-    // It waits for an installation, during which the tests can be built.
+    // This step waits for an installation, during which the tests can be built.
     Step { name: "scripts", holds: "linters and type checkers accept all Python, TypeScript, JavaScript and Go",
         levels: BOTH, lane: Builds, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
     Step { name: TOOLS, holds: "third-party programs are installed",
@@ -153,7 +155,7 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "course", holds: "the released program accepts solutions of the labs, and grades a class",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: samples::needs_languages,
         work: Tests(long::course) },
-    // Chromium aborts its requests when a network interface comes or goes, as those of containers do.
+    // Chromium aborts its requests when a network interface appears or disappears, as container interfaces do.
     Step { name: "compose", holds: "the images and the compose files work, also with the book's PowerShell",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release", "browser", "play"], needs: compose::needs,
         work: Check(compose::run_here) },

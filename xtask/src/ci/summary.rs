@@ -10,7 +10,7 @@ pub(super) enum Outcome {
     Passed,
     /// The step has passed in an earlier run on the same sources.
     PassedEarlier,
-    /// The step has failed, in these tests if it has any.
+    /// The step has failed. Holds the names of its failed tests, if any.
     Failed(BTreeSet<String>),
     /// A requirement is missing.
     NotRun,
@@ -64,7 +64,7 @@ pub(super) fn table(reports: &[Report]) -> String {
 /// internet. On GitHub they must run, because a release follows.
 ///
 /// # Errors
-/// Each failure, with the command that repeats it alone.
+/// Each failure, with the command that reruns it alone.
 pub(super) fn verdict(reports: &[Report], is_on_github: bool) -> Result<(), String> {
     let counts = |report: &&Report| {
         is_on_github || report.name != ADVISORIES || report.outcome != Outcome::NotRun

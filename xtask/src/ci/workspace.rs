@@ -38,8 +38,8 @@ pub(super) fn lints(root: &Path) -> Result<(), String> {
     ]))
 }
 
-/// Tests the two programs that are no default members. With `--workspace`, their dependencies have the features with
-/// which `cargo test` has built them.
+/// Tests the two programs that are not default members of the workspace. With `--workspace`, their dependencies get the
+/// same features with which `cargo test` has built them.
 pub(super) fn chores(root: &Path) -> Result<Command, String> {
     let mut command = test(root)?;
     command.args(["--workspace", "--bin", "xtask", "--bin", "archipel-compare"]);
@@ -83,7 +83,8 @@ fn cargo(root: &Path) -> Command {
 mod tests {
     use std::{collections::BTreeSet, path::Path};
 
-    /// Each package that has features when these packages are selected, with its features.
+    /// The enabled features of each package when the given packages are selected. Packages without features are
+    /// omitted.
     fn features(selection: &[&str]) -> BTreeSet<String> {
         let mut tree = super::cargo(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
         tree.args(["tree", "--color", "never", "--prefix", "none", "--format", "{p} [{f}]"]);

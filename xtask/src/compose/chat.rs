@@ -1,4 +1,5 @@
-//! The chat behind one address: users continue to write while nodes are killed, and the room has each message once.
+//! The chat behind one address: users continue to write while nodes are killed, and each message appears in the room
+//! exactly once.
 
 use std::{
     io::{BufRead, BufReader, Write},
@@ -46,7 +47,7 @@ fn talk(cluster: &Cluster<'_>) -> Result<(), String> {
     ensure(lines == expected, || format!("the room has {lines:?}"))
 }
 
-/// Connects, sends a message and disconnects. Repeats this if the node dies before it has stored the message.
+/// Connects, sends a message and disconnects. Retries if the node dies before it has stored the message.
 fn send_until_stored(number: u32) -> Result<(), String> {
     wait_until(&format!("line {number} is stored"), || {
         let room = get("/rooms/den/messages", "application/json").unwrap_or_default();

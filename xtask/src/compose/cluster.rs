@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::engine::{Engine, output_of, run_program};
 
-/// Separates the cluster from others that use the same files.
+/// The Compose project name, which separates this cluster from others that use the same files.
 const PROJECT: &str = "archipel-exercises";
 /// The longest time for anything here, even on a slow and busy machine.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -30,7 +30,7 @@ pub(super) struct CommandOutput {
 pub(super) struct Layout {
     /// The file's name below `deploy/`.
     pub(super) file: &'static str,
-    /// The names of the node containers, without their number. A single container has none.
+    /// The name of the node containers, without the node number. If there is only one container, it is not numbered.
     pub(super) container: &'static str,
     /// The number of nodes.
     pub(super) nodes: u32,
@@ -103,7 +103,7 @@ impl<'a> Cluster<'a> {
         ensure(output.exit == 0, || format!("node {node} does not accept {key}: {}", output.text))
     }
 
-    /// Waits until a node's own copy has this value for a key.
+    /// Waits until a node's local replica stores this value for a key.
     pub(super) fn wait_for_copy(&self, node: u32, key: &str, value: &str) -> Result<(), String> {
         wait_until(&format!("node {node} has {key} = {value}"), || {
             let output = self.kv(node, &["get", key, "--stale"])?;
@@ -118,7 +118,7 @@ impl<'a> Cluster<'a> {
 
     /// Runs `docker network connect` or `disconnect` for a node.
     pub(super) fn network(&self, command: &str, node: u32) -> Result<(), String> {
-        // Networks are called like the containers: `raft-network` connects `raft-node1` with the others.
+        // Networks are named after the containers: `raft-network` connects `raft-node1` with the others.
         let network = self.container.replace("node", "network");
         run_program("docker", ["network", command, &network, &self.container(node)]).map(drop)
     }

@@ -20,8 +20,8 @@ use crate::{conda, debian, foreign, python};
 /// The book needs Compose 2, which Debian 12 lacks.
 const TOOLS: [&str; 2] = ["docker-compose=2.40.1", "powershell=7.6.6"];
 /// The base images, each with a script that builds a replacement from the folder of installed programs. A replacement
-/// already has the package of the chat's project, so that pip and npm need no network. It has no manuals, because
-/// some storage drivers compare all files after each step of a build.
+/// already contains the package that the chat project uses, so that pip and npm need no network. It omits the manuals,
+/// because some storage drivers compare all files after each build step.
 const BASE_IMAGES: [(&str, &str); 2] = [
     (
         "python:3.13-slim-trixie",
@@ -39,7 +39,7 @@ const BASE_IMAGES: [(&str, &str); 2] = [
 ];
 const PYTHON_PACKAGES: &str = "--include=python3,python-is-python3,python3-pip,python3-websockets";
 
-/// Installs Compose, PowerShell, and what replaces the base images.
+/// Installs Compose, PowerShell, and the programs for the replacement base images.
 ///
 /// # Errors
 /// If one cannot be installed.
@@ -63,7 +63,7 @@ pub(super) fn needs(root: &Path) -> Result<(), String> {
 /// If a requirement is missing.
 ///
 /// # Panics
-/// If a command fails, or prints something else than the book says.
+/// If a command fails, or its output differs from the book.
 pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
     Engine::find()?;
     needs(root)?;
@@ -97,7 +97,7 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
     }
     start_cluster(&learner, &page("distributed-systems/one-of-many"));
     projects::check(&learner);
-    // The examples need nothing from archipel, so their reader has not installed it.
+    // The examples need nothing from archipel, so they are tested as a reader who has not installed it.
     examples::check(root, &Learner::new(root)?)
 }
 
@@ -165,7 +165,7 @@ impl Learner {
         self.home.path()
     }
 
-    /// The name with which the containers, networks and volumes of a folder begin.
+    /// The Compose project name of a folder: the prefix of its containers, networks and volumes.
     pub(super) fn compose_project(folder: &str) -> String {
         format!("archipel-learner-{}-{folder}", std::process::id())
     }
@@ -205,8 +205,8 @@ impl Drop for Learner {
     }
 }
 
-/// The base images that the engine lacked. Nothing is pulled: Debian 13 with Python or Node replaces them.
-/// They are removed when this is dropped, so that nobody takes them for the real ones.
+/// The base images that the engine lacked. Nothing is pulled: Debian 13 with Python or Node replaces them. The
+/// replacements are removed when this value is dropped, so that nobody mistakes them for the real images.
 struct BaseImages(Vec<&'static str>);
 
 impl BaseImages {

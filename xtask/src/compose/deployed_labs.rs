@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::course::{Learner, blocks};
 
-/// The chapter of each page, its lab, a language, and how PowerShell passes arguments: `Legacy` is that of version 5.1.
+/// The chapter of each page, its lab, a language, and PowerShell's argument-passing mode. `Legacy` is the mode of
+/// PowerShell 5.1.
 pub(super) const DEPLOYMENTS: [[&str; 4]; 6] = [
     ["queue-labs", "durable-queue", "python", "Legacy"],
     ["queue-labs", "durable-queue", "typescript", "Standard"],
@@ -59,7 +60,8 @@ fn curl(arguments: &[&str]) -> Value {
     serde_json::from_str(&run(command("curl").arg("-s").args(arguments)).stdout).unwrap_or_default()
 }
 
-/// Kills worker-1, and waits until another has finished its task. If it had none at that instant, it is killed again.
+/// Kills worker-1, and waits until another worker has finished its task. If worker-1 had no task at that instant, it is
+/// killed again.
 fn kill_busy_worker(commands: &str, type_in: impl Fn(&str) -> String) {
     let has_its_task = |lists: &[&str]| {
         let board = curl(&["localhost:3001/tasks"]);

@@ -1,4 +1,4 @@
-//! The leaderless store: a node that is cut off accepts a write, and later has those of the others too.
+//! The leaderless store: a partitioned node accepts a write, and later also receives the writes of the other nodes.
 
 use super::{
     cluster::{Cluster, CommandOutput, ensure, wait_until},

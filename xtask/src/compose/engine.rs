@@ -46,7 +46,7 @@ impl Engine {
     pub(super) fn compose(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(self.compose[0]);
         command.args(&self.compose[1..]).args(arguments);
-        // The exercises test the files as they stand.
+        // The exercises test the compose files with their defaults, so overriding variables are removed.
         for variable in [
             "ARCHIPEL_PUBLISH",
             "ARCHIPEL_ROOT_PASSWORD",
@@ -61,7 +61,7 @@ impl Engine {
     /// Makes sure that no other cluster uses the container names.
     ///
     /// # Errors
-    /// If one does.
+    /// If another cluster uses the names.
     pub(super) fn require_free(&self) -> Result<(), String> {
         let mut args = vec!["ps", "--all", "--format", "{{.Names}}"];
         for name in [
@@ -119,7 +119,7 @@ mod tests {
     use super::major;
 
     #[test]
-    fn the_version_of_an_engine_has_a_first_number() {
+    fn the_major_version_of_an_engine_is_parsed() {
         assert_eq!((major("20.10.24+dfsg1"), major("28.2.2"), major("")), (20, 28, 0));
     }
 }

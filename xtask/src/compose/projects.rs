@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{course::Learner, examples::EXAMPLES};
 
-/// The Compose files publish ports from here on. They are moved to free ones.
+/// The first port that the Compose files publish. The test remaps their ports to free ports.
 const FIRST_PORT: u16 = 4000;
 const PORT_COUNT: u16 = 4;
 
@@ -43,7 +43,7 @@ pub(super) fn check(learner: &Learner) {
     }
 }
 
-/// Returns the port that replaces the first one.
+/// Remaps the ports of a Compose file, and returns the replacement for the first port.
 pub(super) fn move_ports(file: &Path) -> u16 {
     let first = free_ports(PORT_COUNT);
     let text = fs::read_to_string(file).expect("a solution has a Compose file");
@@ -55,7 +55,7 @@ pub(super) fn move_ports(file: &Path) -> u16 {
     first
 }
 
-/// Repeats an HTTP request until it succeeds, and returns the body of the response.
+/// Retries an HTTP request until it succeeds, and returns the body of the response.
 fn curl(port: u16, path: &str, options: &[&str]) -> String {
     wait_for(&format!("a request for {path} succeeds"), || {
         let result =

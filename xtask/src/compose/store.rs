@@ -52,7 +52,7 @@ fn walk(cluster: &Cluster<'_>) -> Result<(), String> {
 fn wait_for_reply(node: u32, command: &str, expected: &str) -> Result<(), String> {
     wait_until(&format!("node {node} answers {command:?} with {expected}"), || {
         let output = send_command(node, command).unwrap_or_default();
-        // An error may come from an election. Every command here can be repeated.
+        // An error may come from an election. Every command here is safe to retry.
         let is_late = output.is_empty() || output.starts_with('-');
         ensure(is_late || output == expected, || {
             format!("node {node} answers {command:?}: {output}")

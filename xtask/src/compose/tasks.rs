@@ -20,7 +20,8 @@ pub(super) const TASKS: Exercise = Exercise {
     play: tasks,
 };
 
-/// The worker may end its task before the kill arrives. Only then does the producer put further tasks.
+/// The worker may finish its task before the kill arrives. Only in that case does the producer put more tasks for
+/// another attempt.
 fn tasks(cluster: &Cluster<'_>) -> Result<(), String> {
     let mut count = 0;
     wait_for("worker-1 is killed while it has a task", || {
@@ -44,8 +45,8 @@ fn last_line() -> Result<String, String> {
     run_program("docker", ["logs", "--tail", "1", "worker-1"])
 }
 
-/// The attempt that worker-1 has begun according to its last line, unless the worker has ended it itself. The worker
-/// prints a line before it completes a task, but none before it fails one.
+/// The attempt that worker-1 has begun according to its last line, unless the worker finished that attempt itself. The
+/// worker prints a line before it completes a task, but not before it reports a failure.
 fn interrupted_attempt<'a>(line: &str, tasks: &'a [Value]) -> Result<Option<&'a Value>, String> {
     let Some(rest) = line.strip_prefix("worker-1 has task ") else {
         return Ok(None);

@@ -17,7 +17,8 @@ use crate::{conda, debian, python, rustup};
 /// cargo-zigbuild translates the options of rustc and of build scripts for zig.
 const ZIG: [&str; 2] = ["ziglang==0.15.2", "cargo-zigbuild==0.24.0"];
 
-/// The oldest Rust of which conda-forge has the standard library for a Mac. The others are built from its sources.
+/// The oldest Rust for which conda-forge provides the macOS standard library. The standard libraries for other targets
+/// are built from its sources.
 const RUST_FROM_CONDA_FORGE: [&str; 3] =
     ["rust=1.96.0", "rust-src=1.96.0", "rust-std-aarch64-apple-darwin=1.96.0"];
 
@@ -123,7 +124,7 @@ type Build = (Command, &'static [&'static str]);
 fn cargo_of_rustup(root: &Path, action: &str, target: Target) -> Result<Build, String> {
     let mut cargo = with_c_compiler(root, crate::cargo().get_program(), action, target)?;
     if target.is_linux() {
-        // Rust brings its own musl, so zig only compiles.
+        // Rust ships its own musl, so zig only compiles and `rust-lld` links.
         let triple = target.triple().replace('-', "_").to_uppercase();
         cargo.env(format!("CARGO_TARGET_{triple}_LINKER"), "rust-lld");
     }

@@ -1,4 +1,4 @@
-//! CI steps that try the programs for other machines, as far as this one can.
+//! CI steps that test the programs for other platforms, as far as that is possible on this machine.
 
 use std::{
     fs,
@@ -13,7 +13,7 @@ use crate::{debian, release, succeed::succeed};
 
 /// The start of a Mach-O file for 64-bit ARM: its magic number and its processor type (`mach-o/loader.h`).
 const MACH_O_FOR_ARM: [u8; 8] = [0xcf, 0xfa, 0xed, 0xfe, 0x0c, 0, 0, 1];
-/// The position of the number of load commands, and of the first one.
+/// The offsets of the load command count and of the first load command.
 const COUNT_OFFSET: usize = 16;
 const COMMANDS_OFFSET: usize = 32;
 const LC_LOAD_DYLIB: usize = 0xc;
@@ -92,8 +92,8 @@ pub(crate) fn needs_arm(root: &Path) -> Result<(), String> {
     release::needs_for(root, Target::LinuxArm)
 }
 
-/// Builds the program for Linux on ARM, and runs a lab and a cluster under qemu. That has no libraries for ARM, so the
-/// program must be static.
+/// Builds the program for Linux on ARM, and runs a lab and a cluster under qemu. No ARM libraries are available there,
+/// so the program must be static.
 ///
 /// # Errors
 /// If the build fails.

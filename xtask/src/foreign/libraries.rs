@@ -91,7 +91,7 @@ pub(crate) fn install_environments(root: &Path, names: &[&str]) -> Result<(), St
     Ok(())
 }
 
-/// Makes `bin/node` Node itself, which the package keeps among its modules.
+/// Links `bin/node` to the Node binary, which the Python package keeps among its modules.
 fn link_node(environment: &Path) -> Result<(), String> {
     let link = environment.join("bin/node");
     if link.exists() {

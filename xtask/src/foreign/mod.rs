@@ -19,7 +19,7 @@ use crate::{
     task,
 };
 
-/// Tests with third-party programs among those of the step `real`: Prometheus, IRC clients, ngircd and schemathesis.
+/// The tests of the step `real` that use third-party programs: Prometheus, IRC clients, ngircd and schemathesis.
 const AMONG_REAL: &str = "test(/dashboard|the_program_|beside_ngircd|openapi/) & test(/^real::/)";
 
 /// What to run.

@@ -43,7 +43,7 @@ const DISABLED: &str = "*disabled*\n_decimal pyexpat _elementtree _codecs_cn _co
 
 /// The results of the build.
 pub(super) struct Python {
-    /// It has the unpacked libraries.
+    /// The folder that contains the unpacked libraries.
     pub(super) folder: PathBuf,
     pub(super) module: PathBuf,
     pub(super) library: PathBuf,

@@ -1,6 +1,6 @@
-//! Builds what the labs need in the book's page from other projects' packages: CPython as WebAssembly, Amaro,
-//! which removes TypeScript's types, and the parser Acorn. Each has a pinned version and a checked hash, and
-//! `licences.txt` has their licences. The results are kept below `target/foreign`.
+//! Builds the third-party modules that the labs need in the book's page: CPython as WebAssembly, the TypeScript type
+//! stripper Amaro, and the parser Acorn. Each has a pinned version and a verified hash, and `licences.txt` contains
+//! their licences. The results are kept below `target/foreign`.
 
 mod cpython;
 
@@ -17,7 +17,8 @@ use crate::{bom, conda, debian, files, output_of, play::pack, python};
 /// A package of Debian 12 with its version, and the SHA-256 hash of its file.
 type Pinned = (&'static str, &'static str);
 
-/// Node contains Amaro as one script, and removes types with it. So the page accepts the same TypeScript.
+/// Node bundles Amaro as one script and uses it to strip types. Taking Amaro from Node makes the page accept the same
+/// TypeScript as Node.
 const NODE: &str = "nodejs=24.16.0";
 const AMARO_HASH: &str = "b878f771a6e0aa2a134c000f4b139fc629f35fa6190d66eb0fc599ca1c9d6ce3";
 const ACORN_HASH: &str = "2261c5f0e4abe860e889dfc67081683a4ba4d27deb7f4cbc8ad06a1b7fdd510c";
@@ -30,7 +31,7 @@ const NODE_SCRIPTS: [(&str, &str, &str); 2] = [
 /// The file with the licences, among the modules.
 pub(crate) const LICENCES: &str = "licences.txt";
 
-/// Another project's program in the modules, as the bill of materials lists it.
+/// A third-party program in the modules, as the bill of materials lists it.
 pub(crate) struct Component {
     /// Its package URL, which ends with `/NAME@VERSION`.
     pub(crate) url: &'static str,
@@ -40,7 +41,8 @@ pub(crate) struct Component {
     pub(crate) hash: &'static str,
 }
 
-/// All of them. Packages of Rust are not among them, since the program itself contains those too.
+/// All third-party components of the modules. Rust packages are not listed, because the program itself also contains
+/// them.
 pub(crate) const COMPONENTS: [Component; 5] = [
     Component {
         url: "pkg:generic/cpython@3.11.2",
@@ -72,7 +74,7 @@ impl Component {
 /// Returns the names and contents of the files that `cli/build.rs` puts into the program.
 ///
 /// # Errors
-/// If a package cannot be installed or has another hash, or CPython cannot be built.
+/// If a package cannot be installed or has the wrong hash, or CPython cannot be built.
 pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
     let python = cpython::build(root)?;
     let scripts = node_scripts(root)?;
@@ -102,7 +104,7 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
     ])
 }
 
-/// Returns the folder that has [`NODE_SCRIPTS`] and their licences.
+/// Returns the folder that contains [`NODE_SCRIPTS`] and their licences.
 fn node_scripts(root: &Path) -> Result<PathBuf, String> {
     let folder = python::folder(root, "amaro");
     let environment = python::folder(root, "amaro-node");
@@ -127,7 +129,8 @@ fn node_scripts(root: &Path) -> Result<PathBuf, String> {
     Ok(folder)
 }
 
-/// The folder in which micromamba has unpacked Node's package. An environment does not have its licence.
+/// The folder in which micromamba has unpacked Node's package. The installed environment does not include Node's
+/// licence.
 fn package_of_node(environment: &Path) -> Result<PathBuf, String> {
     let records = fs::read_dir(environment.join("conda-meta")).into_iter().flatten().flatten();
     let mut records =
@@ -183,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_with_another_hash_is_refused() {
+    fn a_file_with_the_wrong_hash_is_refused() {
         let folder = Folder::new("hash");
         let file = folder.join("file");
         let empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";

@@ -21,7 +21,8 @@ const COMPLETIONS: [(&str, &str); 3] = [
     ("fish", "share/fish/vendor_completions.d/archipel.fish"),
 ];
 
-/// Fills a new folder with the program and everything that belongs to it. `local` is a program that runs here.
+/// Fills a new folder with the program and everything that belongs to it. `local` is a build of the program that can
+/// run on this machine.
 pub(super) fn fill(
     root: &Path,
     program: &Program,

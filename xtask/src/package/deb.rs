@@ -8,7 +8,7 @@ use std::{
 
 use super::{VERSION, pack, succeed};
 
-/// Folders that Debian has elsewhere than in `/usr/local`.
+/// Folders whose location on Debian differs from the layout of `/usr/local`.
 const MOVED: [(&str, &str); 3] = [
     ("README.md", "share/doc/archipel/README.md"),
     ("LICENSE", "share/doc/archipel/copyright"),

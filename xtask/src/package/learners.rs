@@ -1,4 +1,5 @@
-//! Writes the packages for learners: a wheel and an npm package for each program, and an npm package that chooses.
+//! Writes the packages for learners: a wheel and an npm package for each program, and a wrapper npm package that
+//! selects the program for the current platform.
 //!
 //! ```text
 //! bin/archipel         pip installs all of `bin` beside Python's scripts
@@ -21,7 +22,7 @@ use crate::{bom, cross::Target};
 
 const SUMMARY: &str = "Learn distributed systems by running, breaking and writing them";
 
-/// The target of the containers on a system.
+/// The Linux target that containers use on the given system.
 pub(super) const fn linux_for(target: Target) -> Target {
     match target {
         Target::LinuxArm | Target::MacArm => Target::LinuxArm,
@@ -45,7 +46,7 @@ fn npm_name(target: Target) -> String {
     format!("archipel-{system}-{processor}")
 }
 
-/// The file of the npm package for a target, or of the one that chooses.
+/// The file name of the npm package for a target, or of the wrapper package if `target` is `None`.
 pub(super) fn npm_file(target: Option<Target>) -> String {
     format!("{}-{VERSION}.tgz", target.map_or_else(|| "archipel".to_owned(), npm_name))
 }
@@ -89,8 +90,9 @@ pub(super) fn write(
     Ok([wheel, npm])
 }
 
-/// Writes the npm package that runs the program for its system. It finds the others below `url`, or else beside itself.
-/// It never names them by version: they are in no registry, where anybody could take their names.
+/// Writes the wrapper npm package, which runs the program for the current platform. It finds the platform packages
+/// below `url`, or else beside itself. It never refers to them by version: they are not published in a registry, so
+/// anybody could claim their names there.
 pub(super) fn write_chooser(
     root: &Path,
     programs: &[Program],

@@ -77,7 +77,7 @@ pub(super) fn check(root: &Path, program: &Program, packages: &Path) -> Result<(
     Ok(())
 }
 
-/// Somebody with an empty home folder, and only Node and the system's programs on the path.
+/// A user with an empty home folder, and only Node and the system's programs on the path.
 struct Learner {
     home: Folder,
     node: PathBuf,

@@ -1,4 +1,4 @@
-//! Reads from a program's header where it runs, so that the tags of its packages are true.
+//! Reads a program's platform from its header, so that the platform tags of its packages are correct.
 
 use std::{
     fs,
@@ -31,7 +31,7 @@ impl Program {
         }
         fs::create_dir(path.with_file_name("")).map_err(wrong)?;
         if matches!(target, Target::MacArm | Target::MacX86) {
-            // It has its debug information in other files, and a signature.
+            // A macOS program is not stripped: its debug information is in separate files, and it is signed.
             fs::copy(built, &path).map_err(wrong)?;
         } else {
             succeed(objcopy()?.arg("--strip-debug").args([built, &path]))?;
@@ -41,7 +41,7 @@ impl Program {
     }
 }
 
-/// Unlike the system's `strip`, that of Rust reads the programs of other processors and systems.
+/// Rust's `objcopy`. Unlike the system's `strip`, it can read programs for other processors and systems.
 fn objcopy() -> Result<Command, String> {
     let folder = |name| output_of(Command::new("rustc").args(["--print", name]));
     let libraries = PathBuf::from(folder("target-libdir")?.trim());
@@ -62,7 +62,7 @@ fn platform(bytes: &[u8]) -> Option<(Target, String)> {
     }
 }
 
-/// A static program runs on any Linux. For one that names a loader, the tag promises nothing about the C library.
+/// A static program runs on any Linux. For a dynamically linked program, the tag promises nothing about the C library.
 fn elf(bytes: &[u8]) -> Option<(Target, String)> {
     const PT_INTERP: usize = 3;
     let (target, processor) = match number(bytes, 0x12, 2)? {
@@ -83,7 +83,7 @@ fn elf(bytes: &[u8]) -> Option<(Target, String)> {
     Some((target, tags))
 }
 
-/// The tag has the oldest macOS that a load command names.
+/// The tag contains the minimum macOS version from the program's load commands.
 fn mach_o(bytes: &[u8]) -> Option<(Target, String)> {
     const LC_VERSION_MIN_MACOSX: usize = 0x24;
     const LC_BUILD_VERSION: usize = 0x32;
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_static_program_is_for_any_linux() {
+    fn only_a_static_program_is_tagged_for_any_linux() {
         let (_, tags) = platform(&fs::read(env::current_exe().unwrap()).unwrap()).unwrap();
         assert_eq!(tags, format!("linux_{}", env::consts::ARCH));
         let head =
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wheel_is_for_no_older_macos_than_its_program() {
+    fn a_wheel_never_claims_an_older_macos_than_its_program_supports() {
         for (version, tag) in [([0, 13], "13_0"), ([3, 13], "14_0"), ([12, 10], "10_12")] {
             let head = b"\xcf\xfa\xed\xfe\x0c\0\0\x01";
             let commands = [(32, &[0x19, 0, 0, 0, 16][..]), (48, &[0x32]), (61, &version)];

@@ -56,7 +56,7 @@ fn packages(root: &Path, program: &Path) -> Result<(), String> {
     check_written(root, &programs[0], &files)
 }
 
-/// Installs and tries those of the files that have this program.
+/// Installs and tests the packages among `files` that contain this program.
 pub(super) fn check_written(
     root: &Path,
     program: &Program,
@@ -104,7 +104,7 @@ fn use_all(usr: &Path, page: &str) -> Result<(), String> {
 fn dpkg(system: &Path, what: &[&str], package: &Path) -> Result<(), String> {
     let mut dpkg = Command::new("dpkg");
     dpkg.arg(format!("--root={}", system.display()))
-        // That system has no other packages, and no shell for this package's scripts.
+        // The test system has no other packages, and no shell for this package's scripts.
         .args(["--force-depends", "--force-script-chrootless"])
         // Debian's images are configured to skip these files.
         .args(["--path-include=/usr/share/man/*", "--path-include=/usr/share/doc/*"])

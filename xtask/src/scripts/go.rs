@@ -1,6 +1,6 @@
 //! Checks Go with gofmt and `go vet`.
 //!
-//! Each file is a program of its own, but Go takes a folder for one program. So `go vet` gets a temporary module with a
+//! Each file is a separate program, but Go treats a folder as one program. So `go vet` gets a temporary module with a
 //! folder for each file, and checks them all in one run.
 
 use std::{fs, path::Path};
@@ -10,7 +10,7 @@ use harness::Folder;
 use super::{Checks, passes};
 use crate::{conda, files::write_if_changed, output_of, python};
 
-/// The version is that in a learner's `go.mod`, so `go vet` also reports what only later versions have.
+/// The Go version matches a learner's `go.mod`, so `go vet` also reports uses of features from later versions.
 const MODULE: &str = "module checked\n\ngo 1.22\n";
 const LIBRARY: &str = "course/library/node.go";
 
@@ -61,7 +61,7 @@ pub(super) fn vet(checks: &Checks<'_>, paths: &[&str]) -> Result<bool, String> {
     Ok(passes(go.env("GOTOOLCHAIN", "local").args(["vet", "./..."]).current_dir(module.path())))
 }
 
-/// The file that a learner has beside this one, if the two are one program.
+/// The file that a learner compiles together with the file at `path`, if there is one.
 fn companion(path: &str) -> Option<&'static str> {
     if path == "course/projects/raft-database/probe.go" {
         return Some("course/projects/raft-database/starter.go");

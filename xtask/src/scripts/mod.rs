@@ -1,6 +1,6 @@
-//! Checks Python, TypeScript and JavaScript: all files with ruff and Biome, and those that are no tests with mypy and
-//! tsc in strict mode. Files that are older than these checks are exempt, by a list that can only shrink.
-//! [`go`] checks the programs in Go.
+//! Checks Python, TypeScript and JavaScript: all files with ruff and Biome, and non-test files with mypy and tsc in
+//! strict mode. Files that predate these checks are on an exemption list, which can only shrink. [`go`] checks the
+//! programs in Go.
 
 pub(crate) mod go;
 
@@ -14,7 +14,8 @@ use std::{
 use crate::{conda, files, foreign, output_of, projects, python, succeed::succeed};
 
 const EXEMPT: &str = include_str!("../../exempt-scripts.txt");
-/// Only files in this version of the list can be exempt. It has the scripts of 0e31c52c, in their present folders.
+/// Only files in this version of the list can be exempt. It lists the scripts of commit 0e31c52c, under their present
+/// paths.
 const LONGEST_LIST: &str = "f955c01:xtask/exempt-scripts.txt";
 
 const FROM_PYPI: &[&str] = &["ruff==0.17.8", "mypy==2.5.0", projects::WEBSOCKETS];
@@ -70,7 +71,7 @@ fn exempt_files<'a>(
     Ok(paths)
 }
 
-/// Runs the programs on those of the files below `folder` that are in their languages.
+/// Runs each checker on those files below `folder` that are written in its languages.
 fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String> {
     let with_extension = |extensions: &[&str]| -> Vec<&str> {
         let matches =
@@ -110,7 +111,7 @@ fn without_tests<'a>(paths: &[&'a str]) -> Vec<&'a str> {
     paths.iter().copied().filter(|path| !is_test(path)).collect()
 }
 
-/// The programs. Each prints its findings and returns whether there were none.
+/// The linters and type checkers. Each prints its findings and returns true if there were none.
 struct Checks<'a> {
     root: &'a Path,
     folder: &'a Path,

@@ -113,7 +113,7 @@ mod tests {
     use super::{Dependency, Workspace};
 
     #[test]
-    fn folders_and_kinds_are_read_from_the_answer() {
+    fn folders_and_kinds_are_read_from_cargo_metadata() {
         let response = br#"{"packages": [{"name": "archipel-kv", "manifest_path": "/here/systems/kv/Cargo.toml",
             "dependencies": [
                 {"name": "archipel-kernel", "path": "/here/kernel", "kind": null},

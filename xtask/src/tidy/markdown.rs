@@ -1,4 +1,4 @@
-//! The Markdown that the rules need: tables and quoted code.
+//! The Markdown parsing that the rules need: tables and inline code.
 
 /// The rows of the table whose header begins with `header`, without the header and with line numbers from 1; nothing if
 /// there is no such table.

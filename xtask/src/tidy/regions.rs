@@ -97,7 +97,7 @@ mod tests {
     use super::{Source, functions, test_modules, test_regions};
 
     #[test]
-    fn a_function_is_as_long_as_its_lines_of_code() {
+    fn the_length_of_a_function_counts_only_lines_of_code() {
         let text = "fn one() {}\n\nfn two(\n    a: [u8; 3],\n) {\n    // why\n\n    a();\n}\n";
         let found = functions(&Source::new(text));
         let lengths: Vec<usize> = found.iter().map(|function| function.code_lines).collect();

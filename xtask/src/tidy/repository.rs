@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn core_is_what_must_be_no_std_and_its_tests_are_not() {
+    fn sources_of_no_std_crates_count_as_core_but_their_tests_do_not() {
         assert!(file("systems/kv/src/lib.rs", "").is_core());
         assert!(file("core/raft/src/node.rs", "").is_core());
         assert!(!file("core/raft/tests/scripts.rs", "").is_core());
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_declared_under_cfg_test_is_a_test_file_with_all_below_it() {
+    fn a_module_declared_under_cfg_test_and_all_its_submodules_are_test_files() {
         let files = vec![
             file("core/raft/src/lib.rs", "#[cfg(test)]\nmod script;\nmod node;"),
             file("core/raft/src/script.rs", ""),

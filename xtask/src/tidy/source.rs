@@ -6,7 +6,8 @@
 pub(crate) struct Source {
     text: Vec<char>,
     code: Vec<char>,
-    /// The offsets of the code's characters, by their lowest byte. The rules search each file for many words.
+    /// The offsets of the code's characters, grouped by each character's lowest byte. This index speeds up the rules,
+    /// which search each file for many words.
     index: Vec<Vec<usize>>,
 }
 
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn brackets_are_matched_over_literals() {
+    fn bracket_matching_skips_literals_and_comments() {
         let source = Source::new("{ '}' \"}\" /* } */ { } } rest");
         assert_eq!(source.past_closing(0), 23);
     }

@@ -64,7 +64,7 @@ pub(crate) fn step(root: &Path) -> Result<(), String> {
     run(root, None, &SAMPLE)
 }
 
-/// Runs these tests, or all if there is none. The program is built unless one is named.
+/// Runs the named tests, or all tests if none is named. The program is built unless `program` is given.
 ///
 /// # Errors
 /// If the program cannot be built, or a test fails.

@@ -24,10 +24,9 @@ use crate::tidy::{has_word, is_word};
 /// The patch for the next version, which is updated like the mutants.
 const NEXT_VERSION: &str = "tests/next-version.patch";
 
-/// Updates all patches that no longer apply, or that use a renamed name, from the code of `commit`.
+/// Updates all patches that no longer apply, or that use a renamed identifier, from the code of `commit`.
 ///
-/// `names` is a table of renamed names: the last two columns of each line are the old and the new one, separated by
-/// tabs.
+/// `names` is a tab-separated table of renames: the last two columns of each line are the old name and the new name.
 ///
 /// # Errors
 /// If a patch conflicts with a change, or git fails.
@@ -114,7 +113,7 @@ impl Carrier<'_> {
         };
         let mut merged = merge(&base, &mutant)?;
         if !merged.status.success() && path.ends_with(".rs") {
-            // Names of a different length move line breaks.
+            // A rename that changes the length of a name can move line breaks, so both texts are reformatted.
             let [base, mutant] = [&base, &mutant].map(|text| self.formatted(text));
             merged = merge(&base?, &mutant?)?;
         }
@@ -183,8 +182,8 @@ fn read_names(path: &Path) -> Result<Vec<(String, String)>, String> {
     Ok(read(path)?.lines().filter_map(pair).collect())
 }
 
-/// The names that changed in one file. An old name may have several new ones in different crates: the right one occurs
-/// more often than before.
+/// The names that changed in one file. An old name may map to different new names in different crates; the right new
+/// name is the one that occurs more often in the file than before.
 fn changed_names(names: &[(String, String)], before: &str, now: &str) -> BTreeMap<String, String> {
     let count = |text: &str, name: &str| words(text).filter(|word| *word == name).count();
     let has_come = |new: &str| count(now, new) > count(before, new);

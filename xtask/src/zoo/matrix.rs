@@ -77,7 +77,7 @@ impl Row {
         self.kind.is_some()
     }
 
-    /// Whether a mutant was caught, or the unmodified code was not.
+    /// True if the result is as expected: a mutant was caught, or the unmodified code passed.
     pub(crate) fn is_right(&self) -> bool {
         !self.is_broken && self.is_caught() != self.name.starts_with(super::UNMUTATED)
     }

@@ -26,8 +26,8 @@ const SEEDS_MAX: u64 = 4_000;
 /// The time for one mutant. It is so long that only the number of seeds matters.
 const RUN: Duration = Duration::from_secs(24 * 3600);
 
-/// The name for the unmodified code, which must pass, with the key/value store. For other systems, `_` and the system's
-/// name follow.
+/// The name for the run of the unmodified code with the key/value store, which must pass. For other systems, `_` and
+/// the system's name are appended.
 const UNMUTATED: &str = "unmutated";
 
 /// What to test.

@@ -81,7 +81,7 @@ mod tests {
     use super::Mutant;
 
     #[test]
-    fn a_mutant_is_called_by_its_number_or_its_whole_name() {
+    fn a_mutant_is_selected_by_its_number_or_its_full_name() {
         let text = "It forgets.\nCaught by: asserts.\ndiff --git a/x b/x\n-a\n".to_owned();
         let mutant = Mutant { name: "b08_vote_before_durable".to_owned(), text };
         assert!(mutant.matches_name("b08") && mutant.matches_name("b08_vote_before_durable"));

@@ -34,7 +34,8 @@ const MUTANT_LIST: (&str, &str) = (
     "use super::Mutant;\n\npub const MUTANTS: &[Mutant] = &[];\n",
 );
 
-/// Most mutants are caught in less time than their build takes, so a small change must compile little again.
+/// The Cargo profile for mutants. Most mutants take longer to build than to catch, so a small change must recompile as
+/// little as possible.
 const PROFILE: &str = "
 [profile.zoo]
 inherits = \"release\"
@@ -257,7 +258,7 @@ fn manifest(text: &str, folders: &BTreeSet<String>) -> String {
         if line.starts_with("members = [") {
             lines.push(format!("members = [{}]", members.concat()));
         }
-        // The simulator has no HTTP, so the replacement of this package is not copied.
+        // The simulator does not use HTTP, so the patched replacement for `httpdate` is not copied.
         if !begins && !in_list && !line.starts_with("httpdate = ") {
             lines.push(line.to_owned());
         }

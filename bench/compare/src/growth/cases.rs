@@ -1,4 +1,5 @@
-//! What grows, and how its costs are measured. All cases but that of a cluster's members use one node.
+//! The kinds of items whose number grows, and how their costs are measured. Every case uses a single node, except the
+//! case that adds cluster members.
 
 use std::{
     thread,
@@ -19,7 +20,7 @@ use crate::{
 /// A kind of item.
 pub(super) struct Case {
     pub(super) name: &'static str,
-    /// The smaller of the two numbers of items.
+    /// The smaller of the two item counts that are measured.
     pub(super) size: u64,
     pub(super) measure: fn(&Plan, u64) -> Result<Vec<Cost>, String>,
 }
@@ -76,7 +77,7 @@ impl<'a> MemoryMeter<'a> {
     }
 }
 
-/// Starts a node that speaks a system's second protocol. Returns the port for it.
+/// Starts a node that serves a system's non-HTTP protocol. Also returns that protocol's port.
 fn start_node(plan: &Plan, system: [&str; 2]) -> Result<(Contestant, u16), String> {
     let node = Contestant::start_system(plan, system, &["--connections-max", "1000000"])?;
     thread::sleep(ELECTION);
@@ -186,7 +187,7 @@ fn rooms(plan: &Plan, count: u64) -> Result<Vec<Cost>, String> {
     Ok(vec![create, memory.for_each(count)])
 }
 
-/// Connects a user who joins as many rooms of their own as they may.
+/// Connects a user who joins the maximum number of rooms, none of them shared with another user.
 fn join_new_rooms(port: u16, user: u64) -> Result<LineConnection, String> {
     const END_OF_NAMES: &str = " 366 ";
     let mut client = LineConnection::open(port)?;

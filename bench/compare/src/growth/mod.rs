@@ -1,4 +1,4 @@
-//! `archipel-compare growth`: compares our systems with themselves at ten times the size.
+//! `archipel-compare growth`: compares each of our systems at two sizes, one ten times the other.
 //!
 //! Each case (`cases.rs`) starts new nodes, adds items of one kind, and measures the time of an operation and the
 //! memory of an item. A ratio near 1 means that the cost does not depend on the number of items.
@@ -94,7 +94,7 @@ mod tests {
     use super::{Row, table};
 
     #[test]
-    fn a_line_has_the_ratio() {
+    fn a_table_row_shows_the_ratio() {
         let row = Row { case: "rooms", what: "us", sizes: [10, 100], values: [2.0, 3.0] };
         let text = table(&[row]).to_string().replace(' ', "");
         assert_eq!(text.lines().last(), Some("|rooms|us|10|2.00|3.00|1.50|"));

@@ -101,10 +101,10 @@ pub(crate) async fn run(
     Ok(total)
 }
 
-/// A client. It uses the members in turn, as etcd's own client does.
+/// A client. It sends requests to the members round-robin, as etcd's own client does.
 struct LoadClient {
     members: Vec<UnaryClient>,
-    /// The member at which the client renews its lease. The first renewal grants it.
+    /// The member through which the client renews its lease. The lease is granted on the first renewal.
     lease_member: Channel,
     lease: Option<RenewedLease>,
     load: Load,

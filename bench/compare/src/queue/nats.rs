@@ -48,7 +48,7 @@ impl Client {
         Ok(())
     }
 
-    /// Takes a task and returns the subject that completes it.
+    /// Takes a task and returns the subject on which to acknowledge it.
     pub(crate) async fn take(&mut self) -> Result<String, String> {
         let request = json!({ "batch": 1, "expires": REQUEST_NS });
         let next =

@@ -39,7 +39,7 @@ impl Connection {
         self.stream.write_all(bytes).await.map_err(|error| error.to_string())
     }
 
-    /// Reads a line and returns it without its end.
+    /// Reads a line and returns it without its line ending.
     pub(crate) async fn line(&mut self) -> Result<String, String> {
         let mut line = String::new();
         let read = timeout(RESPONSE_TIMEOUT, self.stream.read_line(&mut line)).await;

@@ -96,7 +96,7 @@ struct Client {
 struct Connection {
     stream: TcpStream,
     received: BytesMut,
-    /// The values that have yet to arrive: replies, and the items of those that have begun.
+    /// The number of values still expected: whole replies, and the remaining items of partly received replies.
     missing: u64,
 }
 

@@ -22,7 +22,7 @@ pub static TOOLCHAIN: &Toolchain = &crate::toolchain::go::TOOLCHAIN;
 pub(crate) const DOES_NOT_COMPILE: [&str; 2] =
     ["The program does not compile.", "Le programme ne compile pas."];
 
-/// A build that fails with one of these texts says nothing about the program.
+/// A build error that contains one of these strings is not the program's fault.
 const INSTALLATION_ERRORS: [&str; 11] = [
     "build cache",
     "/go-build/",
@@ -79,7 +79,7 @@ pub(crate) fn has_race_detector() -> bool {
 }
 
 impl Build {
-    /// Compiles the program of a file with an absolute path. Nothing is written into its folder.
+    /// Compiles the program whose main file is at the absolute path `main`. Nothing is written to the program's folder.
     ///
     /// # Errors
     /// If Go is missing or cannot work on this machine.
@@ -156,7 +156,7 @@ mod tests {
     use super::is_machine_failure;
 
     #[test]
-    fn a_string_of_the_program_is_no_failure_of_the_machine() {
+    fn a_quoted_string_from_the_program_is_not_taken_for_a_machine_failure() {
         for literal in [r#""dial tcp""#, "`no space left on device`", r#""a \"build cache\"""#] {
             let line = format!("./main.go:5:2: {literal} (untyped string constant) is not used");
             assert!(!is_machine_failure(&line), "{line}");

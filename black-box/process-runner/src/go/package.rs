@@ -1,18 +1,18 @@
-//! Which files belong to a program in Go. No import names them: a package is all files of a folder.
+//! Finds the files of a Go program. Imports do not name them: a package consists of all files in a folder.
 
 use std::{fs, path::Path};
 
 /// The files that describe a module and its dependencies.
 pub const MODULE_FILES: [&str; 2] = ["go.mod", "go.sum"];
 
-/// True for a file in Go that is no test.
+/// True for a Go source file that is not a test.
 #[must_use]
 pub fn is_source(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     name.strip_suffix(".go").is_some_and(|stem| !stem.ends_with("_test"))
 }
 
-/// True if this text has the function `main` of its package.
+/// True if this source text defines its package's `main` function.
 #[must_use]
 pub fn is_program(text: &str) -> bool {
     has_main(text) && !is_ignored(text)
@@ -31,8 +31,8 @@ fn read(file: &Path) -> String {
     String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).into_owned()
 }
 
-/// The names of the files that are compiled with `main`, and whether those are the folder's whole package. They are
-/// not if it has a second program, such as `main (1).go`.
+/// The names of the files that are compiled with `main`, and whether they make up the folder's whole package. They do
+/// not if the folder contains a second program, such as `main (1).go`.
 fn select(main: &Path) -> (Vec<String>, bool) {
     let own = read(main);
     let mut names = Vec::new();
@@ -54,14 +54,14 @@ fn select(main: &Path) -> (Vec<String>, bool) {
     (names, is_whole)
 }
 
-/// The names of the other files in its folder that a program needs.
+/// The names of the other files that a program needs from its folder.
 #[must_use]
 pub fn package_files(main: &Path) -> Vec<String> {
     let of_module = MODULE_FILES.into_iter().filter(|name| main.with_file_name(name).is_file());
     select(main).0.into_iter().chain(of_module.map(str::to_owned)).collect()
 }
 
-/// What names a program for `go build` in its folder: the package, or else its files.
+/// The arguments that select a program for `go build` in its folder: the package, or else a list of files.
 #[must_use]
 pub fn build_arguments(main: &Path) -> Vec<String> {
     let (others, is_whole) = select(main);

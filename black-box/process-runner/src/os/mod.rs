@@ -1,4 +1,4 @@
-//! What differs between operating systems. Both folders have these files, with the same items.
+//! Platform-specific code. The Unix and Windows folders both contain these files, with the same items.
 //!
 //! | file | concern | Linux and macOS | Windows |
 //! |---|---|---|---|
@@ -18,12 +18,12 @@ pub(crate) use unix::{cleaner, executables, group, measure, pipes};
 #[cfg(windows)]
 pub(crate) use windows::{cleaner, executables, group, measure, pipes};
 
-/// What the lab asks of all processes of a node.
+/// A signal that the lab sends to all processes of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Signal {
-    /// As Ctrl-C. An interpreter writes its stack, and ends.
+    /// Like Ctrl-C: an interpreter dumps its stack and exits.
     Interrupt,
-    /// The same for the shim in Python.
+    /// Makes the Python shim dump its stack and exit.
     WriteStack,
     Kill,
 }

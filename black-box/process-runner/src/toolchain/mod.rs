@@ -1,7 +1,7 @@
 //! [`Toolchain`]: the one interface behind which the programming languages differ.
 //!
-//! Each language has a file here. To add one, give it a [`CodeLanguage`] and such a file; the compiler then names
-//! [`Toolchain::of`]. Go also has a build step and packages, which are in [`crate::go`].
+//! Each language has a file here. To add a language, add a [`CodeLanguage`] variant and a file; the compiler then
+//! points out the missing case in [`Toolchain::of`]. Go also has a build step and packages, which are in [`crate::go`].
 
 pub(crate) mod go;
 mod node;
@@ -22,27 +22,29 @@ use crate::{
 pub struct Toolchain {
     /// The language, with its library.
     pub language: CodeLanguage,
-    /// The endings of the files that its interpreter runs.
+    /// The extensions of the files that the interpreter runs.
     pub extensions: &'static [&'static str],
-    /// The endings that a learner's `main` may have. The others can be compiled from the first one.
+    /// The extensions that a learner's `main` file may have. Files with the other extensions can be compiled from a
+    /// file with the first.
     pub main_extensions: &'static [&'static str],
     /// A program that uses the library contains one of these texts.
     pub library_imports: &'static [&'static str],
     /// The folder beside a program from which it imports installed packages.
     pub packages_folder: Option<&'static str>,
-    /// The interpreter of a virtual environment, from the folder of the program.
+    /// The path of a virtual environment's interpreter, relative to the program's folder.
     pub local_interpreter: Option<&'static str>,
     /// The commands that install the package `{}` for the program in the current folder.
     pub package_installation: &'static str,
-    /// The arguments with which the interpreter fails unless it can import the package `{}`.
+    /// Interpreter arguments that test whether the package `{}` can be imported, and fail if it cannot.
     pub package_probe: [&'static str; 2],
     /// The names and texts of the files that configure an editor.
     pub editor_settings: &'static [(&'static str, &'static str)],
-    /// The name of its interpreter for people.
+    /// The display name of the interpreter.
     pub interpreter_name: &'static str,
     /// The usual command of its interpreter.
     pub command: &'static str,
-    /// A program that ends with an error that has one of these texts may need a package, or a newer interpreter.
+    /// If a program exits with an error that contains one of these strings, it may need a package or a newer
+    /// interpreter.
     pub environment_errors: &'static [&'static str],
     /// A container image that has the interpreter.
     pub image: &'static str,
@@ -50,11 +52,13 @@ pub struct Toolchain {
     pub image_packages: Option<(&'static str, &'static str)>,
     /// How to use its debugger in a terminal, in English and in French.
     pub debugger_advice: [&'static str; 2],
-    /// The same for a replay that waits for a debugger to attach, if it can.
+    /// How to attach a debugger to a waiting replay, in English and in French; `None` if attaching is not supported.
     pub attach_advice: Option<[&'static str; 2]>,
-    /// True if its programs are compiled. No debugger replays those, and as servers they need no interpreter.
+    /// True if programs are compiled. Compiled programs cannot be replayed in a debugger, and need no interpreter to
+    /// run as servers.
     pub is_compiled: bool,
-    /// How a line that starts a concurrent task begins, and a sentence about what a check cannot see in such tasks.
+    /// The prefix of a source line that starts a concurrent task, and a notice about what a check cannot detect in such
+    /// tasks.
     pub concurrency_notice: Option<(&'static str, [&'static str; 2])>,
     /// The oldest major and minor version of the interpreter that runs the labs.
     pub(crate) version_min: (u32, u32),
@@ -70,7 +74,7 @@ pub(crate) struct Installation {
     pub(crate) windows_command: &'static str,
     /// A package manager and its command: for Windows, for macOS, and for other systems.
     pub(crate) managers: [(&'static str, &'static str); 3],
-    /// How the names of its environment variables begin.
+    /// The prefix of the interpreter's environment variables.
     pub(crate) variables: &'static str,
     /// The argument with which it prints its version.
     pub(crate) version_argument: &'static str,
@@ -78,22 +82,24 @@ pub(crate) struct Installation {
 
 /// How an interpreter is recognized and started, with and without its shim.
 pub(crate) trait Runtime: fmt::Debug + Sync {
-    /// The names of its executables, without version and ending.
+    /// The names of the interpreter's executables, without version and extension.
     fn executables(&self) -> &'static [&'static str];
 
-    /// Its options that take a value, and those that stand in place of a script.
+    /// The interpreter options that take a value, and the options that replace the script argument.
     fn special_options(&self) -> [&'static [&'static str]; 2];
 
-    /// The versions with which the shim was tested, and the same in words. A shim uses private names.
+    /// The versions with which the shim was tested, as a range and as text. A shim relies on the interpreter's private
+    /// names.
     fn shim_versions(&self) -> (RangeInclusive<(u32, u32)>, &'static str);
 
-    /// True if this version runs the labs. It is `None` if the program is started by something else.
+    /// True if this version can run the labs. `version` is `None` if the program is not started directly by the
+    /// interpreter.
     fn runs_labs(&self, version: Option<(u32, u32)>) -> bool;
 
-    /// Lets `command` print the version, the path of the executable, and `ready` if the shim loads.
+    /// Configures `command` to print the version, the path of the executable, and `ready` if the shim loads.
     fn probe(&self, command: &mut Command, options: &[OsString], shims: &Path);
 
-    /// The options that come before `script`, if the user has given these.
+    /// The interpreter options to pass before `script`, given the user's own options.
     ///
     /// # Errors
     /// If this version cannot run the script.
@@ -117,7 +123,7 @@ pub(crate) trait Runtime: fmt::Debug + Sync {
     /// The arguments that turn [`Self::command_with_shim`] into the command for warm starts.
     fn warm_arguments(&self, shims: &Path) -> Vec<OsString>;
 
-    /// The signal at which a program under the shim writes its stack, and ends.
+    /// The signal that makes a program under the shim dump its stack and exit.
     fn stack_signal(&self) -> Signal;
 
     /// The traceback with which a log ends.
@@ -128,7 +134,7 @@ pub(crate) trait Runtime: fmt::Debug + Sync {
         Ok(())
     }
 
-    /// Lets `command` run a replay in the terminal's debugger, or wait until another one attaches.
+    /// Configures `command` to run a replay in the terminal debugger, or to wait for another debugger to attach.
     fn debug(&self, command: &mut Command, replay: &Replay, attaches: bool);
 
     /// The configuration with which VS Code starts a replay.
@@ -136,7 +142,7 @@ pub(crate) trait Runtime: fmt::Debug + Sync {
 }
 
 impl Toolchain {
-    /// That of a language.
+    /// The toolchain of a language.
     #[must_use]
     pub const fn of(language: CodeLanguage) -> &'static Self {
         match language {
@@ -146,19 +152,19 @@ impl Toolchain {
         }
     }
 
-    /// Those of all languages.
+    /// The toolchains of all languages.
     pub fn all() -> impl Iterator<Item = &'static Self> {
         CodeLanguage::ALL.into_iter().map(Self::of)
     }
 
-    /// The one that runs a file with this ending.
+    /// The toolchain that runs this file, chosen by its extension.
     #[must_use]
     pub fn of_file(file: &Path) -> Option<&'static Self> {
         let extension = file.extension()?.to_str()?;
         Self::all().find(|toolchain| toolchain.extensions.contains(&extension))
     }
 
-    /// That of an executable such as `/usr/bin/python3.12` or `py.exe`.
+    /// The toolchain of an executable such as `/usr/bin/python3.12` or `py.exe`.
     pub(crate) fn of_executable(path: &Path) -> Option<&'static Self> {
         let name = path.file_name()?.to_str()?.to_ascii_lowercase();
         let stem = [".exe", ".cmd", ".bat"].iter().find_map(|ending| name.strip_suffix(ending));
@@ -179,7 +185,8 @@ impl Toolchain {
         self.runtime.runs_labs(program.interpreter_version())
     }
 
-    /// True if the files of a program use the library, and do not have it. In Go, it may be in a file with any name.
+    /// True if a program uses the library but its files do not include it. In Go, the library may be in a file with any
+    /// name.
     pub fn needs_library(&self, mut texts: impl Iterator<Item = impl AsRef<str>> + Clone) -> bool {
         texts.clone().any(|text| self.imports_library(text.as_ref()))
             && !texts.any(|text| text.as_ref().contains("func NewNode("))

@@ -96,12 +96,12 @@ const STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
 /// From this version on, Node has the [`V8_OPTIONS`].
 const HAS_V8_OPTIONS: (u32, u32) = (18, 0);
 const V8_OPTIONS: [&str; 4] = [
-    // For the reason of `--no-concurrent-recompilation`.
+    // Needed for the same reason as `--no-concurrent-recompilation`.
     "--no-concurrent-sparkplug",
     // A check may start dozens of processes. A random key for V8's hash tables, which keeps strangers from provoking
     // collisions, takes up to a third of each start.
     "--no-rehash-snapshot",
-    // With the default budget, each process of a program in Go spends more time on optimizing than that saves.
+    // With the default budget, each process of a Go program spends more time optimizing than the optimization saves.
     "--wasm-tiering-budget=1000000000",
     // Most functions of Go's runtime and libraries are never called, and each start would validate them all.
     "--wasm-lazy-validation",

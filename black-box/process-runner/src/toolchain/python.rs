@@ -82,16 +82,16 @@ const PYRIGHT_CONFIG: &str = r#"{
 }
 "#;
 
-/// It leaves out the current folder, whose files could hide modules of the standard library. It also prints the
-/// executable that a virtual environment is based on.
+/// The probe script. It removes the current folder from `sys.path`, because files there could shadow standard library
+/// modules. It also prints the base executable of a virtual environment.
 ///
-/// A version manager on Windows may pass it through a batch file, which removes or changes `%`, `!` and `^`.
+/// A version manager on Windows may pass the script through a batch file, which removes or changes `%`, `!` and `^`.
 const PROBE: &str = "import sys; sys.path[:] = filter(None, sys.path); \
                      print('.'.join(map(str, sys.version_info[:2]))); \
                      print(sys.executable); import archipel_shim.probe; print('ready'); \
                      print(getattr(sys, '_base_executable', ''))";
 const REPLAY_ENTRY: &str = "shims/python/replay.py";
-/// The variables of a replay in an editor.
+/// The file with the environment variables for a replay in an editor.
 const REPLAY_VARIABLES: &str = "python.env";
 
 #[derive(Debug)]
@@ -125,13 +125,14 @@ impl Runtime for Python {
         _: &Path,
         given: &[OsString],
     ) -> Result<Vec<OsString>, ProgramError> {
-        // With `-3.12` or `-V:3.12`, the launcher `py` has made its choice. From now on the interpreter is started.
+        // `-3.12` and `-V:3.12` only tell the launcher `py` which interpreter to choose. From now on, that interpreter
+        // is started directly.
         let first = given.first().and_then(|option| option.to_str()).unwrap_or_default();
         Ok(given[usize::from(first.starts_with("-3") || first.starts_with("-V:"))..].to_vec())
     }
 
     fn prepare(&self, command: &mut Command, arguments: &[OsString]) {
-        // `python -m` looks in the current folder, which is another one for the node.
+        // `python -m` searches the current folder, but the node runs in a different folder.
         if arguments.get(count_options(self, arguments)).is_some_and(|argument| argument == "-m") {
             append_python_path(command, &env::current_dir().unwrap_or_default());
         }
@@ -197,17 +198,17 @@ impl Runtime for Python {
     }
 }
 
-/// Lets Python look for modules in `folder` first.
+/// Puts `folder` at the front of Python's module search path.
 fn prepend_python_path(command: &mut Command, folder: &Path) {
     set_python_path(command, [folder.to_owned()].into_iter().chain(python_path(command)).collect());
 }
 
-/// Lets Python look for modules in `folder` last.
+/// Puts `folder` at the end of `PYTHONPATH`.
 fn append_python_path(command: &mut Command, folder: &Path) {
     set_python_path(command, python_path(command).into_iter().chain([folder.to_owned()]).collect());
 }
 
-/// The folders are made absolute, because the program runs in another one.
+/// The folders are made absolute, because the program runs in a different working folder.
 fn python_path(command: &Command) -> Vec<PathBuf> {
     let own =
         command.get_envs().find(|(name, _)| *name == "PYTHONPATH").and_then(|(_, value)| value);
@@ -221,7 +222,8 @@ fn set_python_path(command: &mut Command, folders: Vec<PathBuf>) {
     }
 }
 
-/// Python orders a set of objects by their addresses. Containers often forbid turning their randomization off.
+/// Disables address randomization if possible, because Python orders a set of objects by their addresses. Containers
+/// often forbid disabling it.
 fn without_address_randomization(executable: &Path) -> Command {
     static IS_POSSIBLE: OnceLock<bool> = OnceLock::new();
     let setarch = || {

@@ -23,7 +23,7 @@ pub(super) const DEADLOCK: &str = "fatal error: all goroutines are asleep";
 /// Files and lines, the innermost first.
 type Places = Vec<(PathBuf, usize)>;
 
-/// The stacks of the goroutines that wait for each other or for time, by their state, and how many have each stack.
+/// Groups the goroutines that sleep or wait for each other by state and stack, and counts each group.
 pub(super) fn parse_blocked(lines: &[&str]) -> Vec<(String, Places, usize)> {
     let mut counts = BTreeMap::<_, usize>::new();
     for stack in lines.split(|line| line.is_empty()) {
@@ -73,7 +73,7 @@ pub(super) fn parse_panic(lines: &[&str]) -> Option<Parsed> {
     Some(Parsed { start, error: error.map(|line| (*line).to_owned()).collect(), places })
 }
 
-/// The errors of a build in this folder, and the place of the first one.
+/// The errors of a build in this folder, and the source location of the first error.
 pub(super) fn parse_errors(output: &str, folder: &Path) -> Parsed {
     let lines = output
         .lines()

@@ -1,6 +1,6 @@
 //! Finds the traceback in the log of a program, and keeps the frames that its author wrote.
 //!
-//! The text of the interpreters is parsed, so this also works in real time, where no shim is loaded.
+//! It parses the interpreters' text output, so it also works in real time, where no shim is loaded.
 
 mod go;
 pub(crate) mod node;
@@ -133,7 +133,7 @@ impl RecentLog {
     }
 }
 
-/// Where goroutines are blocked in the author's own code, by the stacks that Go has logged.
+/// Where goroutines are blocked in the author's own code, according to the stacks that Go has logged.
 pub(crate) fn blocked(program: &Program, lines: &[&str]) -> Vec<Blocked> {
     let mut all: Vec<Blocked> = Vec::new();
     for (state, places, count) in go::parse_blocked(lines) {
@@ -158,7 +158,7 @@ fn script_of(program: &Program) -> PathBuf {
     program.script().and_then(|script| dunce::canonicalize(script).ok()).unwrap_or_default()
 }
 
-/// Every handler is called from `node.run()`, so that line says nothing.
+/// Every handler is called from `node.run()`, so that frame is uninformative.
 fn is_run(frame: &Frame) -> bool {
     frame.source.eq_ignore_ascii_case("node.run()")
 }
@@ -169,7 +169,8 @@ pub(crate) fn of_compiler(program: &Program, output: &str) -> Option<Box<Traceba
 }
 
 impl Parsed {
-    /// Reads the author's own lines at its places. `lines` is the log in which it was found.
+    /// Reads the author's own source lines at the traceback's locations. `lines` is the log that contains the
+    /// traceback.
     fn resolve(
         self,
         program: &Program,
@@ -203,7 +204,7 @@ impl Parsed {
     }
 }
 
-/// The text of a file beside the program that a warning names.
+/// The contents of the file that a warning names, in the program's folder.
 pub(crate) fn read_beside(program: &Program, name: &str) -> Option<String> {
     let path = program.script()?.with_file_name(Path::new(name).file_name()?);
     path.is_file().then(|| fs::read_to_string(&path).ok())?
@@ -224,7 +225,7 @@ fn own_frame(file: &Path, line: usize, script: &Path, log: &[&str]) -> Option<Fr
     let text = fs::read(&file).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     let source = text.lines().nth(line.checked_sub(1)?).unwrap_or_default().trim().to_owned();
-    // An error without a file is in the script only if it quotes that line.
+    // An error that names no file is attributed to the script only if it quotes the script's line.
     if !is_named
         && !log
             .iter()

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use super::Parsed;
 
 const INTERRUPTION: &str = "KEYBOARD_INTERRUPT: ";
-/// The lines that quote Node's own source, if that has passed the error on.
+/// The number of lines that quote Node's own source when Node has rethrown the error.
 const PREAMBLE_LINES: usize = 4;
 
 pub(crate) fn parse(lines: &[&str]) -> Option<Parsed> {
@@ -49,7 +49,7 @@ pub(crate) fn parse(lines: &[&str]) -> Option<Parsed> {
         .filter(|line| !line.is_empty())
         .map(|line| (*line).to_owned())
         .collect();
-    // A syntax error has its place only in the first line.
+    // A syntax error gives its location only in the first line.
     let places = frames(rest).into_iter().chain(place(lines[header])).collect();
     Some(Parsed { start, error, places })
 }
@@ -75,7 +75,8 @@ fn parse_diagnostic(lines: &[&str]) -> Option<(String, usize)> {
     ))
 }
 
-/// The lines `at NAME (PLACE:COLUMN)` and `at PLACE:COLUMN`. Those of a cause are indented further.
+/// Parses the lines `at NAME (PLACE:COLUMN)` and `at PLACE:COLUMN`. The frames of an error's cause are indented
+/// further.
 fn frames(lines: &[&str]) -> Vec<(PathBuf, usize)> {
     let frame = |line: &&str| {
         let text = line.strip_prefix("    at ")?.trim_end_matches(" {");
@@ -112,7 +113,7 @@ mod tests {
     use super::{Parsed, parse, place};
 
     #[test]
-    fn a_thrown_string_in_a_folder_with_accents_has_its_place() {
+    fn a_thrown_string_is_located_in_a_folder_with_an_accented_name() {
         let log = "mine\nfile:///mes%20t%C3%A2ches/main.ts:7\n  throw \"no\";\n  ^\nno\n\
                    (Use `node --trace-uncaught ...` to show where the exception was thrown)\n\nNode.js v24.16.0";
         let places = vec![("/mes tâches/main.ts".into(), 7)];

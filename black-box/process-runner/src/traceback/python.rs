@@ -6,7 +6,7 @@
 //!       amount = message["amount"]
 //!   KeyError: 'amount'
 //! ```
-//! A syntax error in the program itself has no first line.
+//! A syntax error in the program itself is printed without the `Traceback` header.
 
 use std::path::PathBuf;
 
@@ -14,7 +14,7 @@ use super::Parsed;
 
 const HEADER: &str = "Traceback (most recent call last):";
 const STACK_HEADER: &str = " (most recent call first):";
-/// These stand between the tracebacks of an exception and of its cause.
+/// The lines that separate an exception's traceback from that of its cause.
 const CHAIN_LINKS: [&str; 2] =
     ["During handling of the above exception", "The above exception was the direct cause"];
 
@@ -43,7 +43,7 @@ fn parse_exception(lines: &[&str]) -> Option<Parsed> {
     Some(Parsed { start, error, places })
 }
 
-/// Each thread has a stack. The one that hangs is not waiting in the shim's scheduler.
+/// Each thread has a stack. The hung thread is the one that is not waiting in the shim's scheduler.
 fn parse_stacks(lines: &[&str]) -> Option<Parsed> {
     let start = lines.iter().position(|line| line.ends_with(STACK_HEADER))?;
     let mut stacks = lines[start..].split(|line| line.ends_with(STACK_HEADER)).map(|stack| {
@@ -83,7 +83,7 @@ mod tests {
     use super::{Parsed, parse};
 
     #[test]
-    fn a_stack_in_a_folder_with_accents_has_its_place() {
+    fn a_stack_frame_is_located_in_a_folder_with_an_accented_name() {
         let log = [
             "Current thread 0x1 (most recent call first):",
             r#"  File "/t\xe2che/\u0153uf\q.py", line 9 in pay"#,
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn of_chained_exceptions_the_last_one_counts_and_none_is_part_of_the_log() {
+    fn the_last_chained_exception_is_reported_and_none_is_left_in_the_log() {
         let log = "  indented log\nTraceback (most recent call last):\n  File \"/a.py\", line 1, in f\nKeyError: 1\n\n\
                    During handling of the above exception, another exception occurred:\n\n\
                    Traceback (most recent call last):\n  File \"/a.py\", line 9, in <module>\n    f()\n  \

@@ -81,7 +81,7 @@ fn check_latencies(name: &str, options: Options) {
 
 #[test]
 #[ignore = "measures time"]
-fn benchmark_real_time_carries_25_nodes() {
+fn benchmark_real_time_handles_25_nodes() {
     let options = Options {
         latency_ns: 100 * MILLISECOND_NS,
         ..challenge(WorkloadKind::Broadcast, 25, 100.0)
@@ -91,7 +91,7 @@ fn benchmark_real_time_carries_25_nodes() {
 
 #[test]
 #[ignore = "measures time"]
-fn benchmark_real_time_carries_1000_requests_a_second() {
+fn benchmark_real_time_handles_1000_requests_a_second() {
     check_latencies(
         "kafka.py",
         Options { concurrency: 4, ..challenge(WorkloadKind::Kafka, 2, 1000.0) },

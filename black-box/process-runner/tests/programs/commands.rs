@@ -1,4 +1,4 @@
-//! The lab finds the file and the interpreter of a command, and chooses the kind of time.
+//! The lab finds a command's file and interpreter, and chooses between virtual and real time.
 
 use std::{ffi::OsString, fs, io::read_to_string, os::unix::fs::PermissionsExt, path::Path};
 

@@ -27,8 +27,8 @@ fn parse(line: &str) -> (Vec<u32>, &Path) {
 }
 
 #[test]
-fn the_children_and_the_folder_of_a_node_go_with_it() {
-    // Another program keeps the watchdog from doing the work.
+fn dropping_a_node_kills_its_children_and_removes_its_folder() {
+    // A second program keeps the workspace alive, so the cleanup cannot come from the watchdog.
     let _other = sample("python3", "family.py", &[]);
     let (process, line) = start_family();
     let (ids, folder) = parse(&line);

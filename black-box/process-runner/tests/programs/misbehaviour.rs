@@ -34,7 +34,7 @@ fn misbehaviour_of(program: Program, is_real_time: bool, time_limit_s: u64) -> M
     }
 }
 
-/// Runs the sample in both kinds of time, and checks the kind and the beginning of the sentence.
+/// Runs the sample in virtual and in real time, and checks the misbehaviour's kind and the start of its description.
 fn check(how: &str, limits: Limits, kind: &str, beginning: &str) -> [Misbehaviour; 2] {
     let mut program = sample("python3", "misbehaving.py", &[how]);
     program.limits = limits;
@@ -54,7 +54,7 @@ fn check(how: &str, limits: Limits, kind: &str, beginning: &str) -> [Misbehaviou
 }
 
 #[test]
-fn a_line_that_is_no_message_is_quoted() {
+fn a_line_that_is_not_a_message_is_quoted() {
     check(
         "chatter",
         LIMITS,
@@ -92,7 +92,7 @@ fn an_endless_loop_is_a_hang_and_python_shows_where() {
 }
 
 #[test]
-fn turns_that_end_but_always_compute_for_long_are_a_hang() {
+fn turns_that_finish_but_are_always_slow_count_as_a_hang() {
     let mut program = sample("python3", "misbehaving.py", &["slow"]);
     let turn_average = Some(Duration::from_millis(1));
     program.limits = Limits { stall: Duration::from_secs(1), turn_average, ..LIMITS };
@@ -101,7 +101,7 @@ fn turns_that_end_but_always_compute_for_long_are_a_hang() {
 }
 
 #[test]
-fn a_wait_without_an_end_is_a_hang() {
+fn waiting_forever_is_a_hang() {
     let limits = Limits { stall: Duration::from_secs(1), ..LIMITS };
     check("block", limits, "hang", "n0 hangs: it has been blocked for 1 s without");
 }
@@ -124,7 +124,7 @@ fn memory_is_limited() {
 }
 
 #[test]
-fn a_fork_is_reported_also_if_the_children_leave_the_group() {
+fn a_fork_is_reported_even_if_the_children_leave_the_group() {
     let [in_virtual_time, in_real_time] = check("fork", LIMITS, "fork", "n0 has ");
     assert!(in_virtual_time.sentence.starts_with("n0 has called `os.fork`"));
     assert!(in_real_time.sentence.starts_with("n0 has more than 4 processes."));

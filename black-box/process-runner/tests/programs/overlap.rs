@@ -1,4 +1,4 @@
-//! Requests overlap in a node, so a missing lock shows; and nodes do not start in the same instant.
+//! Requests overlap within a node, which exposes a missing lock. Nodes also do not all start at the same instant.
 
 use std::path::Path;
 
@@ -51,7 +51,7 @@ fn tasks_promises_and_locks_around_single_steps_are_not_serializable() {
 }
 
 #[test]
-fn nodes_that_seed_their_random_numbers_with_a_clock_get_different_ones() {
+fn nodes_that_seed_their_generators_from_a_clock_get_different_random_numbers() {
     let options =
         Options { time_limit_ns: 4 * SECOND_NS, ..Options::new(WorkloadKind::UniqueIds, 3) };
     for clock in ["time_ns", "time", "monotonic"] {

@@ -15,7 +15,7 @@ use node_tester::{
 use crate::samples::sample;
 
 #[test]
-fn nodes_that_fill_the_pipes_of_each_other_do_not_block_the_lab() {
+fn nodes_that_fill_each_others_pipes_do_not_block_the_lab() {
     // A request would need a reply within a second, which a busy machine may not give.
     let options = Options {
         is_real_time: true,

@@ -1,4 +1,4 @@
-//! Unchanged programs run in virtual time, and repeat their runs.
+//! Unmodified programs run in virtual time, and their runs are reproducible.
 
 use std::path::Path;
 
@@ -105,13 +105,13 @@ fn check_facts(program: Program) {
 }
 
 #[test]
-fn the_clocks_and_random_numbers_of_python_follow_from_the_run() {
+fn the_run_determines_pythons_clocks_and_random_numbers() {
     pythons().iter().for_each(|python| check_facts(sample(python, "facts.py", &[])));
 }
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn the_clocks_and_random_numbers_of_node_follow_from_the_run() {
+fn the_run_determines_nodes_clocks_and_random_numbers() {
     nodes().iter().for_each(|node| check_facts(sample(node, "facts.cjs", &[])));
 }
 

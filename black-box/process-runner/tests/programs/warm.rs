@@ -1,4 +1,5 @@
-//! A warm start behaves like a cold one: nothing of a node reaches the next. It also finds the lines that never ran.
+//! A warm start behaves like a cold start: no state leaks from one node to the next. It also reports the lines that
+//! never ran.
 
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::samples::{nodes, pythons};
 
-/// Each program shows what an earlier node may have left, and then leaves something in the place that it is told.
+/// Each program reports any state left by an earlier node, and then leaves state of its own in the requested place.
 const PYTHON: &str = r#"import json, os, random
 from node import Node
 node = Node()

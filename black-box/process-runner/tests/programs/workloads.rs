@@ -1,5 +1,5 @@
-//! The solutions in `course/examples` pass their workloads under all faults, and small changes of them fail with the
-//! right explanation.
+//! The solutions in `course/examples` pass their workloads under all faults, and slightly mutated versions fail with
+//! the right explanation.
 
 use std::{
     fs,

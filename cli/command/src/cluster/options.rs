@@ -65,7 +65,8 @@ pub struct ClusterOptions {
 }
 
 impl ClusterOptions {
-    /// True if the command line has `--cluster` or `--user`. A conflict in clap would count the environment too.
+    /// True if `--cluster` or `--user` is on the command line. A clap conflict rule would also count values from the
+    /// environment.
     pub const fn is_on_command_line(&self) -> bool {
         self.source.is_on_command_line
     }

@@ -1,6 +1,7 @@
 //! Finds a single `archipel node` for a command without `--cluster`.
 //!
-//! The default addresses are those of `archipel up`, but a node without options listens on the port below them.
+//! The default addresses are those of `archipel up`, but a node started without options listens on the port just below
+//! theirs.
 
 use std::{
     io::{self, Read, Write},
@@ -10,7 +11,7 @@ use std::{
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, parser::ValueSource};
 
-/// How long a connection on this machine may take, and the response on it.
+/// The timeout for connecting to a local port, and for the response.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Where the value of `--cluster` comes from. It must be flattened before that option, which consumes the value.
@@ -47,8 +48,8 @@ impl Args for AddressSource {
     }
 }
 
-/// True if nothing listens at the `defaults`, and a node listens at `single`. Many other servers use that port, and
-/// must get neither data nor a password. With TLS, the handshake will tell.
+/// True if nothing listens at the `defaults` and an archipel node listens at `single`. Many other servers use that
+/// port, and must not receive data or a password. With TLS, the handshake identifies the server.
 pub(super) fn replaces(defaults: &[String], single: SocketAddr, uses_tls: bool) -> bool {
     let connect = |address: SocketAddr| TcpStream::connect_timeout(&address, TIMEOUT);
     let is_closed = |address: &String| {

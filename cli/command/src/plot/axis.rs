@@ -1,16 +1,16 @@
 //! [`Axis`]: maps values to positions in a plot.
 
-/// A scale with its marks.
+/// A scale with its tick marks.
 #[derive(Clone, Debug)]
 pub struct Axis {
-    /// The value and the label of each.
+    /// The value and the label of each tick mark.
     pub marks: Vec<(f64, String)>,
     first: f64,
     last: f64,
     is_logarithmic: bool,
 }
 
-/// The most steps of a linear scale.
+/// The maximum number of steps on a linear scale.
 const STEPS_MAX: f64 = 5.0;
 
 impl Axis {

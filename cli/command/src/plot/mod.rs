@@ -41,7 +41,7 @@ pub struct Panel {
     pub x_axis: Axis,
     /// The vertical axis.
     pub y_axis: Axis,
-    /// Each has its own colour.
+    /// The plotted lines, each in its own colour.
     pub lines: Vec<Line>,
 }
 

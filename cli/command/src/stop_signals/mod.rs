@@ -5,7 +5,7 @@
 //!   SIGTERM   kill, systemd, Docker, Kubernetes
 //!   SIGHUP    the terminal was closed
 //! ```
-//! By default they end a process, unless it is the first one of a container: see [`stop_in_container`].
+//! By default these signals end a process, unless it is PID 1 of a container: see [`stop_in_container`].
 
 #[cfg(unix)]
 mod unix;
@@ -42,7 +42,7 @@ pub enum StopSignal {
 }
 
 impl StopSignal {
-    /// Its name for people.
+    /// The signal's display name.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Interrupt => "Ctrl-C",
@@ -61,8 +61,8 @@ impl StopSignal {
     }
 }
 
-/// Lets the signals end a command that does not handle them, if it is the first process of a container. The system
-/// would discard them: neither Ctrl-C nor `docker stop` could end `archipel learn`.
+/// Makes the stop signals end a command that does not handle them, if it is PID 1 of a container. The kernel would
+/// otherwise discard them, so neither Ctrl-C nor `docker stop` could end `archipel learn`.
 pub fn stop_in_container() {
     if process::id() != 1 {
         return;
@@ -80,7 +80,7 @@ pub fn stop_in_container() {
             }
         })
     });
-    // The command begins when the thread listens, so that a signal after its first output is not lost.
+    // The command starts only once the thread is listening, so that a signal sent after its first output is not lost.
     let _ = wait.recv();
 }
 

@@ -13,7 +13,7 @@ use super::StopSignal;
 pub(super) struct Signals {
     interrupt: Signal,
     terminate: Signal,
-    /// `None` if the process was started to ignore this signal, as `nohup` does.
+    /// `None` if the process was started with this signal ignored, as under `nohup`.
     hang_up: Option<Signal>,
 }
 
@@ -42,7 +42,8 @@ impl Signals {
     }
 }
 
-/// True if this process ignores SIGHUP. An image has `/proc` but no shell, and macOS has a shell but no `/proc`.
+/// True if this process ignores SIGHUP. The container image has `/proc` but no shell, and macOS has a shell but no
+/// `/proc`.
 fn ignores_hang_up() -> bool {
     match fs::read_to_string("/proc/self/status") {
         Ok(status) => is_hang_up_ignored(&status),
@@ -57,7 +58,7 @@ fn is_hang_up_ignored(status: &str) -> bool {
         .is_some_and(|mask| mask & 1 == 1)
 }
 
-/// A child inherits which signals are ignored, so a shell can try it on itself.
+/// A child inherits the ignored signals, so a shell can test for that by sending itself SIGHUP.
 fn survives_hang_up(shell: &mut Command) -> bool {
     shell
         .args(["-c", "kill -s HUP $$"])
@@ -71,7 +72,7 @@ mod tests {
     use super::{Command, ignores_hang_up, is_hang_up_ignored, survives_hang_up};
 
     #[test]
-    fn a_process_under_nohup_ignores_the_end_of_its_terminal() {
+    fn a_process_under_nohup_ignores_sighup() {
         assert!(is_hang_up_ignored("Name:\tarchipel\nSigIgn:\t0000000000001001\nSigCgt:\t0\n"));
         assert!(!is_hang_up_ignored("Name:\tarchipel\nSigIgn:\t0000000000001000\nSigCgt:\t1\n"));
         assert!(!is_hang_up_ignored(""));

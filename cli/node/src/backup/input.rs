@@ -21,7 +21,7 @@ use super::{
     summary::{Checker, Summary},
 };
 
-/// How much of a file shows its format.
+/// How many leading bytes are read to detect a file's format.
 const START_BYTES: u64 = 512;
 
 /// How much is read at a time.
@@ -161,7 +161,7 @@ impl RowReader {
     }
 }
 
-/// Copies a snapshot of etcd from a pipe to a temporary file, because it cannot be read in order.
+/// Copies an etcd snapshot from a pipe to a temporary file, because it cannot be read sequentially.
 fn spool(name: &str, mut stream: impl Read) -> Result<Input, String> {
     let folder = std::env::temp_dir();
     let mut copy = || -> io::Result<File> {
@@ -180,7 +180,7 @@ fn spool(name: &str, mut stream: impl Read) -> Result<Input, String> {
     Input::read_etcd(name, file)
 }
 
-/// Says what a file is that begins with these bytes.
+/// Describes the type of a file that begins with these bytes.
 fn describe_other(start: &[u8]) -> String {
     if let Some((format, tool)) = archive_format(start) {
         return format!("is a {format} file. Unpack it with `{tool}`, and restore the result.");

@@ -7,7 +7,7 @@ use command::progress::Progress;
 /// How often the line in a terminal is updated.
 const TERMINAL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// How often a line is added to the log of a timer or a job.
+/// How often a progress line is written when the output goes to a log, as in a scheduled job.
 const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 const MB: u64 = 1_000_000;
@@ -30,7 +30,7 @@ impl Meter {
         Self { progress, verb, bytes: 0, total_bytes, shown_at: Instant::now() }
     }
 
-    /// Like [`Meter::add`], for a file that is read several times: begins again at its end.
+    /// Like [`Meter::add`], for a file that is read several times: the count wraps around at the end of the file.
     pub fn add_wrapping(&mut self, bytes: usize) {
         self.bytes %= self.total_bytes.max(1);
         self.add(bytes);

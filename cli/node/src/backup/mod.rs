@@ -4,5 +4,5 @@ pub mod input;
 pub mod meter;
 pub mod summary;
 
-/// The name of standard input and standard output in place of a file.
+/// The file name that stands for standard input or standard output.
 pub const STANDARD_STREAM: &str = "-";

@@ -21,7 +21,7 @@ pub enum Summary {
 pub struct Contents {
     system: System,
     header: BackupHeader,
-    /// How many things of each kind, by the plural of its name.
+    /// The number of items of each kind, keyed by the kind's plural name.
     counts: BTreeMap<&'static str, u64>,
 }
 

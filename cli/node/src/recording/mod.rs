@@ -33,7 +33,7 @@ pub(crate) use service::ClusterReplay;
 
 /// How long a node may take to send its recording.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The end of the names of recordings.
+/// The file extension of recordings.
 const EXTENSION: &str = "replay";
 
 /// A member, and where its clients reach it.
@@ -117,7 +117,7 @@ impl CollectedRecordings {
         self.missing.push(MissingRecording { node, name, reason });
     }
 
-    /// Decodes the recordings. Those of other builds are missing.
+    /// Decodes the recordings. A recording from a different build is reported as missing.
     pub fn decode(mut self) -> CommandResult<Recording> {
         let mut nodes = Vec::new();
         let mut system = String::new();
@@ -168,7 +168,7 @@ impl CollectedRecordings {
     }
 }
 
-/// A name without characters that have a meaning in paths.
+/// The member's file name, without characters that are special in paths.
 fn file_name(member: &MemberAddress) -> String {
     let is_harmless = |letter: char| letter.is_alphanumeric() || matches!(letter, '-' | '_');
     let name = member.name.chars().map(|one| if is_harmless(one) { one } else { '_' });
@@ -232,7 +232,7 @@ fn node_recording(last_inputs: LastInputs<Raft>) -> NodeRecording {
     NodeRecording { me, name, started_ns, inputs_before, raft, inputs }
 }
 
-/// Keeps the latest process of each node.
+/// Keeps only the recording of each node's latest incarnation.
 fn latest_processes(mut nodes: Vec<NodeRecording>) -> Vec<NodeRecording> {
     nodes.sort_by_key(|node| std::cmp::Reverse(node.me));
     nodes.dedup_by_key(|node| node.me.node);

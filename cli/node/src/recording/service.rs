@@ -18,7 +18,7 @@ use tokio::task::spawn_blocking;
 use super::{CollectedRecordings, MemberAddress, members_of};
 use responder_thread::ResponderThread;
 
-/// A replay ends after so long without a request: the browser may have crashed.
+/// A replay ends after this long without a request, because the browser may have crashed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Replays recordings for one viewer at a time, in a thread of low priority.
@@ -26,7 +26,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 pub(crate) struct ClusterReplay {
     credentials: Option<Arc<Credentials>>,
     viewer: Mutex<Option<Viewer>>,
-    /// Held while recordings are collected, so that they are in memory once.
+    /// Held while recordings are collected, so that only one set is in memory at a time.
     turn: tokio::sync::Mutex<()>,
 }
 
@@ -78,7 +78,7 @@ impl ClusterReplay {
         Ok(())
     }
 
-    /// Gets the recordings of all members. The others see the credential of the viewer.
+    /// Fetches the recordings of all members, forwarding the viewer's credential to the other members.
     async fn collect(
         &self,
         server: &NodeServer,

@@ -25,7 +25,7 @@ use crate::{
     system::{self, System},
 };
 
-/// A restore or an import that has begun. Its data folder is marked as unfinished, however the process ends.
+/// A restore or import in progress. Its data folder stays marked as unfinished, no matter how the process exits.
 pub struct Restore {
     /// The opened backup.
     pub input: Input,
@@ -39,7 +39,7 @@ pub struct Restored {
     pub folder: PathBuf,
     /// What the backup contains.
     pub summary: Summary,
-    /// The protection that the node lacks, or may lack.
+    /// A warning about protection that the restored node lacks, or may lack.
     pub warning: Option<String>,
 }
 
@@ -86,8 +86,8 @@ impl Restore {
             Input::Etcd(..) => (EntryId::default(), ClusterTime::default()),
             Input::Tables(header, _) => (header.applied, header.cluster_time),
         };
-        // Clients hold indexes of the log too: as revisions of the Redis-compatible store, and to read their own
-        // writes.
+        // Log indexes are bumped too, because clients hold them: as revisions of the Redis-compatible store, and for
+        // read-your-writes.
         base.index.0 += if node.system.has_leader() { bump } else { 0 };
         let share = share_of(node, &config);
         let mut invalid = None;
@@ -153,7 +153,7 @@ impl MarkedFolder {
         error
     }
 
-    /// Adds to an error that the marker stays.
+    /// Extends an error to say that the folder stays marked as unfinished.
     fn leave_unfinished(&self, error: &CommandError) -> CommandError {
         let message = format!(
             "{} Nothing was restored, and no node starts in {} until this command has succeeded or that folder is \

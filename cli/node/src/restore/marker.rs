@@ -1,6 +1,7 @@
 //! [`Marker`]: what a restore records in a data folder for the next start of its node.
 //!
-//! A marker is an empty folder. It is created atomically, and the host accepts it in a data folder without a node.
+//! A marker is an empty folder. It is created atomically, and the host tolerates it in a data folder that contains no
+//! node yet.
 
 use std::{fs, io, path::Path};
 

@@ -4,8 +4,8 @@
 //! ```text
 //! mark the folder as unfinished ─▶ check the file ─▶ load the tables ─▶ the host completes the folder ─▶ unmark it
 //! ```
-//! The restored cluster is a new one. Its first members are restored one by one, and must begin with the same tables.
-//! So the result depends only on the file and the options, not on a clock or on chance.
+//! The restored cluster is a new cluster. Its first members are restored separately and must start with identical
+//! tables. So the result depends only on the file and the options, not on a clock or on randomness.
 
 mod load;
 mod marker;
@@ -23,7 +23,7 @@ pub use load::{Restore, Restored};
 use marker::{ENABLE_AUTH, UNFINISHED};
 pub(crate) use protection::{enable_auth, must_enable_auth};
 
-/// What to do about a folder for which [`unfinished_problem`] returns something.
+/// Advice for a folder in which [`unfinished_problem`] has found a problem.
 pub const UNFINISHED_ADVICE: &str = "If that command is no longer running, repeat it: it starts over. To start the \
     node without that data, empty the folder.";
 
@@ -33,7 +33,7 @@ const WARNING_PREFIX: &str = "The restored node may be unprotected. ";
 /// The default bump is a multiple of this.
 const BUMP_STEP: u64 = 1_000_000_000;
 
-/// The highest bump. Even after many restores, JSON parsers read all numbers exactly.
+/// The maximum bump. It keeps all numbers small enough for JSON parsers to read exactly, even after many restores.
 const BUMP_MAX: u64 = 100_000 * BUMP_STEP;
 
 /// Parses a bump.
@@ -41,7 +41,7 @@ pub fn bump_parser() -> RangedU64ValueParser {
     (0..=BUMP_MAX).into()
 }
 
-/// Says so if a restore or an import has begun in this folder, which contains no node.
+/// Describes the problem if this folder, which contains no node, holds an unfinished restore or import.
 pub fn unfinished_problem(folder: &Path) -> Option<String> {
     UNFINISHED.is_in(folder).then(|| {
         format!("A restore or an import into the data folder {} is unfinished.", folder.display())
@@ -66,7 +66,8 @@ pub(crate) fn before_start(node: &NodeOptions) -> CommandResult<()> {
         (Some(file), _, true) => (file, Restore::of_backup(node, file)?, bump_of(node)),
         (_, Some(file), true) => (file, Restore::of_snapshot(node, file)?, 0),
         _ => {
-            // An unfinished restore may have left it. If the folder cannot be written, the start says so.
+            // An unfinished restore may have left this marker. If the folder is not writable, the node's startup
+            // reports that.
             let _ = ENABLE_AUTH.remove(&plan::folder(node));
             return Ok(());
         }
@@ -93,8 +94,8 @@ pub(crate) fn check_file(node: &NodeOptions) -> CommandResult<()> {
     }
 }
 
-/// The bump that follows from a node's options. Clusters with different tokens almost always get different ranges of
-/// numbers, even if they are restored from the same file.
+/// The bump derived from a node's options. Clusters with different tokens almost always get different number ranges,
+/// even if they are restored from the same file.
 pub fn bump_of(node: &NodeOptions) -> u64 {
     let steps = match node.cluster_token.as_str() {
         CLUSTER_TOKEN => 1,
@@ -103,7 +104,7 @@ pub fn bump_of(node: &NodeOptions) -> u64 {
     node.restore_bump.unwrap_or(steps * BUMP_STEP)
 }
 
-/// Gives a cluster from a snapshot of etcd a token of its own, unless the options contain one.
+/// Gives a cluster created from an etcd snapshot its own token, unless the options specify a token.
 pub fn set_new_token(node: &mut NodeOptions, hash: &[u8]) {
     if node.cluster_token == CLUSTER_TOKEN {
         let short = data_encoding::HEXLOWER.encode(&hash[..hash.len().min(4)]);

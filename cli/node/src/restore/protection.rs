@@ -33,7 +33,7 @@ const AUTH_WARNING: &str = "Authentication was on and is off now: everybody who 
 pub(super) struct Protection {
     /// True if the node turns authentication on at its first start.
     pub(super) enables_auth: bool,
-    /// What the node lacks, or may lack.
+    /// A warning about protection that the node lacks, or may lack.
     pub(super) warning: Option<String>,
 }
 
@@ -50,8 +50,8 @@ impl Protection {
     }
 }
 
-/// A backup does not record the options of its cluster, so this names all that may have protected it. Without
-/// `--trust-network`, a node that lacks certificates is reachable only from its own machine.
+/// A backup does not record its cluster's options, so this warning lists every option that may have protected the old
+/// cluster. Without `--trust-network`, a node without certificates is reachable only from its own machine.
 fn options_warning(node: &NodeOptions) -> Option<String> {
     let security = &node.security;
     let lacks_users = (node.system.spec().options)(node).contains(&("--users", false));
@@ -98,8 +98,8 @@ pub(crate) async fn enable_auth(node: &NodeHandle, folder: &Path) -> CommandResu
     Ok(())
 }
 
-/// Waits until a majority confirms whether the secret exists. It stays when an operator turns authentication off, so a
-/// member that starts late does not undo that.
+/// Waits until a majority confirms whether the secret exists. The secret is kept when an operator turns authentication
+/// off, so a member that starts late does not turn it back on.
 async fn has_had_auth(node: &NodeHandle) -> CommandResult<bool> {
     let view = loop {
         match node.read(Request::Read).await {

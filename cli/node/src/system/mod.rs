@@ -1,5 +1,6 @@
 //! The systems that a node can run. Each has a [`SystemSpec`] with everything in this program that depends on the
-//! system, so a new system needs only a new file here. `cli/src/layers.rs` names its rows in the other crates.
+//! system, so a new system needs only a new file here. `cli/src/layers.rs` lists where other crates need an entry for
+//! it.
 
 mod chat;
 mod dynamo;
@@ -49,9 +50,9 @@ pub struct System(&'static SystemSpec);
 
 /// Everything that this program knows about a system.
 pub struct SystemSpec {
-    /// Its name, and the description of its routes.
+    /// The system's name, and the description of its routes.
     pub api: &'static LazyLock<HttpApi>,
-    /// What it is, in the help of `--system`.
+    /// The system's description in the help of `--system`.
     pub(crate) summary: &'static str,
     /// Part of the cluster id, so that nodes of different systems never form a cluster, even if their names are the
     /// same.
@@ -77,7 +78,8 @@ pub struct BackupSpec {
     pub read_stopped: fn(&[HostConfig]) -> Result<StoppedNode, StartError>,
     /// What a row adds to the summary of a backup: a noun in the plural, and a number.
     pub(crate) count_row: fn(&Row) -> Option<(&'static str, u64)>,
-    /// Raises the counters in restored tables by a bump, so that the new cluster repeats no number of the old one.
+    /// Adds a bump to the counters in restored tables, so that the new cluster never reuses a number of the old
+    /// cluster.
     pub(crate) after_restore: fn(&mut InitialTables, u64) -> Result<(), FatalError>,
 }
 
@@ -146,7 +148,7 @@ type SharedPortSetup<S> = fn(&Arc<SystemServer<S>>) -> Arc<dyn SharedPortProtoco
 type ServeNative<S> = fn(TcpListener, Arc<SystemServer<S>>, watch::Receiver<bool>) -> Server;
 type Server = BoxFuture<'static, ()>;
 
-/// Creates the protocol on the port of HTTP and the server of the native one, as far as the node has them.
+/// Creates the protocol that shares the HTTP port and the server for the native protocol, if the node uses them.
 type StartProtocols =
     Box<dyn Fn(&Arc<CommonServer>, Option<TcpListener>, watch::Receiver<bool>) -> Protocols + Send>;
 type Protocols = (Option<Arc<dyn SharedPortProtocol>>, Option<Server>);
@@ -168,7 +170,7 @@ pub(crate) enum UserLocation {
 pub struct NativeProtocol {
     /// The option that sets the address to listen on.
     pub option: &'static str,
-    /// Reads that option.
+    /// Reads the value of `option`.
     pub(crate) address: fn(&NodeOptions) -> Option<SocketAddr>,
     /// The difference between this port and the HTTP port in `archipel up`.
     pub(crate) offset: u16,
@@ -206,7 +208,7 @@ impl System {
         port.checked_add(self.0.native_protocol?.offset)
     }
 
-    /// The first given option that this system does not have.
+    /// The first given option that this system does not support.
     pub(crate) fn foreign_option(self, options: &NodeOptions) -> Option<&'static str> {
         let own: Vec<_> = (self.0.options)(options).into_iter().map(|(name, _)| name).collect();
         let mut given = ALL.iter().flat_map(|spec| (spec.options)(options));

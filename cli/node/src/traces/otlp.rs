@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 const INTERNAL: u8 = 1;
 const SERVER: u8 = 2;
 
-/// The body of a request with `spans` of the node `node`.
+/// The request body that exports the `spans` of `node`.
 pub(super) fn document(node: &str, spans: &[Span]) -> Value {
     let spans: Vec<Value> = spans.iter().flat_map(|span| otlp_spans(node, span)).collect();
     json!({ "resourceSpans": [{

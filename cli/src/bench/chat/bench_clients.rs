@@ -25,7 +25,7 @@ use super::{
 
 /// How many clients connect at the same time: some servers accept only a few waiting connections.
 const CONNECTING_MAX: usize = 16;
-/// The progress is shown after each this many connections.
+/// The number of connections between two progress updates.
 const PROGRESS_STEP: usize = 100;
 /// The longest wait until all have received a message, before the next one is sent anyway.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -146,8 +146,8 @@ impl BenchClients {
         Ok(speakers)
     }
 
-    /// Lets the speakers send messages for `duration`: each sends the next one at every `interval`, or else as soon as
-    /// all have received the last one.
+    /// Makes the speakers send messages for `duration`. Each speaker sends once per `interval` or, without an interval,
+    /// as soon as all receivers have received its previous message.
     pub(super) async fn send_messages(
         &self,
         speakers: &mut Vec<ChatConnection>,

@@ -166,7 +166,7 @@ async fn measure(options: &ChatBenchOptions) -> CommandResult<Report> {
     let duration = options.duration;
     progress.show("sending at full speed");
     let full_speed = bench_clients.send_messages(&mut speakers, None, duration).await;
-    // At this interval all speakers together send half as many messages.
+    // At this interval, the speakers together send at half of the full-speed rate.
     let interval =
         duration.mul_f64(f64::from(options.publishers) * 2.0 / full_speed.sent.max(1) as f64);
     progress.show("sending at half speed");

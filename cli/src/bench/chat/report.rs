@@ -18,8 +18,8 @@ pub(super) struct Report {
     /// Memory of the node for each connection, if it runs on this machine.
     pub(super) bytes_per_connection: Option<u64>,
     pub(super) steps: Vec<(&'static str, Measurements)>,
-    /// How many clients reconnected at once, and how long it took until the last one was connected; `None` if some were
-    /// not.
+    /// How many clients reconnected at once, and how long the last of them took; the time is `None` if some failed to
+    /// reconnect.
     pub(super) reconnected: Option<(u32, Option<Duration>)>,
     /// How many clients in the room lost their connection.
     pub(super) disconnected: u32,

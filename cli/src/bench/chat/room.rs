@@ -9,9 +9,9 @@ use hdrhistogram::Histogram;
 use load::empty_histogram;
 use tokio::{sync::Notify, time::Instant};
 
-/// A message starts with this; its number follows.
+/// The prefix of a message, followed by the message's number.
 const PREFIX: &str = "line@";
-/// Fills a message up to a typical length.
+/// Pads a message to a typical length.
 const SUFFIX: &str = "-and-some-more-words-as-people-say-them-in-a-room-all-day";
 
 /// The room that all receivers are in.

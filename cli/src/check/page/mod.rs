@@ -17,7 +17,7 @@ const STYLE: &str = include_str!("page.css");
 /// The start of every such page, by which it is recognised.
 pub(super) const START: &str = "<!doctype html>\n<!-- archipel check -->\n";
 
-/// The most operations of the prefix that are listed.
+/// The maximum number of operations listed from the linearizable prefix.
 const OPERATIONS_MAX: usize = 60;
 
 /// Returns the page; `None` if no model is violated.
@@ -30,7 +30,8 @@ pub(super) fn draw(recorded: &RecordedHistory, results: &ConsistencyReport) -> O
     Some(draw_evidence(recorded, results, &title, results.counterexample.as_ref(), broken))
 }
 
-/// The same with the evidence against a model that is weaker than linearizability; `None` if it is not violated.
+/// Returns the page with the evidence against a model weaker than linearizability; `None` if that model is not
+/// violated.
 pub(super) fn draw_for_model(
     recorded: &RecordedHistory,
     results: &ConsistencyReport,

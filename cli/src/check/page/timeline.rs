@@ -30,7 +30,7 @@ const SHORT_TAIL_PX: usize = 40;
 const BEFORE_MAX: usize = 60;
 const AFTER_MAX: usize = 2;
 
-/// The most highlighted operations that are drawn, wherever they are.
+/// The maximum number of highlighted operations that are drawn, wherever they are in the history.
 const EVIDENCE_MAX: usize = 200;
 
 /// Returns the timeline with its legend.
@@ -62,7 +62,7 @@ pub(super) fn draw(
 
 struct Timeline<'a> {
     recorded: &'a RecordedHistory,
-    /// The indexes of the operations that are drawn, and how many operations their keys have.
+    /// The indexes of the drawn operations, and the total number of operations on their keys.
     drawn: Vec<usize>,
     total: usize,
     /// The column of each event, by its position in the history.
@@ -70,7 +70,7 @@ struct Timeline<'a> {
     lanes: BTreeMap<Process, usize>,
     /// For each process, the positions at which its drawn operations start.
     starts: BTreeMap<Process, BTreeSet<usize>>,
-    /// The position of each operation in the order of the prefix, from 1, by the position of its invocation.
+    /// Maps the position of each invocation to the operation's 1-based rank in the prefix's order.
     order: BTreeMap<usize, usize>,
     stuck: Option<usize>,
     highlighted: BTreeSet<usize>,

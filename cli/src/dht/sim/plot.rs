@@ -5,7 +5,7 @@ use clusters::dht::{Experiment, ExperimentResult};
 use super::report::{Row, expected_hops, found_percent, mean};
 use command::plot::{self, Axis, Line, Panel, Point};
 
-/// A number from the results of an experiment.
+/// Extracts a metric from the results of an experiment.
 type Metric = fn(&Experiment, &ExperimentResult) -> f64;
 
 struct Chart {

@@ -68,7 +68,7 @@ fn write_autograder(options: &GradescopeOptions) -> CommandResult {
     let language = options.language.get();
     let assignment = Assignment::find(&options.lab, language).map_err(command_error)?;
     let package = read_package(options.wheel.as_deref(), language).map_err(command_error)?;
-    // Drawn now, so that a student who submits the same program twice gets the same score.
+    // The seed is chosen now, so that a student who submits the same program twice gets the same score.
     let seed = match assignment {
         Assignment::Lab(_) => Some(format!("--first-seed={}", super::part::random_first_seed())),
         Assignment::Project(_) => None,
@@ -94,7 +94,7 @@ fn read_package(wheel: Option<&Path>, language: Language) -> CourseResult<LinuxP
         return Ok(LinuxPackage::Wheel { name, bytes: read(path)? });
     }
     match linux_program() {
-        // A package brings the Linux program for its own kind of processor.
+        // A package includes the Linux executable only for its own CPU architecture.
         Some(path) if cfg!(target_arch = "x86_64") => Ok(LinuxPackage::Program(read(&path)?)),
         _ => Err(wheel_advice(language).into()),
     }
@@ -123,7 +123,7 @@ fn write_workflow(options: &GithubOptions) -> CommandResult {
     require_linux_wheel(&options.wheel, language).map_err(command_error)?;
     let folder = options.folder.join(".github").join("workflows");
     let path = folder.join("archipel.yml");
-    // The workflow runs on Linux, also if the path was typed on Windows.
+    // The workflow runs on Linux, even if the path was typed on Windows.
     let workflow = grading::github_workflow(&options.wheel.replace('\\', "/"), language);
     fs::create_dir_all(&folder)
         .and_then(|()| File::create_new(&path)?.write_all(workflow.as_bytes()))

@@ -1,4 +1,5 @@
-//! `archipel lab check`: judges a learner's program. For submissions it is `grade`, and for a lab itself `verify`.
+//! `archipel lab check`: judges a learner's program. Submissions are checked by `grade`, and a lab's own definition by
+//! `verify`.
 
 use std::path::Path;
 
@@ -165,7 +166,8 @@ fn check_project(options: &CheckOptions, project: &'static Project) -> CommandRe
     Ok(exit)
 }
 
-/// A folder with a `main` is a learner's, but the submissions of a class may lie beside that file.
+/// A folder with a `main` file counts as one learner's folder. Warns if it also contains other programs, such as a
+/// class's submissions.
 fn warn_about_others(path: &Path, language: Language) {
     let layouts =
         Class::read(path, None, language).map(|class| class.layouts()).unwrap_or_default();

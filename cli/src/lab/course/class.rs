@@ -176,7 +176,7 @@ fn read_sources(folder: &LearnerFolder, assignment: Assignment) -> CourseResult<
     Ok(files)
 }
 
-/// Tells the class about the check of a lab, if the learner has joined one.
+/// Reports the result of a lab check to the class board, if the learner has joined a class.
 pub(super) fn report_lab(grade: &Grade) {
     report(
         &grade.plan.lab.name,
@@ -185,7 +185,7 @@ pub(super) fn report_lab(grade: &Grade) {
     );
 }
 
-/// The same for a project.
+/// Reports the result of a project check to the class board, if the learner has joined a class.
 pub(super) fn report_project(project: &Project, result: &CheckResult) {
     let is_finished = result.passed && result.counts().passed >= project.required_stages().len();
     report(
@@ -211,7 +211,7 @@ fn report(lab: &str, failed_rule: Option<&str>, is_finished: bool) {
     }
     let Ok(program) = env::current_exe() else { return };
     let mut sender = Command::new(program);
-    // On Windows, a folder cannot be renamed or deleted while a process works in it.
+    // On Windows, a folder cannot be renamed or deleted while it is a process's working folder.
     sender.args(["class", "--send-reports"]).current_dir(env::temp_dir());
     if let Ok(mut process) =
         sender.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()

@@ -1,4 +1,4 @@
-//! `archipel lab doctor`: what this machine has and lacks for the labs, the projects and Compose.
+//! `archipel lab doctor`: checks this machine's prerequisites for the labs, the projects and Compose.
 
 use std::{collections::BTreeSet, env, fs, path::Path, process::Stdio, time::Duration};
 
@@ -248,7 +248,7 @@ mod tests {
     use super::System;
 
     #[test]
-    fn each_system_has_its_own_way_to_docker() {
+    fn each_operating_system_gets_its_own_docker_installation_advice() {
         for (os, release, expected) in [
             ("windows", "", "winget"),
             ("macos", "", "brew"),

@@ -1,4 +1,4 @@
-//! `archipel lab list`: the labs and projects of the course, and how far the learner is with each.
+//! `archipel lab list`: the labs and projects of the course, and the learner's progress in each.
 
 use clap::Args;
 use command::{

@@ -54,7 +54,7 @@ impl CheckOnce {
         text::check_command(&self.arguments())
     }
 
-    /// The arguments of that command.
+    /// The arguments of the command line that `command` returns.
     pub(super) fn arguments(&self) -> Vec<String> {
         let path = (self.path != Path::new(".")).then(|| self.path.to_string_lossy().into_owned());
         let lab = self.lab.iter().flat_map(|lab| ["--lab".to_owned(), lab.clone()]);
@@ -114,7 +114,7 @@ impl CheckOnce {
         Ok((check, grade))
     }
 
-    /// Its command works in the learner's folder, also on another machine.
+    /// The result of the check. The command that it includes works in the learner's folder, even on another machine.
     pub(super) fn result(&self, check: &Check, grade: &Grade) -> CheckResult {
         let mut arguments =
             vec!["--lab".to_owned(), definition::name_from_anywhere(grade.plan.lab)];

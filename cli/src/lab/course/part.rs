@@ -10,7 +10,7 @@ use node_tester::{language::Language, shrink::Part, translate};
 use process_runner::TimeWish;
 
 const HEADING: &str = "Part of the check";
-/// It leaves room for the following seeds, each of which must fit `--seed`.
+/// The highest first seed. It leaves room for the following seeds, each of which must be valid for `--seed`.
 const FIRST_SEED_MAX: u64 = 1_000_000_000;
 
 #[derive(Args, Clone, Debug, Default)]
@@ -63,7 +63,7 @@ impl PartOptions {
         })
     }
 
-    /// The check of a folder by this plan.
+    /// Prepares the check of a folder according to this plan.
     pub(super) fn check(&self, plan: Plan, folder: &LearnerFolder) -> CourseResult<Check> {
         let lab = plan.lab;
         let language = plan.language;
@@ -93,13 +93,13 @@ impl PartOptions {
         self.arguments().len() == usize::from(self.seeds.is_some())
     }
 
-    /// The options that choose the programs of the other nodes and the kind of time.
+    /// The options that choose the other nodes' programs, and virtual or real time.
     pub(super) fn cluster_arguments(&self) -> Vec<String> {
         let nodes = self.node.iter().flat_map(|node| ["--node".to_owned(), node.clone()]);
         nodes.chain(self.real_time.then(|| "--real-time".to_owned())).collect()
     }
 
-    /// All options, for another process.
+    /// All options, as arguments for another process.
     pub(super) fn arguments(&self) -> Vec<String> {
         let given = [
             self.scene.as_ref().map(|scene| format!("--scene={scene}")),

@@ -34,7 +34,7 @@ pub(super) struct StageOptions {
 }
 
 impl StageOptions {
-    /// Fails if one of them is given for anything but a learner's folder of a project.
+    /// Fails if any of these options is given. They only apply to a learner's project folder.
     pub(super) fn refuse(&self, language: Language) -> CommandResult<()> {
         if self.stage.is_none() && self.partner.is_none() && !self.every_stage {
             return Ok(());
@@ -49,7 +49,7 @@ impl StageOptions {
     }
 }
 
-/// Its name and title in one line.
+/// The project's name and title in one line.
 pub(super) fn heading(project: &Project, language: Language) -> String {
     let name = &project.name;
     let title = project.title.get(language);
@@ -107,7 +107,7 @@ pub(super) fn run(
     Ok(outcome.result)
 }
 
-/// Prints the line of a stage, and those of its steps if it has stopped at one.
+/// Prints a line for a stage, and lines for its steps if the check stopped at one of them.
 fn print_stage(check: &ProjectCheck, index: usize, state: &str, stopped_at: Option<usize>) {
     let stage = &check.project.stages[index];
     let number = index + 1;
@@ -206,7 +206,7 @@ fn offer_optional_stages(project: &Project, command: &str, language: Language) -
     (project.required_stages().len()..project.stages.len()).map(offer).collect()
 }
 
-/// What has happened, and the commands that help. `command` repeats the whole check.
+/// A summary of the result, and commands that help with it. `command` reruns the whole check.
 fn conclusion(
     check: &ProjectCheck,
     outcome: &ProjectOutcome,

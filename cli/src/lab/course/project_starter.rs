@@ -69,7 +69,7 @@ impl NewProject<'_> {
         Ok(())
     }
 
-    /// The learner's folder of the lab whose program the project runs.
+    /// The learner's own folder for the lab whose program the project runs.
     fn own_lab(&self, target: &LearnerFolder) -> CourseResult<Option<LearnerFolder>> {
         let Self { project, language, .. } = *self;
         let Some(own) = self.from.map(LearnerFolder::at) else {
@@ -85,7 +85,7 @@ impl NewProject<'_> {
     }
 }
 
-/// Whose program of a lab the new folder has.
+/// Says whether the lab program in the new folder is the learner's or ours.
 fn describe_main(
     folder: &LearnerFolder,
     own: Option<&LearnerFolder>,

@@ -14,7 +14,7 @@ use node_tester::{language::Language, listing::Listing, options::Options, transl
 use super::part::{node_index, place_options};
 use crate::lab::play::{PageOptions, Watched, serve_run};
 
-/// The columns of a trace that does not go to a terminal.
+/// The width of a trace that is not written to a terminal.
 const FILE_COLUMNS: usize = 120;
 
 /// Whether and how the trace is printed.
@@ -75,7 +75,7 @@ pub(super) fn play(
     let setup = Setup { options: report.options.clone(), programs: Vec::new(), seed: SCENE_SEED };
     let check = check.clone();
     let report = Arc::new(report);
-    // A story is told while the scene is played, so another language needs another play.
+    // The story is generated while the scene plays, so switching the language requires playing the scene again.
     let watched = Watched(Arc::new(move |language: Language| {
         let mut again = check.clone();
         again.plan = Plan { language, ..again.plan }.only(Place::Scene(scene));

@@ -261,7 +261,7 @@ fn is_accepted(earlier: &Earlier, language: Language) -> bool {
     has_answered.is_ok_and(|bytes| bytes > 0) && !answer.trim().starts_with(['n', 'N'])
 }
 
-/// Begins a lab with an earlier program, or else with this starter. Returns what was done, not escaped.
+/// Starts a lab from an earlier program, or else from this starter. Returns an unescaped description of what was done.
 pub(super) fn begin(
     lab: &Lab,
     code_language: CodeLanguage,

@@ -127,7 +127,7 @@ fn concurrency_notice(folder: &LearnerFolder, language: Language) -> Option<Stri
     is_concurrent.then(|| format!("{}\n\n", language.choose(notice)))
 }
 
-/// The lines that lead back to the session which has this starter, if there is one, and on to the next.
+/// Lines that point back to the course session that uses this starter, if there is one, and on to the next session.
 fn session_steps(lab: &Lab, starter: Version, language: Language) -> Option<String> {
     let session = CourseSession::using(lab, starter)?;
     let page = session.page().how_to_read();

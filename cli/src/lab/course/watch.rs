@@ -1,4 +1,5 @@
-//! `archipel lab check --watch`: checks again after every save. In a terminal, single keys do the rest.
+//! `archipel lab check --watch`: checks again after every save. In a terminal, single-key shortcuts trigger the other
+//! actions.
 
 use std::{
     env,
@@ -179,7 +180,7 @@ impl Watch {
         .then_some(arguments)
     }
 
-    /// There is none after a short starter: the learner goes on with the sessions.
+    /// There is no next lab after a short starter, because the learner continues with the course sessions.
     fn next_lab(&self) -> Option<&'static Lab> {
         let (_, grade) = self.checked.as_ref().filter(|(_, grade)| grade.is_solved())?;
         if self.options.folder().starter(grade.plan.lab) != Version::Starter {
@@ -188,7 +189,7 @@ impl Watch {
         Lab::numbered(grade.plan.lab.number()? + 1)
     }
 
-    /// Watches the folder of the next lab, beside this one. It is written first, unless it exists.
+    /// Switches to watching the next lab's folder, beside the current folder. Creates it first if necessary.
     fn begin_next_lab(&mut self) -> CourseResult<()> {
         let lab = self.next_lab().expect("the key is offered");
         let own = self.options.folder();
@@ -250,8 +251,8 @@ fn run_debugger(arguments: &[String]) -> std::io::Result<()> {
     status.map(drop)
 }
 
-/// A thread that reads one key whenever it is asked to. The terminal is raw only while it reads, so a debugger that
-/// a key starts finds it as usual, and so does the shell after `q` or Ctrl-C.
+/// A thread that reads one key on request. The terminal is in raw mode only during that read, so it is in its normal
+/// mode for a debugger that a key starts, and for the shell after `q` or Ctrl-C.
 struct Keyboard {
     requests: Sender<()>,
     keys: Receiver<Key>,
@@ -264,7 +265,7 @@ impl Keyboard {
         let (pressed, keys) = mpsc::channel();
         thread::spawn(move || {
             for key in requested.iter().map_while(|()| Term::stdout().read_key_raw().ok()) {
-                // A check may be running, during which nobody takes keys.
+                // Ctrl-C is handled here, because no keys are consumed while a check is running.
                 if key == Key::CtrlC {
                     process::exit(StopSignal::Interrupt.exit_code());
                 }

@@ -1,7 +1,7 @@
 //! [`Collector`]: a thread that feeds the [`History`] with what the nodes, the proxies and the controls observe.
 //!
-//! Each round notes the time, reads all sources, and passes on what happened before that time, in order. A node
-//! reports a message before it sends it, so a round that sees an arrival also sees the sending.
+//! Each round notes the time, reads all sources, and forwards the events before that time, in order. A node reports a
+//! message before sending it, so a round that sees a message arrive also sees it being sent.
 
 use std::{
     collections::BTreeMap,
@@ -53,7 +53,7 @@ impl Collector {
         let workers: BTreeMap<u16, usize> =
             workers.map(|worker| (cluster.network.port(worker, 0), worker)).collect();
         let is_lab = plan.is_served(0);
-        // A lab's nodes report their own messages. Only the proxies see what a cut keeps from reaching a queue.
+        // A lab's nodes report their own messages, but only the proxies see the traffic to a queue that a cut blocks.
         let proxies =
             (!is_lab || !workers.is_empty()).then(|| LiveTraffic::watch(&cluster.network));
         let history = Arc::new(Mutex::new(History::new(wall_us(), plan.names.len(), workers)));

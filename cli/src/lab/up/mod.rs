@@ -7,8 +7,8 @@
 //!
 //!   nodes, proxies, running, watchdog ─▶ collector ─▶ message_history::History ─▶ server ─▶ the page's diagram
 //! ```
-//! The page sends the requests of its client straight to the nodes, so no cut affects them. If the folder's system
-//! runs already, `second_start` takes the place of all this.
+//! The page's client sends its requests straight to the nodes, so cuts do not affect them. If the folder's system is
+//! already running, `second_start` handles the command instead.
 
 mod collector;
 mod plan;
@@ -54,8 +54,8 @@ use super::{
     terminal::{command_error, say},
 };
 
-/// The usual port of the page. Only the system that has it takes the usual ports of the nodes, so no other one takes
-/// them while those nodes are down.
+/// The default port of the page. Only the system that holds this port uses the nodes' default ports, so no other system
+/// takes them while those nodes are down.
 const PAGE_PORT: u16 = 7600;
 /// How often the processes are examined.
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
@@ -226,7 +226,7 @@ fn open_running(options: &UpOptions, found: &FoundSystem) {
 
 /// Prints the address of the page, and opens it.
 fn announce(options: &UpOptions, access: &Access) {
-    // A browser sends the fragment to no server.
+    // A browser never sends the URL fragment to a server.
     let address = format!("http://127.0.0.1:{}/page/#up={access}", access.port);
     if options.attached {
         println!("{}", json!({ "address": address }));

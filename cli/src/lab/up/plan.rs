@@ -13,13 +13,13 @@ use node_tester::{language::Language, translate};
 use process_runner::{ScratchFolder, Toolchain};
 use projects::Server;
 
-/// A cluster on one machine has ports for so many nodes.
+/// The maximum number of nodes for which a cluster on one machine has ports.
 pub(super) const NODES_MAX: u16 = 9;
 /// Identifies a copy of the labs' library. The copies that learners already have contain no version marker, but every
 /// release sends this protocol text in its reply to an unknown request.
 const LIBRARY_REFUSAL: &str = "this node has no handler for";
 
-/// What stays the same while a system runs.
+/// The settings that stay fixed while a system runs.
 pub(super) struct Plan {
     pub(super) folder: LearnerFolder,
     /// The name of the lab or the project.
@@ -28,7 +28,7 @@ pub(super) struct Plan {
     /// The names of all processes.
     pub(super) names: Vec<String>,
     pub(super) language: Language,
-    /// Has the logs, and the temporary files that a killed node cannot remove.
+    /// Holds the logs, and the temporary files that a killed node cannot remove.
     pub(super) scratch: ScratchFolder,
     is_project: bool,
     /// False if the nodes have different jobs, or the lab is about a single node.
@@ -179,7 +179,7 @@ impl Plan {
         }
         let count = self.system.nodes.len();
         let peer = |peer: usize| match (&self.names[peer], node_name(peer)) {
-            // Without a port for peers, the proxies lead to the port for clients, which the workers need.
+            // Without a peer port, the proxies forward to the client port, which is what the workers need.
             (name, _) if count == 1 => format!("{name}=127.0.0.1:{{port}}"),
             (name, _) if peer == node => format!("{name}=127.0.0.1:{{port}}/{{peer_port}}"),
             (name, id) => format!("{name}=127.0.0.1:{{{id}.client_port}}/{{{id}.port}}"),

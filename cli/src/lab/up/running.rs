@@ -39,7 +39,7 @@ const EVENTS_MAX: usize = 50;
 /// How long the other processes wait for a backend or a queue, and how often it is probed.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
-/// A correct burst may reach the proxies' limit on connections, but not for so long.
+/// A correct program may hit the proxies' connection limit in a burst, but not for this long.
 const EXCESS_TIMEOUT: Duration = Duration::from_secs(3);
 const HEAL_ALL: Action<usize> =
     Action { kind: ActionKind::Heal, nodes: Vec::new(), is_one_way: false };
@@ -51,7 +51,7 @@ enum State {
     Running,
     Paused,
     Stopped,
-    /// It has ended by itself or could not start, as this text explains.
+    /// The process exited by itself or failed to start, for the given reason.
     Crashed(String),
 }
 
@@ -76,7 +76,7 @@ pub(super) struct RunningSystem {
     first_port: Option<u16>,
     pub(super) collector: Collector,
     trace: Access,
-    /// Since when a process has had more connections than the proxies carry.
+    /// When a process began to exceed the proxies' connection limit.
     excess_since: Option<Instant>,
     programs: Vec<Server>,
     /// The learner's files when the programs were loaded.
@@ -149,7 +149,7 @@ impl RunningSystem {
         }
     }
 
-    /// Says what it has done, or why that is impossible.
+    /// Carries out an action. Returns a description of what was done, or of why it is impossible.
     pub(super) fn carry_out(&mut self, action: &Action<usize>) -> Result<String, String> {
         let sentence = if action.kind.needs_forwarding() || action.kind == ActionKind::Heal {
             self.change_links(action);
@@ -173,7 +173,7 @@ impl RunningSystem {
         Ok(self.record(self.plan.language.choose(sentences::RESTARTED)))
     }
 
-    /// The same with empty disks and without cuts.
+    /// Restarts all processes with empty disks and with all links healed.
     pub(super) fn begin_again(&mut self) -> Result<String, String> {
         self.reload_and_kill()?;
         self.kill_all();
@@ -376,7 +376,7 @@ impl RunningSystem {
             .map(Into::into)
             .collect();
         let cut: Vec<_> = used.iter().copied().filter(|[from, to]| is_cut(*from, *to)).collect();
-        // The history must hear of a healing before the messages that it releases.
+        // The history must record that a link was healed before it records the messages that this releases.
         self.collector.observe(0, Event::Links(cut.clone()));
         for [from, to] in used {
             self.cluster.network.direction(from, to).set_cut(cut.contains(&[from, to]));
@@ -390,7 +390,7 @@ impl RunningSystem {
         self.kill(&Vec::from_iter(
             (0..self.states.len()).filter(|process| !self.plan.is_backend(*process)),
         ));
-        // What a cut has held back must not reach the new processes.
+        // Messages held back by a cut must not reach the new processes.
         self.change_links(&Action { kind: ActionKind::Reset, ..HEAL_ALL });
         for (process, config) in configs.into_iter().enumerate() {
             self.cluster.reconfigure(process, config);
@@ -424,7 +424,7 @@ impl RunningSystem {
         }
     }
 
-    /// The error of a process that has ended, with its line in the program if the output tells.
+    /// The error of a process that has exited, with the source line if the output reveals it.
     fn explain_end(&self, process: usize, status: ExitStatus) -> String {
         let lines = self.cluster.recent_output(process);
         let language = self.plan.language;

@@ -30,7 +30,7 @@ pub(super) fn addresses(system: &RunningSystem, chosen_port: Option<u16>) -> Str
     lines.join("\n")
 }
 
-/// Explains why a process that multiplies its connections was killed.
+/// Explains why a process that kept opening more connections was killed.
 pub(super) fn excess_connections(plan: &Plan, process: usize, count: usize) -> String {
     let name = &plan.names[process];
     translate!(

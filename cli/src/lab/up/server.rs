@@ -63,7 +63,8 @@ pub(super) struct Server {
     stop: watch::Sender<bool>,
 }
 
-/// What requests can read while an action locks the system. It is replaced when the number of nodes changes.
+/// The state that requests can read while an action holds the system's lock. It is replaced when the number of nodes
+/// changes.
 struct SystemView {
     plan: Arc<Plan>,
     page: Page,
@@ -179,7 +180,8 @@ impl Server {
         .await
     }
 
-    /// The state of the system, with what each running node shows. Each is asked itself, so a cut hides none.
+    /// The state of the system, including the state that each running node reports. Each node is queried directly, so a
+    /// cut hides none of them.
     async fn state(&self, done: Option<String>) -> Value {
         let (mut state, view) =
             self.with_system(|system| (system.to_json(done), SystemView::of(system))).await;
@@ -239,7 +241,7 @@ impl SystemView {
         })
     }
 
-    /// The learner's page with the real addresses in place of the usual ones, beginning with that of the named node.
+    /// The learner's page, with the default addresses replaced by the actual addresses, starting with the named node's.
     fn own_page(&self, path: &str) -> Option<ApiResponse> {
         let Plan { folder, system, .. } = &*self.plan;
         if system.page != SystemPage::File {
@@ -262,7 +264,7 @@ impl SystemView {
     }
 }
 
-/// In the addresses of this machine, replaces the port `first` and the next ones with `ports`.
+/// Replaces the port `first` and the following ports with `ports`, in all local addresses in `text`.
 fn move_ports(text: &str, first: u16, ports: &[u16]) -> String {
     let replace = |part: &str| {
         let rest = part.trim_start_matches(|character: char| character.is_ascii_digit());

@@ -27,7 +27,7 @@ pub(super) struct WatchedNode {
     pub(super) process_id: u32,
 }
 
-/// Watches the node with this index, whenever there is one.
+/// Watches the node with this index whenever such a node is running.
 pub(super) async fn watch(server: Arc<Server>, index: usize) {
     let mut miss_count = 0;
     loop {
@@ -39,7 +39,7 @@ pub(super) async fn watch(server: Arc<Server>, index: usize) {
         };
         if !node.plan.is_served(index) {
             let responds = node.responds(index).await;
-            // A pause or a kill in the meantime explains a silence.
+            // A node that was paused or killed in the meantime is not expected to respond.
             let is_undisturbed = find().await.is_some_and(|now| now.process_id == node.process_id);
             if responds {
                 miss_count = 0;

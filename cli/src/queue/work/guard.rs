@@ -39,7 +39,7 @@ pub(super) fn args(command: &str) -> [String; 4] {
     ["queue", "guard", &worker, command].map(str::to_owned)
 }
 
-/// Runs the command, and exits like it.
+/// Runs the command, and exits with the same status.
 pub(in crate::queue) fn run(options: &GuardOptions) -> CommandResult {
     let _signals = StopSignals::listen()?;
     match run_guarded(options) {
@@ -60,7 +60,8 @@ fn exit_like(status: ExitStatus) -> CommandResult {
     use std::os::unix::process::{CommandExt, ExitStatusExt};
 
     if let Some(signal) = status.signal() {
-        // This process survives some signals, but the shell that replaces it does not.
+        // Re-raises the signal in a shell that replaces this process, because this process itself survives some
+        // signals.
         let _ = Command::new("sh").args(["-c", &format!("kill -{signal} $$")]).exec();
     }
     exit(status.code().unwrap_or(Exit::InternalError as i32));

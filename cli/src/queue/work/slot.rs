@@ -24,7 +24,7 @@ use super::{
 /// How long to wait before the next attempt if no node responds.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// How much later than a command its worker may receive the same signal.
+/// How long after a command receives a signal the same signal may reach its worker.
 const SIGNAL_DELAY: Duration = Duration::from_millis(200);
 
 /// The phase of the worker.
@@ -88,7 +88,8 @@ impl Slot {
         while *self.stage.borrow() == Stage::Work {
             let result = tokio::select! {
                 result = self.queue.take(&wants) => result,
-                // The node notices that the request was cancelled, and returns a task that it took for it.
+                // The node notices that the request was cancelled, and requeues any task that it had taken for the
+                // request.
                 () = wait_for_stage(&mut self.stage, Stage::Finish) => return Ok(()),
             };
             match result {
@@ -122,7 +123,7 @@ impl Slot {
             }
         };
         if matches!(outcome, Some(TaskOutcome::Stopped(_))) && self.stops_soon().await {
-            // The command received the same signal as this worker, which is no failure of the task.
+            // The command received the same signal as this worker, so the task has not failed.
             self.release(task).await;
             return Ok(());
         }
@@ -132,8 +133,8 @@ impl Slot {
 
     /// Reports the outcome to the queue, and then to the user.
     async fn end_lease(&self, task: &Task, outcome: Option<TaskOutcome>, start: Instant) {
-        // If no node responds for long, the lease expires and the task is retried. It counts as lost, like one that
-        // another worker got.
+        // If no node responds for a long time, the lease expires and the task is retried. It counts as lost, like a
+        // task that went to another worker.
         let response = match outcome {
             None => None,
             Some(TaskOutcome::Completed(result)) => {
@@ -156,7 +157,8 @@ impl Slot {
         self.report(count, body, start.elapsed());
     }
 
-    /// Returns a task to the queue. This is no failed attempt. If the request fails, the lease expires by itself.
+    /// Returns a task to the queue without counting a failed attempt. If the request fails, the lease expires by
+    /// itself.
     async fn release(&self, task: &Task) {
         let _ = self.queue.release(task).await;
     }
@@ -190,7 +192,7 @@ fn with_error(mut body: Value, error: &str) -> Value {
     body
 }
 
-/// Waits until the worker is so far.
+/// Waits until the worker has reached the `wanted` stage.
 async fn wait_for_stage(stage: &mut watch::Receiver<Stage>, wanted: Stage) {
     let is_reached = |stage: &Stage| *stage == wanted || *stage == Stage::Abandon;
     if stage.wait_for(is_reached).await.is_err() {

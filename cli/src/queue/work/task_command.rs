@@ -31,7 +31,8 @@ pub(super) enum TaskOutcome {
     Completed(String),
     /// It failed for this reason.
     Failed(String),
-    /// A signal asked it to stop, and it did. This is why it failed, if the signal was not meant for the worker.
+    /// The command was ended by a stop signal. The text is used as the failure reason unless the worker is being
+    /// stopped too.
     Stopped(String),
 }
 
@@ -137,7 +138,7 @@ async fn read_output(pipe: Option<impl AsyncRead + Unpin>, bytes_max: usize) -> 
     output
 }
 
-/// The output as JSON without the line end at its end; null if there was no output.
+/// The output as JSON, without its trailing newline; null if there was no output.
 fn result(output: &[u8]) -> String {
     let text = String::from_utf8_lossy(output);
     let text = text.trim_end();
@@ -147,8 +148,8 @@ fn result(output: &[u8]) -> String {
     as_json(text)
 }
 
-/// True if a command was ended by a signal that asks to stop. A shell reports such an end of its last command as an
-/// exit code above 128.
+/// True if a command was ended by a stop signal. If the signal ended a shell's last command, the shell reports an exit
+/// code above 128.
 fn is_stopped(status: ExitStatus) -> bool {
     let signal = status.signal().or_else(|| status.code()?.checked_sub(128));
     [Signal::HUP, Signal::INT, Signal::TERM].iter().any(|stop| signal == Some(stop.as_raw()))

@@ -51,7 +51,7 @@ impl ClusterState {
         changing.events.push_back(event);
     }
 
-    /// The directions of links that are cut, as sentences would name them: `("node1", "node2")`.
+    /// The link directions that are cut, as pairs of node names: `("node1", "node2")`.
     pub(crate) fn cut_links(&self) -> Vec<(&str, &str)> {
         let named = |(from, to): (usize, usize)| (&*self.names[from], &*self.names[to]);
         self.links.cut().into_iter().map(named).collect()

@@ -37,7 +37,7 @@ use tokio::{
 
 use super::{Access, AccessFile, Action, ClusterState, clients::Clients};
 
-/// The most bytes of a request.
+/// The maximum size of a request, in bytes.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
 /// How long the clients may take to remove their keys when the cluster stops.
 const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -49,7 +49,7 @@ pub(crate) struct ActionRequest {
     pub(crate) response: oneshot::Sender<Result<String, String>>,
 }
 
-/// The running server, which ends with this value.
+/// The running server, which stops when this value is dropped.
 pub(crate) struct Controls {
     pub(crate) access: Access,
     pub(crate) cluster_state: Arc<ClusterState>,
@@ -59,7 +59,7 @@ pub(crate) struct Controls {
     _stop: oneshot::Sender<()>,
 }
 
-/// What the requests have in common.
+/// The state shared by all requests.
 struct Server {
     access: Access,
     /// The ports at which the nodes serve the page.
@@ -179,7 +179,7 @@ impl Server {
         }
     }
 
-    /// Passes an action to the supervisor and waits until it is done. Returns what it says.
+    /// Passes an action to the supervisor, waits until it is done, and returns the supervisor's response.
     async fn request_action(&self, body: &[u8]) -> Result<String, String> {
         let action = Action::parse(body, &self.cluster_state.names)?;
         let (response, done) = oneshot::channel();
@@ -192,7 +192,7 @@ impl Server {
     }
 }
 
-/// The response to the question of a browser whether a page may send a request.
+/// The response to a CORS preflight request.
 fn preflight() -> Response<Full<Bytes>> {
     let mut response = respond(StatusCode::OK, "null".into());
     let allowed = [

@@ -15,7 +15,7 @@ use crate::real::cluster::start_node;
 const VALUE_BYTES: usize = 62_500;
 const WRITERS: usize = 16;
 
-/// No process may need more, however large the data is.
+/// The memory limit for any process, however large the data is.
 const MEMORY_MB_MAX: u64 = 600;
 
 #[test]
@@ -32,7 +32,7 @@ fn benchmark_backup() {
     let node = &mut cluster.nodes[0];
     println!("{keys} values of {VALUE_BYTES} bytes were loaded in {:.1?}", start.elapsed());
 
-    // A new process, whose peak is not that of the load.
+    // Restarts the node, so that its peak memory does not include the load.
     node.stop();
     start_and_report("node, started", node);
     let start = Instant::now();
@@ -89,7 +89,7 @@ fn measure(what: &str, args: &[&str]) {
     report(what, start, peak);
 }
 
-/// The most resident memory of a process so far; 0 if it has ended.
+/// The peak resident memory of a process so far; 0 if it has exited.
 fn peak_mb(process: &Process) -> u64 {
     process_table::proc_fs::peak_bytes(process.id()).unwrap_or(0) / 1_000_000
 }

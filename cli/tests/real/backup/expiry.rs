@@ -1,4 +1,4 @@
-//! What has expired between a backup and its restore cannot be read.
+//! Data that expires between a backup and its restore cannot be read.
 
 use std::{net::TcpStream, thread};
 

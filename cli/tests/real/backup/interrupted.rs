@@ -1,5 +1,4 @@
-//! A backup, a restore, an import or an export that is interrupted is never taken for a finished one, and can be
-//! repeated.
+//! An interrupted backup, restore, import or export is never mistaken for a finished one, and can be rerun.
 
 use std::{
     fs::{self, File},
@@ -33,7 +32,7 @@ fn command_for(node: &Node, args: [&str; 2]) -> Command {
 }
 
 #[test]
-fn a_node_does_not_start_after_an_interrupted_restore_until_that_is_repeated() {
+fn a_node_does_not_start_after_an_interrupted_restore_until_the_restore_is_rerun() {
     for (system, signal, path) in
         [("kv", Signal::KILL, "/kv/k0"), ("store", Signal::INT, "/key/k0")]
     {
@@ -143,8 +142,8 @@ fn an_export_is_whole_or_refused_after_an_interruption_at_any_moment() {
     wait_for_release(port);
 }
 
-/// Interrupts a command that writes to a file, and then the same with `-`. Its arguments are those before and after
-/// the file. `read` returns what a file contains, unless the command that reads it refuses it.
+/// Interrupts a command that writes to a file, and then the same command writing to `-`. It takes the arguments before
+/// and after the file name. `read` returns a file's contents, unless the reading command refuses the file.
 fn interrupt_output<T: PartialEq>(
     interrupter: &mut Interrupter,
     before: &[&str],
@@ -184,7 +183,7 @@ fn interrupt_output<T: PartialEq>(
 /// How many keys the file of [`write_rdb`] has: enough for several steps of an import.
 const RDB_KEYS: usize = 6000;
 
-/// Writes an RDB file of version 9 with values of 2 KiB, and the checksum 0, which stands for none.
+/// Writes a version 9 RDB file with 2 KiB values and a checksum of 0, which means no checksum.
 fn write_rdb(file: &Path) {
     let value = format!("\x48\0{}", "x".repeat(2048));
     let keys = (0..RDB_KEYS).flat_map(|number| format!("\0\x05{number:05}{value}").into_bytes());

@@ -31,7 +31,7 @@ pub(super) struct Interrupter {
     /// The disk that the commands write to.
     pub(super) disk: SmallDisk,
     rng: Rng,
-    /// The time and the space that the undisturbed command has needed.
+    /// The time and disk space that the command needed when it was not interrupted.
     duration: Duration,
     bytes: u64,
 }
@@ -61,7 +61,8 @@ impl Interrupter {
         fault: Fault,
     ) -> (ExitStatus, String) {
         let Fault::Signal(signal) = fault else {
-            // Small sizes are more likely, because most bytes of a new data folder are the empty log, which is last.
+            // Small sizes are made more likely, because most of a new data folder is the empty log, which is written
+            // last.
             let bytes_max = self.bytes >> self.rng.below(5);
             self.disk.leave_free(self.rng.between(0, bytes_max));
             let (status, errors) = wait(start(command));

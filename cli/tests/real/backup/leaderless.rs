@@ -9,13 +9,13 @@ use crate::real::cluster::{run, start_node};
 const KEYS: usize = 40;
 
 #[test]
-fn a_backup_joins_the_replicas_and_restores_into_a_ring_of_another_size() {
+fn a_backup_merges_the_replicas_and_restores_into_a_ring_of_another_size() {
     let mut old = Cluster::start("dynamo-backup", 4, &["--system", "dynamo"]);
     old.wait_for_latest_format();
     let port = old.nodes[0].client_port;
     call(port, r#"PUT /bucket/last {"lastWriteWins":true}"#);
     call(port, r#"PUT /key/gone?w=3&strict=true {"value":"1"}"#);
-    // This node keeps the deleted value if it is a replica, and misses all others.
+    // This node keeps the deleted value if it is one of the key's replicas, and misses all later writes.
     old.nodes[3].kill();
     call(port, "DELETE /key/gone?strict=true");
     for number in 0..KEYS {

@@ -68,7 +68,7 @@ fn redis(port: u16, commands: &[&str]) -> String {
     replies.strip_suffix("+OK\r\n").unwrap_or(&replies).to_owned()
 }
 
-/// A node with so many values of 500 kB. Half of one is more than a pipe holds.
+/// Starts a node with `count` values of 500 kB. Half a value is already more than a pipe holds.
 fn start_with_values(system: &str, count: usize) -> Cluster {
     let (cluster, port) = start_node(system, &[]);
     let value = "x".repeat(500_000);
@@ -205,7 +205,7 @@ fn the_folders_of_a_majority_contain_all_acknowledged_writes() {
 }
 
 #[test]
-fn folders_of_different_clusters_make_no_backup() {
+fn a_backup_from_folders_of_different_clusters_is_refused() {
     let folder = Folder::new("backup-apart");
     for cluster in ["one", "other"] {
         let mut up = Up::start(&folder.join(cluster), free_ports(3), 1, &[]);
@@ -223,7 +223,7 @@ fn folders_of_different_clusters_make_no_backup() {
 }
 
 #[test]
-fn a_backup_of_a_folder_ignores_a_user_and_a_cluster_only_in_the_environment() {
+fn a_folder_backup_ignores_user_and_cluster_variables_but_refuses_those_options() {
     let (mut cluster, _) = start_node("bank", &[]);
     cluster.kill_all();
     let mut backup = archipel();
@@ -238,7 +238,7 @@ fn a_backup_of_a_folder_ignores_a_user_and_a_cluster_only_in_the_environment() {
 }
 
 #[test]
-fn a_file_that_is_no_backup_is_refused() {
+fn a_file_that_is_not_a_backup_is_refused() {
     let folder = Folder::new("no-backup");
     let file = folder.join("a.backup");
     let port = free_port().to_string();

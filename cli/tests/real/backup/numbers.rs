@@ -1,4 +1,4 @@
-//! A restored cluster repeats no number that a client got after the backup.
+//! A restored cluster never reuses a number that a client received after the backup.
 
 use std::fs;
 
@@ -44,7 +44,7 @@ fn keys_keep_their_revisions_and_lost_revisions_are_compacted() {
         let (new, port) = start_node("kv", &["--restore", &file]);
         assert_eq!(read_at(port, 0).body["kvs"][0]["mod_revision"], "3");
         assert!(read_at(port, 4).text.contains("compacted"));
-        // The skipped revisions stay skipped, although no key has one.
+        // The skipped revisions stay skipped, although no key carries such a revision.
         let (_again, port) = start_node("kv", &["--restore", &back_up(&new)]);
         put_key(port, "k", "third");
         assert_eq!(read_at(port, 0).body["kvs"][0]["mod_revision"], "2000000004");

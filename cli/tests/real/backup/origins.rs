@@ -10,7 +10,7 @@ use super::{back_up, options_of, run, run_ok};
 use crate::real::cluster::start_node;
 
 #[test]
-fn nodes_from_different_snapshots_of_etcd_refuse_each_other_despite_one_token() {
+fn nodes_from_different_etcd_snapshots_refuse_each_other_despite_the_same_token() {
     let (old, port) = start_node("kv", &[]);
     put_key(port, "day", "monday");
     let monday = back_up(&old);

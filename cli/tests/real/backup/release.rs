@@ -16,7 +16,7 @@ use harness::{
 use super::{TO_REDIS, call, start_with_values};
 use crate::real::cluster::start_node;
 
-/// So many values are more than the buffers of a connection hold.
+/// Enough values to overflow a connection's buffers.
 const MANY_VALUES: usize = 40;
 
 fn has_backup(port: u16) -> bool {
@@ -39,7 +39,7 @@ fn start_stalled(args: &[&str], port: u16) -> (Process, ChildStdout, Vec<u8>) {
 }
 
 #[test]
-fn a_backup_that_waits_for_its_pipe_ends_at_the_node_after_a_signal_or_when_the_pipe_closes() {
+fn a_backup_blocked_on_its_pipe_is_released_at_the_node_on_a_signal_or_a_closed_pipe() {
     let cluster = start_with_values("store", 1);
     let port = cluster.nodes[0].client_port;
     let address = cluster.addresses();
@@ -73,7 +73,7 @@ fn a_backup_ends_when_its_lease_expires() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_backup_lasts_while_its_pipe_is_slow_but_not_after_it_is_killed() {
+fn a_backup_stays_open_while_its_pipe_is_slow_but_not_after_its_command_is_killed() {
     let cluster = start_with_values("store", 1);
     let port = cluster.nodes[0].client_port;
     let address = cluster.addresses();

@@ -1,4 +1,4 @@
-//! `--keep`, and what an unattended run meets.
+//! `--keep`, and the problems that an unattended backup runs into.
 
 use std::{
     fs::{self, File},
@@ -113,7 +113,7 @@ fn backups_belong_together_if_their_common_nodes_have_the_same_disks() {
 }
 
 #[test]
-fn what_a_killed_run_has_left_is_deleted_before_the_next_one_needs_its_room() {
+fn leftovers_of_a_killed_run_are_deleted_before_the_next_run_needs_the_space() {
     let folder = Folder::new("abandoned");
     let (mut cluster, _) = start_node("bank", &[]);
     let [killed, running] =
@@ -131,7 +131,7 @@ fn what_a_killed_run_has_left_is_deleted_before_the_next_one_needs_its_room() {
 }
 
 #[test]
-fn a_backup_comes_from_the_cluster_of_most_addresses_and_counts_only_there() {
+fn a_backup_comes_from_the_cluster_with_the_most_addresses_and_is_recorded_only_there() {
     let folder = Folder::new("two-clusters");
     let (_real, real) = start_node("bank", &[]);
     let (_other, other) = start_node("bank", &["--cluster-token=other"]);

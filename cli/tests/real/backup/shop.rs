@@ -24,7 +24,7 @@ fn order(shop: u16, root: &str) -> u64 {
     number
 }
 
-/// The payment numbers and the amounts of the paid ones among orders or payments.
+/// The payment number and amount of each paid item in a list of orders or payments.
 fn paid(list: &Value, number: &str) -> BTreeSet<String> {
     let paid = list.as_array().unwrap().iter().filter(|item| item["state"] == "paid");
     paid.map(|item| format!("{} {}", item[number], item["amount"])).collect()

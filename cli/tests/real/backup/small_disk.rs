@@ -10,7 +10,7 @@ use harness::{command, run};
 /// A size that no test fills.
 const LARGE_BYTES: u64 = 4 << 30;
 
-/// It is unmounted when this value is dropped.
+/// A disk of limited size, which is unmounted when this value is dropped.
 pub(super) struct SmallDisk {
     pub(super) path: PathBuf,
 }
@@ -29,7 +29,7 @@ impl SmallDisk {
         table.split_whitespace().last().unwrap().parse().unwrap()
     }
 
-    /// Lets it be full after about so many more bytes. Nothing else may write to it meanwhile.
+    /// Resizes the disk so that it is full after about `bytes` more bytes. Nothing else may write to it meanwhile.
     pub(super) fn leave_free(&self, bytes: u64) {
         // A size of 0 would mean no limit.
         self.resize((self.used_bytes() + bytes).max(1));

@@ -77,7 +77,7 @@ pub(super) fn shared_page(shared: &[Route], examples: &[Example]) -> String {
     page(&document("kv"), shared, examples, Described::default())
 }
 
-/// The page of the other routes of a system. Each of them needs an example.
+/// The page of a system's own, non-shared routes. Each of them needs an example.
 pub(super) fn system_page(system: &str, shared: &[Route], examples: &[Example]) -> String {
     let document = document(system);
     let mut routes = routes(&document);
@@ -158,14 +158,14 @@ type Field = Vec<Vec<String>>;
 /// The tables so far. A later route links to one of them instead of repeating its rows.
 #[derive(Default)]
 struct Described {
-    /// The page of the next tables, or nothing for the current one.
+    /// The page that the next tables are on; empty for the current page.
     page: &'static str,
     /// The link to each table, the heading of its first column, and its fields.
     tables: Vec<(String, &'static str, Vec<Field>)>,
 }
 
 impl Described {
-    /// Fewer rows are repeated, which is quicker to read than a link.
+    /// The minimum number of rows to replace with a link. Fewer rows are repeated, which is quicker to read.
     const SHARED_ROWS_MIN: usize = 3;
 
     fn table(&mut self, route: &Route, heading: &'static str, rows: &[Vec<String>]) -> String {
@@ -175,7 +175,7 @@ impl Described {
         let mut sentences = String::new();
         for (link, _, known) in self.tables.iter().filter(|(_, other, _)| *other == heading) {
             let shared: Vec<&Field> = fields.iter().filter(|field| known.contains(field)).collect();
-            // Without a description, equal names need not mean the same.
+            // Fields without a description may differ in meaning even if their names are equal.
             let is_described =
                 shared.iter().any(|field| field.iter().any(|row| !row[2].is_empty()));
             if is_described
@@ -197,7 +197,7 @@ impl Described {
     }
 }
 
-/// Describes schemas, and collects the named ones to which the descriptions link.
+/// Describes schemas, and collects the named schemas that the descriptions link to.
 #[derive(Default)]
 struct Types {
     linked: BTreeSet<String>,
@@ -217,7 +217,7 @@ impl Types {
         if !variants.is_empty() {
             return variants.join(" or ");
         }
-        // Larger limits are those of the number types.
+        // Larger limits are just the ranges of the integer types.
         let limit = |name: &str| schema[name].as_u64().filter(|limit| *limit < u64::from(u32::MAX));
         let values = &schema["additionalProperties"];
         match (text(&schema["type"]), limit("maximum"), limit("maxLength")) {

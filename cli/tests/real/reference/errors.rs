@@ -1,5 +1,5 @@
-//! The page of the error codes. The codes, their statuses and the APIs that have them come from the code of the
-//! servers; their meanings are in `examples/errors.txt`.
+//! The page of the error codes. The codes, their statuses and the APIs that return them are extracted from the servers'
+//! source; their meanings are in `examples/errors.txt`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -148,7 +148,7 @@ fn shape(value: &Value) -> String {
         Value::Array(items) => format!("{:?}", items.iter().map(shape).collect::<BTreeSet<_>>()),
         Value::Object(fields) => {
             let field = |(name, value): (&String, &Value)| {
-                // The presence of a chat's user depends on the moment.
+                // A chat user's presence depends on timing.
                 let is_presence = matches!(value.as_str(), Some("online" | "away" | "offline"));
                 let is_stable =
                     STABLE_FIELDS.contains(&name.as_str()) && value.is_string() && !is_presence;

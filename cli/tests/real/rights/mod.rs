@@ -82,7 +82,7 @@ fn each_system_each_server_and_each_port_has_a_row() {
     let help = help.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, systems) = help.split_once("possible values: ").unwrap();
     let mut systems: Vec<&str> = systems.split(']').next().unwrap().split(", ").collect();
-    // The rows have the other names of these two, as in data folders.
+    // The rows list these two systems under the names used in data folders.
     systems.retain(|system| !["redis", "shop+bank"].contains(system));
     assert_eq!(systems, SYSTEMS.iter().map(|(system, _)| *system).collect::<Vec<_>>());
 
@@ -165,7 +165,7 @@ fn the_rate_limit_holds_at_each_entry_point() {
         let _ = stream.write_all(entry.request("").repeat(REQUESTS).as_bytes());
         let wait = if entry.is_rate_limited { Duration::from_secs(2) } else { TIMEOUT };
         let served = entry.count_responses(&mut stream, REQUESTS, wait);
-        // A burst of ten, and one more for each tenth of a second that has begun.
+        // A burst of ten, plus one per tenth of a second, rounded up.
         let allowed = 11 + usize::try_from(start.elapsed().as_millis() / 100).unwrap();
         let is_right = if entry.is_rate_limited { served <= allowed } else { served == REQUESTS };
         assert!(is_right, "{}: {served} requests are served", entry.server);
@@ -310,7 +310,7 @@ fn only_users_who_may_run_dbsize_learn_the_number_of_keys() {
 }
 
 #[test]
-fn the_store_without_a_leader_enforces_the_access_table() {
+fn the_leaderless_store_enforces_the_access_table() {
     let folder = Folder::new("rights-dynamo");
     let file = users_file(&folder);
     let (_node, port) = start_node("dynamo", &["--users", &file]);

@@ -21,7 +21,7 @@ const SAID: &str = "confidential";
 /// The topic of each room.
 const TOPIC: &str = "agenda";
 
-/// The letters of what has succeeded.
+/// The letters of the actions that succeeded.
 fn letters(outcomes: &[(char, bool)]) -> String {
     outcomes.iter().filter(|(_, is_done)| *is_done).map(|(letter, _)| letter).collect()
 }
@@ -96,7 +96,7 @@ fn log_in(port: u16, name: &str) -> WebSocketClient {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn each_mode_of_a_room_holds_at_each_server() {
+fn every_server_enforces_every_room_mode() {
     let (_node, port, mut owner) = start();
     let modes = IrcClient::connect(port).send("NICK new\r\nUSER x");
     let modes = modes.split("CHANMODES=").nth(1).unwrap().split(' ').next().unwrap();

@@ -11,10 +11,10 @@
 pub(crate) struct EntryPoint {
     /// The crate's folder.
     pub(crate) server: &'static str,
-    /// A system that has it, or `lab` for `archipel lab serve`, which has no users.
+    /// A system with this entry point, or `lab` for `archipel lab serve`, which has no users.
     pub(crate) system: &'static str,
-    /// The difference between its port and the HTTP port in `archipel up`. A shared HTTP port refuses cross-origin
-    /// pages, and a separate port refuses every line of HTTP.
+    /// The offset of this entry point's port from the HTTP port in `archipel up`. A shared HTTP port refuses
+    /// cross-origin pages, and a separate port refuses anything that looks like HTTP.
     pub(crate) offset: u16,
     /// A request: an HTTP method and path, or a line.
     pub(crate) request_line: &'static str,
@@ -122,7 +122,7 @@ const OF_REPLICAS: &[Row] = &[
     ("post", "/members/{member}/promote", "/members/x/promote", "", "wnny"),
     ("delete", "/members/{member}", "/members/x", "", "wnny"),
     ("post", "/leader/transfer", "/leader/transfer", r#"{"to":"x"}"#, "wnny"),
-    // The last inputs of a node contain the data of everybody.
+    // A node's last inputs contain all users' data.
     ("get", "/recording", "/recording", "", "wnny"),
     (
         "post",
@@ -258,7 +258,7 @@ pub(super) const OF_QUEUE: &[Row] = &[
     ("post", "/queues/{name}/resume", "/queues/mail/resume", "", "wnyy"),
 ];
 
-/// The beanstalkd commands. Its clients cannot log in, so only those with a certificate of root are accepted.
+/// The beanstalkd commands. beanstalkd clients cannot log in, so only clients with root's certificate are accepted.
 pub(super) const OF_BEANSTALKD: &[&str] = &[
     "put 0 0 60 1\r\na",
     "use mail",
@@ -370,7 +370,8 @@ pub(super) const OF_SOCKET: &[(&str, &str)] = &[
     (r#"{"type":"give_up","room":"hall"}"#, "nny"),
 ];
 
-/// The same over IRC, with a client that has not registered as the first caller.
+/// The chat's IRC commands and their outcomes. The first caller is a client that has not registered; the others are as
+/// for WebSocket.
 pub(super) const OF_IRC: &[(&str, &str)] = &[
     ("AUTHENTICATE *", "yyyy"),
     ("CAP LS", "yyyy"),
@@ -409,8 +410,9 @@ pub(super) const OF_IRC: &[(&str, &str)] = &[
     ("QUIT", "yyyy"),
 ];
 
-/// The modes of a room, and what a user without a role can do who has not joined it. `{out}` is that user, and a mode
-/// with a slash is a setting of the page. The three columns are HTTP, WebSocket and IRC, and their letters mean:
+/// The modes of a room, and what they allow a user who has no role and has not joined the room. `{out}` is that user,
+/// and a mode with a slash is a setting of the page. The three columns are HTTP, WebSocket and IRC, and their letters
+/// mean:
 ///
 /// ```text
 /// l  find it in the list    u  see its users    r  read its messages    w  write from outside    j  join it

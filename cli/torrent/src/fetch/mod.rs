@@ -25,7 +25,7 @@ use crate::{
 
 pub use report::FetchReport;
 
-/// The most events in the queue: some 4 MiB of messages.
+/// The maximum number of queued events: about 4 MiB of messages.
 const EVENTS_MAX: usize = 256;
 
 /// Downloads the file with this id or magnet link to `output`, which must not exist yet.

@@ -36,12 +36,13 @@ enum Origin {
     New,
     /// It was created by an earlier run.
     Resumed,
-    /// It has no last line: either the download was complete and only had to be renamed, or it is a file of the user.
+    /// The file lacks the identifying last line: either the download is complete and only needs to be renamed, or the
+    /// file belongs to the user.
     Unknown,
 }
 
 impl PartFile {
-    /// Creates the file, or opens that of an interrupted download.
+    /// Creates the partial file, or opens the file of an interrupted download.
     pub(super) fn open(output: &Path, id: FileId, info: &Info) -> CommandResult<Self> {
         let path = output.with_added_extension("part");
         let mut options = File::options();
@@ -70,7 +71,8 @@ impl PartFile {
         Ok(Self { file, path, origin })
     }
 
-    /// Returns the pieces that the file already has. Only their hashes decide, since an earlier run stores no list.
+    /// Returns the pieces that the file already contains. They are found by their hashes, because an earlier run stores
+    /// no list of them.
     pub(super) fn existing_pieces(
         &self,
         fetch: &Fetch,

@@ -16,7 +16,7 @@ use kernel::Endpoint;
 
 use crate::connection::{connect, send};
 
-/// An event for the thread that decides.
+/// An event for the thread that controls the download.
 #[derive(Debug)]
 pub(super) enum Event {
     /// The hash table has returned these peers. `nodes` is how many nodes are known.

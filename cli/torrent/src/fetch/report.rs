@@ -14,7 +14,7 @@ use serde_json::json;
 /// How often the progress is updated.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The numbers of a download.
+/// The statistics of a download.
 #[derive(Debug)]
 pub struct FetchReport {
     pub(super) progress: Progress,

@@ -19,9 +19,9 @@ use crate::join::no_node_error;
 
 /// The longest wait for an event, so that the displayed progress stays current.
 const WAIT_MAX: Duration = Duration::from_millis(200);
-/// How many queries in a row may return no peer that responds.
+/// How many consecutive queries may fail to find a responsive peer.
 const EMPTY_SEARCHES_MAX: u32 = 3;
-/// How long the connected peers may send no data that is needed.
+/// How long the connected peers may go without sending any needed data.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running download.

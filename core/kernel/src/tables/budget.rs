@@ -1,7 +1,8 @@
 //! [`Budget`]: how much a thread may work before it must attend to something else, such as heartbeats.
 //!
-//! The work limit of an entry (`work.rs`) decides whether the entry is refused, so it counts only what is the same on
-//! every replica. A budget decides only on which thread something runs, so it counts all that takes time on this one:
+//! An entry's work limit (`work.rs`) decides whether the entry is refused, so it counts only work that is identical on
+//! every replica. A budget only decides which thread runs something, so it counts everything that takes time on this
+//! replica:
 //!
 //! ```text
 //!                                  work limit    budget
@@ -11,7 +12,7 @@
 //!   reads that are no entries         no          yes
 //!   belongs to                        an entry    a turn of the thread, with all its entries and reads
 //! ```
-//! Whatever exhausts a budget has no effect, and is repeated without one.
+//! An operation that exhausts a budget has no effect, and is retried without a budget.
 
 use alloc::{boxed::Box, sync::Arc};
 use core::{
@@ -21,13 +22,13 @@ use core::{
 
 use crate::outcome::FatalError;
 
-/// The budget of a turn of the consensus thread: a few milliseconds. Passing a row in a scan costs 1.
+/// The budget of one turn of the consensus thread: a few milliseconds. Visiting a row in a scan costs 1.
 pub const TURN_WORK_MAX: u64 = 40_000;
 
-/// Copying or hashing so many bytes costs 1.
+/// Copying or hashing this many bytes costs 1.
 pub const COPIED_BYTES_PER_UNIT: usize = 256;
 
-/// Encoding or decoding so many bytes of a request or a response costs 1.
+/// Encoding or decoding this many bytes of a request or a response costs 1.
 pub const CODED_BYTES_PER_UNIT: usize = 64;
 
 /// The cost of a search for a key.
@@ -61,7 +62,8 @@ impl Budget {
         Self::with_deadline(limit, || false)
     }
 
-    /// A budget that also ends when `is_overdue` returns true. No count shows that rows come from a slow disk.
+    /// A budget that is also exhausted when `is_overdue` returns true. Counting work cannot detect that rows come from
+    /// a slow disk.
     #[must_use]
     pub fn with_deadline(
         limit: u64,
@@ -90,21 +92,21 @@ impl Budget {
         Some(if self.is_exhausted() { 0 } else { limit.saturating_sub(self.used()) })
     }
 
-    /// How many bytes the rest pays for, if a unit pays for `bytes_per_unit`.
+    /// How many bytes the remaining budget covers, at `bytes_per_unit` bytes per unit.
     #[must_use]
     pub fn bytes_left(&self, bytes_per_unit: usize) -> usize {
         let left = self.left().and_then(|left| usize::try_from(left).ok());
         left.map_or(usize::MAX, |left| left.saturating_mul(bytes_per_unit))
     }
 
-    /// True if something did not fit. Its result is incomplete, even if it has ignored the error.
+    /// True if an operation exceeded the budget. Its result is then incomplete, even if it ignored the error.
     #[must_use]
     pub fn is_exhausted(&self) -> bool {
         self.0.as_ref().is_some_and(|budget| budget.is_exhausted.load(Relaxed))
     }
 
-    /// True if another entry or request may begin: half of the budget is left. So small ones are not interrupted and
-    /// repeated only because they come last.
+    /// True if another entry or request may begin, which requires half of the budget to be left. This keeps small ones
+    /// from being interrupted and retried just because they come last.
     #[must_use]
     pub fn has_room(&self) -> bool {
         self.0.as_ref().is_none_or(|budget| {
@@ -155,19 +157,19 @@ impl Budget {
         }
     }
 
-    /// Counts a search for a row of so many bytes.
+    /// Counts the lookup of a row of `bytes` bytes.
     pub(super) fn read(&self, bytes: usize) -> Result<(), FatalError> {
         self.spend(SEARCH_COST + copy_cost(bytes))
     }
 }
 
-/// The cost of copying or hashing so many bytes.
+/// The cost of copying or hashing `bytes` bytes.
 #[must_use]
 pub const fn copy_cost(bytes: usize) -> u64 {
     (bytes / COPIED_BYTES_PER_UNIT) as u64
 }
 
-/// The cost of encoding or decoding so many bytes.
+/// The cost of encoding or decoding `bytes` bytes.
 #[must_use]
 pub const fn coding_cost(bytes: usize) -> u64 {
     (bytes / CODED_BYTES_PER_UNIT) as u64

@@ -5,7 +5,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 /// Pairs of up to this size are hashed from a buffer on the stack, including the length of the key.
 const SHORT_BYTES: usize = 512;
 
-/// Most keys fit into a smaller buffer, which is cleared sooner.
+/// Most keys fit into a smaller buffer, which is faster to zero.
 const TINY_BYTES: usize = 64;
 
 /// The hash and the size of a pair.

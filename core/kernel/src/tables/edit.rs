@@ -16,7 +16,7 @@ use crate::outcome::FatalError;
 /// The memory for hot rows unless [`Tables::set_hot_bytes_max`] is called.
 pub(super) const DEFAULT_HOT_BYTES_MAX: usize = 16 << 20;
 
-/// The memory of a hot row, with what the allocator rounds up.
+/// The memory used by a hot row, including the allocator's rounding.
 const HOT_ROW_BYTES: usize = 2600;
 
 impl Tables {
@@ -44,14 +44,14 @@ impl Tables {
         self.hot_value(key).is_some() || has_room && self.active.make_hot(key)
     }
 
-    /// The value of a row, if it is hot. This counts as no work.
+    /// The value of a row, if it is hot. This does not count as work.
     #[must_use]
     #[inline]
     pub fn hot_value(&self, key: HotKey) -> Option<&[u8]> {
         self.active.hot().get(key)
     }
 
-    /// Replaces a range of a hot row's value. This counts as no work.
+    /// Replaces a range of a hot row's value. This does not count as work.
     ///
     /// # Panics
     /// If the row is not hot, lacks the range, or grows beyond [`HOT_VALUE_BYTES_MAX`](super::HOT_VALUE_BYTES_MAX).

@@ -19,14 +19,14 @@ const BUCKETS: usize = 64;
 /// With more rows, the search in a bucket would be slow.
 pub(super) const ROWS_MAX: usize = 4 * GROUPS * BUCKETS;
 
-/// The key of a row that can be hot. In its table it has 12 bytes: both numbers, big-endian.
+/// The key of a row that can be hot. In its table it is encoded as 12 bytes: `object` and `number`, big-endian.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HotKey {
     /// The table of the row.
     pub table: TableId,
-    /// What the row is a part of.
+    /// The object that the row is part of.
     pub object: u64,
-    /// The number of that part.
+    /// The row's number within that object.
     pub number: u32,
 }
 
@@ -120,13 +120,13 @@ impl HotRows {
     }
 
     pub(super) fn remove(&mut self, key: HotKey) -> Option<HotRow> {
-        // A key that is not hot must not copy a shared group.
+        // Returns early for a key that is not hot, so that a shared group is not copied.
         self.get(key)?;
         self.count -= 1;
         let bucket = self.bucket_mut(key);
         let mut first = bucket.take()?;
         *bucket = first.next.take().map(|next| *next);
-        // If the key has a later row, the first one takes its place.
+        // If the key belongs to a later row of the bucket, the first row takes that row's place.
         let Some(row) = self.get_mut(key) else { return Some(first) };
         first.next = row.next.take();
         Some(core::mem::replace(row, first))

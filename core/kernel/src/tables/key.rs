@@ -61,7 +61,7 @@ pub fn head_of(bytes: &[u8]) -> u128 {
     if let Some(head) = bytes.first_chunk() {
         return u128::from_be_bytes(*head);
     }
-    // Copying the bytes into a buffer would be a call, and reading that buffer would stall the processor.
+    // Copying the bytes into a buffer would need a function call, and reading that buffer back would stall the CPU.
     let unused_bits = 8 * (HEAD_BYTES - bytes.len());
     if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
         let [first, last] = [first, last].map(|half| u128::from(u64::from_be_bytes(*half)));

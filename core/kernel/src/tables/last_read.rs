@@ -26,7 +26,7 @@ impl LastRead {
         Ok(value.clone())
     }
 
-    /// Must be called when the layers below the active writes get other values.
+    /// Must be called whenever values change in the layers below the active writes.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }

@@ -13,7 +13,7 @@ use super::{
     tree::Tree, write::Write,
 };
 
-/// The memory of a write besides its bytes.
+/// The memory overhead of a write, on top of its key and value.
 const OVERHEAD_BYTES: u64 = 112;
 
 const HAS_WRITE: &str = "a hot row has a write";
@@ -96,7 +96,7 @@ impl MemTable {
         MemTableId(Arc::downgrade(&self.trees))
     }
 
-    /// True if a clone has the same writes.
+    /// True if the writes are shared with a clone.
     pub(super) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.trees) > 1
     }
@@ -113,7 +113,7 @@ impl MemTable {
         self.trees.iter().any(|(number, _)| *number == table)
     }
 
-    /// Adds the writes of `newer` to the tables that this one contains.
+    /// Adds the writes of `newer`, but only for tables that `self` already contains.
     pub(super) fn update_from(&mut self, newer: &Self) {
         for (table, tree) in newer.trees.iter() {
             if self.contains_table(*table) {
@@ -144,7 +144,7 @@ impl MemTable {
         self.hot.get(HotKey::parse(key)?)
     }
 
-    /// Makes a row hot that is not. Returns false if it has no write with a short value.
+    /// Makes a cold row hot. Returns false unless the row has a write with a short value.
     pub(super) fn make_hot(&mut self, key: HotKey) -> bool {
         let tree = self.trees.iter().find(|(number, _)| *number == key.table.0);
         let value = tree.and_then(|(_, tree)| tree.get(&key.full_key())?.value());
@@ -196,7 +196,8 @@ impl MemTable {
         }
     }
 
-    /// Stores a write and returns the one that it replaces. If that was a hot row, storing it again makes it hot again.
+    /// Stores a write and returns the replaced write. If the replaced write was a hot row, storing it again makes the
+    /// row hot again.
     pub(super) fn set(&mut self, key: &[u8], write: Write) -> Option<Write> {
         self.bytes += write.bytes() + OVERHEAD_BYTES;
         let hot_key = HotKey::parse(key);

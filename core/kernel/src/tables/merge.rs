@@ -67,7 +67,7 @@ impl Layers<'_> {
         }
     }
 
-    /// The write below the active ones, if it is in memory.
+    /// The key's write in a layer below the active writes, if it is in memory.
     fn older_write(&self, key: &[u8]) -> Option<&Write> {
         self.frozen.and_then(|frozen| frozen.get(key)).or_else(|| self.pinned.get(key))
     }

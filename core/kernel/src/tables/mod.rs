@@ -222,12 +222,12 @@ impl Tables {
         Ok(result)
     }
 
-    /// Loads what lookups of these keys need from memory into the processor's cache.
+    /// Prefetches the memory that lookups of these keys will need into the CPU cache.
     pub fn prefetch(&self, group: &mut KeyGroup<'_>) {
         self.layers().prefetch(group);
     }
 
-    /// Counts what [`Tables::get`] counts for a row.
+    /// Counts the same work as [`Tables::get`] would for this row.
     ///
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
@@ -326,7 +326,7 @@ impl Tables {
                 self.count_replaced(old);
                 self.budget.reserve(write_cost(key.len()))?;
                 let before = self.active.set(full_key, Write::deletion(full_key));
-                // Only this has the current size of a hot row.
+                // Only the replaced write reflects the current size of a hot row.
                 let old = before.as_ref().map_or(old, Write::totals);
                 self.undo.record(full_key, before, &self.active);
                 self.replace_totals(None, old);
@@ -366,19 +366,20 @@ impl Tables {
         ReadView { active, frozen, pinned, storage, meta, budget, reader_wall_ms: 0 }
     }
 
-    /// Lets all operations spend this budget too, until [`Tables::remove_work_limit`].
+    /// Also charges all operations to this budget, until [`Tables::remove_work_limit`].
     pub fn set_budget(&mut self, budget: Budget) {
         self.budget = budget;
     }
 
-    /// The budget of the thread. A state machine spends it for what takes long and is not part of [`Tables::work`].
-    /// Results must not depend on it, unless it is exhausted afterwards.
+    /// The thread's budget. A state machine charges it for slow operations that are not part of [`Tables::work`].
+    /// Results must not depend on the budget, unless it ends up exhausted.
     #[must_use]
     pub const fn budget(&self) -> &Budget {
         &self.budget
     }
 
-    /// Starts an entry with a work limit, in the units of [`Tables::work`]. The entry can be rolled back to the result.
+    /// Starts an entry with a work limit, in the units of [`Tables::work`]. Returns the savepoint to which the entry
+    /// can be rolled back.
     pub fn begin_entry(&mut self, work_max: u64) -> Savepoint {
         self.undo.end();
         self.work = Meter::new(work_max);
@@ -398,7 +399,7 @@ impl Tables {
         self.work.result_bytes()
     }
 
-    /// Adds work that is no operation of the tables, such as a long computation.
+    /// Adds work other than table operations, such as a long computation.
     ///
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
@@ -418,21 +419,22 @@ impl Tables {
         self.work.respond(bytes).and(within_budget)
     }
 
-    /// How many bytes the response may still have.
+    /// How many more bytes may be added to the response.
     #[must_use]
     pub fn response_bytes_left(&self) -> usize {
         self.work.response_left()
     }
 
-    /// True if an entry is refused whose result takes far more memory than its input, in a group that writes `format`.
-    /// In earlier formats another member may have applied such an entry. A single member refuses it there too: it has
-    /// nobody to differ from, and would run out of memory at each start.
+    /// True if a group that writes `format` refuses entries whose result takes far more memory than their input. In
+    /// earlier formats, another member may have applied such an entry. A single-member group refuses it even then:
+    /// there is no replica to diverge from, and the node would run out of memory at every start.
     #[must_use]
     pub fn limits_memory(&self, format: FormatVersion) -> bool {
         format >= MEMORY_LIMITED_SINCE || self.meta.membership.members.len() == 1
     }
 
-    /// Exceeds the work limit, so that the entry is rolled back and refused. Returns the error that ends it.
+    /// Marks the work limit as exceeded, so that the entry is rolled back and refused. Returns the error that aborts
+    /// the entry.
     #[must_use]
     pub fn refuse_entry(&self) -> FatalError {
         self.add_work(u64::MAX).err().unwrap_or(FatalError::TooMuchWork)
@@ -448,7 +450,7 @@ impl Tables {
         result
     }
 
-    /// The format that the group writes. Reading it counts as no work, because earlier builds may not do so.
+    /// The format that the group writes. Reading it does not count as work, because earlier builds may not read it.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -494,7 +496,7 @@ impl Tables {
                     self.active.set(&write.shared_key(), write);
                 }
                 Step::Edited { key, range, old } => self.active.edit(key, range, &old, |_| {}),
-                // The layer cannot forget a write, so the older value is written again.
+                // A write cannot be removed from the layer, so the older value is written again.
                 Step::New(full_key) => {
                     let write = self.layers().with_value_below_active(&full_key, |value| {
                         value.map_or_else(
@@ -590,11 +592,11 @@ impl Tables {
         self.active.len()
     }
 
-    /// Drops the view of the storage, and then takes the one that `next` returns. It must have the same pairs, except
-    /// for the keys of a flush in progress.
+    /// Drops the view of the storage, and then replaces it with the view that `next` returns. The new view must contain
+    /// the same pairs, except for the keys of a flush in progress.
     ///
     /// # Errors
-    /// That of `next`. The tables cannot be read any more.
+    /// The error of `next`. The tables can no longer be read afterwards.
     pub fn replace_storage(
         &mut self,
         next: impl FnOnce() -> Result<Arc<dyn DurableView>, FatalError>,
@@ -610,7 +612,7 @@ impl Tables {
     }
 }
 
-/// Stands in for a view that was dropped.
+/// A placeholder for a view that was dropped.
 #[derive(Debug)]
 struct NoStorage;
 

@@ -6,7 +6,7 @@
 
 use core::hint::black_box;
 
-/// The most keys that are prefetched together. Their nodes and rows fit into the processor's first two caches.
+/// The maximum number of keys that are prefetched together. Their nodes and rows fit into the L1 and L2 caches.
 pub const PREFETCHED_KEYS_MAX: usize = 32;
 
 const CACHE_LINE_BYTES: usize = 64;
@@ -14,7 +14,7 @@ const CACHE_LINE_BYTES: usize = 64;
 /// The processor itself prefetches the rest of a longer row.
 const PREFETCHED_LINES_MAX: usize = 6;
 
-/// Full keys of one table. Each layer of the tables removes those that it has, and passes the others on.
+/// Full keys of one table. Each layer of the tables removes the keys that it contains, and passes the rest on.
 #[derive(Debug)]
 pub struct KeyGroup<'k> {
     keys: [&'k [u8]; PREFETCHED_KEYS_MAX],

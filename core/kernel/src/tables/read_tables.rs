@@ -139,7 +139,7 @@ mod tests {
     use crate::tables::prefix_end;
 
     #[test]
-    fn a_prefix_ends_before_the_next_larger_one() {
+    fn a_prefix_range_ends_before_the_next_larger_prefix() {
         assert_eq!(prefix_end(b"ab").as_deref(), Some(&b"ac"[..]));
         assert_eq!(prefix_end(b"a\xff").as_deref(), Some(&b"b"[..]));
         assert_eq!(prefix_end(b"\xff\xff"), None);

@@ -46,8 +46,8 @@ impl ReadView {
         &self.budget
     }
 
-    /// True if only this view still has the writes of a flush that has ended. Dropping it then frees them all, which
-    /// takes long.
+    /// True if this view holds the last reference to the writes of a finished flush. Dropping it then frees them all,
+    /// which is slow.
     #[must_use]
     pub fn is_slow_to_drop(&self) -> bool {
         self.frozen.as_ref().is_some_and(|frozen| !frozen.is_shared())

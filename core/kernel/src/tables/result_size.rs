@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-/// What a row takes in the storage besides its key and value, in bytes.
+/// The storage overhead of a row, on top of its key and value, in bytes.
 const ROW_OVERHEAD_BYTES: u64 = 16;
 
 /// Up to this size a row counts each time it is written. Most entries then need no map.

@@ -4,7 +4,7 @@
 //!   Overlay (active) ─▶ Overlay (frozen) ─▶ Pages (storage)
 //! ```
 //! Where a layer is known to have deleted everything (`tree/cursor.rs`), the layers below it skip ahead too. So the
-//! cost of a scan follows the rows that it returns.
+//! cost of a scan is proportional to the number of rows that it returns.
 
 use alloc::{vec, vec::Vec};
 
@@ -26,8 +26,8 @@ const PAGE_ROWS_MAX: usize = 1024;
 
 type Row = (Bytes, Bytes);
 
-/// The first `limit` pairs of `table` in the range, with keys as in the table. Each row costs some of the budget,
-/// also a deleted one that is passed.
+/// The first `limit` pairs of `table` in the range, with keys as in the table. Every visited row is charged to the
+/// budget, including deleted rows.
 pub(super) fn scan(
     layers: Layers<'_>,
     table: TableId,
@@ -160,7 +160,7 @@ struct Pages<'a> {
     first: &'a [u8],
     after_page: Option<Bytes>,
     end: &'a [u8],
-    /// The rows of the next page.
+    /// The number of rows to read for the next page.
     length: usize,
     page: vec::IntoIter<Row>,
     is_last: bool,
@@ -178,7 +178,7 @@ impl<'a> Rows<'a> for Pages<'a> {
     fn next(&mut self, budget: &Budget) -> Result<Option<Row>, FatalError> {
         if self.page.len() == 0 && !self.is_last {
             let from = self.after_page.as_deref().unwrap_or(self.first);
-            // A page that is cut short for its bytes exhausts the budget, so it is not taken for the last one.
+            // A page that is cut short by the byte limit exhausts the budget, so it is not mistaken for the last page.
             let bytes_max = budget.bytes_left(COPIED_BYTES_PER_UNIT);
             let page = self.storage.scan_within((from, self.end), self.length, bytes_max)?;
             let bytes = page.iter().map(|(key, value)| key.len() + value.len()).sum();

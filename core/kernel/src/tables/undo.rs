@@ -9,7 +9,7 @@ use super::{HotKey, memtable::MemTable, write::Write};
 /// many writes does not fill the memory with undo steps.
 const STEPS_MAX: usize = 4096;
 
-/// The same once the steps keep replaced writes of so many bytes.
+/// A clone of the layer is also stored once the steps hold this many bytes of replaced writes.
 const REPLACED_BYTES_MAX: u64 = 16 << 20;
 
 /// A step of a rollback.
@@ -19,7 +19,7 @@ pub(super) enum Step {
     Replaced(Write),
     /// Removes the write of a key that the layer did not contain.
     New(Vec<u8>),
-    /// Restores the bytes that an edit has replaced by those in `range`.
+    /// Undoes an edit: replaces the bytes in `range` with `old`.
     Edited { key: HotKey, range: Range<usize>, old: Vec<u8> },
     /// Restores the whole layer.
     Layer(MemTable),
@@ -40,15 +40,16 @@ pub(super) struct UndoLog {
 pub(super) enum Mark {
     /// The number of steps before it.
     Steps(usize),
-    /// The layer at that point, if no more steps are recorded. The log does not keep it: an entry can have thousands of
-    /// savepoints, and each clone holds the rows that are replaced after it.
+    /// A clone of the layer at that point, used once steps are no longer recorded. The undo log itself does not keep
+    /// the clone: an entry can have thousands of savepoints, and each clone keeps alive the rows that are replaced
+    /// after it.
     Layer(MemTable),
 }
 
 #[derive(Debug)]
 enum StoredStep {
     Replaced(Write),
-    /// The position in `buffer` at which the key starts. It is the last one.
+    /// The offset in `buffer` at which the key starts. When this step is undone, the key is at the end of the buffer.
     New(usize),
     /// The old bytes are the last ones in `buffer`, from `start` on.
     Edited {
@@ -97,7 +98,7 @@ impl UndoLog {
         }
     }
 
-    /// Ends the steps with a clone of the layer once they take too much memory.
+    /// Once the steps take too much memory, records a clone of the layer as the final step.
     pub(super) fn limit_steps(&mut self, layer: &MemTable) {
         let is_full = self.steps.len() >= STEPS_MAX || self.replaced_bytes > REPLACED_BYTES_MAX;
         if is_full && !self.ends_with_layer() {
@@ -105,7 +106,7 @@ impl UndoLog {
         }
     }
 
-    /// The point that undoes what is written to `layer` from now on.
+    /// A mark for rolling back everything that is written to `layer` from now on.
     pub(super) fn mark(&self, layer: &MemTable) -> Mark {
         if self.ends_with_layer() {
             Mark::Layer(layer.clone())

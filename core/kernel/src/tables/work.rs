@@ -9,24 +9,24 @@ use core::cell::Cell;
 use super::result_size::ResultSize;
 use crate::{format::FormatVersion, outcome::FatalError};
 
-/// The most work of one entry, enough to delete 20 million keys of the key/value store. Such an entry keeps a node busy
-/// for minutes and fills gigabytes of memory.
+/// The work limit of one entry, enough to delete 20 million keys of the key/value store. Such an entry keeps a node
+/// busy for minutes and fills gigabytes of memory.
 pub const WORK_MAX: u64 = 1 << 29;
 
-/// Since this format an entry whose result takes far more memory than its input counts as too much work.
+/// From this format on, an entry whose result takes far more memory than its input counts as too much work.
 pub const MEMORY_LIMITED_SINCE: FormatVersion = FormatVersion(14);
 
-/// Reading a row costs 1 more for each so many bytes.
+/// Reading a row costs one extra unit per this many bytes.
 const READ_BYTES_PER_UNIT: usize = 4096;
 
 /// Writing a row costs this much, and the same again for each `WRITE_BYTES_PER_UNIT` bytes.
 const ROW_WRITE_COST: u64 = 8;
 const WRITE_BYTES_PER_UNIT: usize = 256;
 
-/// Each so many bytes of a response cost 1.
+/// A response costs one unit per this many bytes.
 const RESPONSE_BYTES_PER_UNIT: usize = 2;
 
-/// The work of writing a row of so many bytes.
+/// The work of writing a row of `bytes` bytes.
 pub(super) const fn write_cost(bytes: usize) -> u64 {
     ROW_WRITE_COST * (1 + (bytes / WRITE_BYTES_PER_UNIT) as u64)
 }
@@ -52,7 +52,8 @@ impl Meter {
         Self { used: Cell::new(0), limit, result: ResultSize::default() }
     }
 
-    /// Adds a write to the result; `None` is a deletion. Without a limit there is no entry, as in a restore.
+    /// Adds a write to the result size; `None` is a deletion. A meter without a limit counts nothing, because no entry
+    /// is being applied, as in a restore.
     pub(super) fn count_result(&mut self, full_key: &[u8], value_bytes: Option<usize>) {
         match value_bytes {
             _ if self.limit == u64::MAX => {}
@@ -81,14 +82,14 @@ impl Meter {
         self.used.get() > self.limit
     }
 
-    /// How many bytes the response may still have.
+    /// How many more bytes may be added to the response.
     pub(super) fn response_left(&self) -> usize {
         usize::try_from(self.remaining())
             .unwrap_or(usize::MAX)
             .saturating_mul(RESPONSE_BYTES_PER_UNIT)
     }
 
-    /// How many rows can still be read, and one more to exceed the limit.
+    /// How many more rows can be read, plus the one row that would exceed the limit.
     pub(super) fn rows_left(&self) -> usize {
         usize::try_from(self.remaining().saturating_add(1)).unwrap_or(usize::MAX)
     }
@@ -105,18 +106,18 @@ impl Meter {
         if self.is_exceeded() { Err(FatalError::TooMuchWork) } else { Ok(()) }
     }
 
-    /// Adds the work of reading a row of so many bytes.
+    /// Adds the work of reading a row of `bytes` bytes.
     #[inline]
     pub(super) fn read(&self, bytes: usize) -> Result<(), FatalError> {
         self.add(1 + (bytes / READ_BYTES_PER_UNIT) as u64)
     }
 
-    /// Adds the work of writing a row of so many bytes.
+    /// Adds the work of writing a row of `bytes` bytes.
     pub(super) fn write(&self, bytes: usize) -> Result<(), FatalError> {
         self.add(write_cost(bytes))
     }
 
-    /// Adds the work of so many bytes of a response.
+    /// Adds the work for `bytes` bytes of a response.
     pub(super) fn respond(&self, bytes: usize) -> Result<(), FatalError> {
         self.add((bytes / RESPONSE_BYTES_PER_UNIT) as u64)
     }

@@ -16,11 +16,12 @@ const COPIED_BYTES_MAX: usize = 512;
 /// A key with its new value, or a deleted key, in one allocation.
 #[derive(Clone, Debug)]
 pub struct Write {
-    /// The hash of the pair, the key, then the value. With the hash, replacing a value does not read it.
+    /// The pair's hash, followed by the key and the value. Storing the hash lets a value be replaced without reading
+    /// it.
     row: Bytes,
     key_bytes: u32,
     is_deletion: bool,
-    /// True for a hot row that was replaced. Its hash is that from before its edits.
+    /// True for a hot row that was replaced. Its hash predates its edits.
     pub(super) was_hot: bool,
 }
 
@@ -38,7 +39,8 @@ impl Write {
         Self { row: row.into(), key_bytes, is_deletion: false, was_hot: false }
     }
 
-    /// This write with the value of its hot row. The hash stays, because that is the one in the digest.
+    /// A copy of this write with its hot row's value. The hash is not updated, because the digest still contains the
+    /// old hash.
     pub(super) fn with_hot_value(&self, value: &[u8]) -> Self {
         let row = [&self.row[..HASH_BYTES], self.key(), value].concat();
         Self { row: row.into(), was_hot: true, ..*self }

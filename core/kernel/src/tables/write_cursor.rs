@@ -1,7 +1,7 @@
 //! [`WriteCursor`]: finds the keys of a table that have changed between two read views.
 //!
-//! Two views share all parts of the recent writes that have not changed. So the cost follows the number of changes, not
-//! the size of the table, and nothing has to be stored for it.
+//! Two views share all unchanged parts of the recent writes. So the cost depends on the number of changes rather than
+//! on the size of the table, and no extra data has to be stored.
 
 use alloc::{
     sync::{Arc, Weak},
@@ -38,8 +38,8 @@ impl WriteCursor {
         Self { table, last: None }
     }
 
-    /// Moves to a later view. Returns all keys that have another value than in the last one, and possibly others that
-    /// were written since. `None` if any key may have changed: at first, and when a flush has begun or ended.
+    /// Moves to a later view. Returns every key whose value differs from the previous view, and possibly other keys
+    /// written since. `None` if any key may have changed: on the first call, and when a flush has begun or ended.
     pub fn advance(&mut self, view: &ReadView) -> Option<Vec<Bytes>> {
         let last = self.last.take();
         let current = self.last.insert(Position {

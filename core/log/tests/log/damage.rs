@@ -278,7 +278,7 @@ fn a_missing_segment_is_named() {
 }
 
 #[test]
-fn a_missing_segment_is_named_though_one_was_made_ahead() {
+fn a_missing_segment_is_named_even_if_the_next_segment_was_created_in_advance() {
     let mut test_log = three_segments();
     test_log.make_segment();
     test_log.disk.files.remove(&SegmentNumber(3));
@@ -326,7 +326,7 @@ fn a_renamed_segment_is_refused_by_name() {
 }
 
 #[test]
-fn a_segment_that_was_cut_is_refused_by_name() {
+fn a_truncated_segment_is_refused_by_name() {
     let mut test_log = four_batches();
     test_log.disk.durable_bytes(FIRST).truncate(16 << 10);
     let found = 16 << 10;

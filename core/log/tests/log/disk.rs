@@ -64,8 +64,8 @@ impl Disk {
         }
     }
 
-    /// Executes an operation: of a write only the first `sectors_max` sectors. If a flush fails, the system takes the
-    /// cached sectors for written all the same.
+    /// Executes an operation, limiting a write to its first `sectors_max` sectors. A failed flush still marks the
+    /// cached sectors as clean, as the kernel does.
     pub fn execute_one(&mut self, operation: &DiskOperation, sectors_max: usize, flushes: bool) {
         match operation {
             DiskOperation::Create { segment, bytes_len } => {

@@ -57,7 +57,7 @@ fn golden(name: &str, bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn every_record_kind_keeps_its_bytes() {
+fn the_encoding_of_every_record_kind_is_stable() {
     let mut test_log = TestLog::new();
     let created = test_log.disk.files[&SegmentNumber(1)].durable.clone();
     let mut disk = Disk::default();
@@ -91,7 +91,7 @@ fn every_record_kind_keeps_its_bytes() {
 }
 
 #[test]
-fn the_seal_keeps_its_bytes() {
+fn the_encoding_of_the_seal_is_stable() {
     let mut test_log = TestLog::new();
     let seal = loop {
         let last = test_log.log.last().index.0;

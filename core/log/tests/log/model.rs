@@ -179,8 +179,8 @@ impl Simulation {
         }
     }
 
-    /// Executes some of the operations, the last one perhaps in part, and then crashes the process alone, or after a
-    /// failed flush, or cuts the power.
+    /// Executes some of the operations, the last perhaps only in part. Then crashes the process, with or without a
+    /// failed flush first, or cuts the power.
     fn crash_within(&mut self, operations: &[DiskOperation]) {
         let disk = &mut self.test_log.disk;
         let done = self.rng.below(operations.len() as u64 + 1) as usize;

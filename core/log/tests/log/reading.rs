@@ -27,7 +27,7 @@ fn entries_are_read_across_batches_and_segments() {
 }
 
 #[test]
-fn batches_that_lie_side_by_side_are_read_at_once() {
+fn adjacent_batches_are_fetched_in_one_read() {
     let mut test_log = TestLog::new();
     for index in 1..=10 {
         test_log.write(&[entries(1, index..=index, 10)]);

@@ -43,7 +43,7 @@ pub(crate) struct Cluster {
     /// Prints outcomes only.
     pub(crate) is_quiet: bool,
     pub(crate) output: String,
-    /// Printed before the next line, if there is one.
+    /// A heading that is printed only if another line follows.
     header: Option<String>,
     /// Requests that have not ended.
     open_requests: BTreeSet<Ticket>,

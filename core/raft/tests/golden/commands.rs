@@ -136,7 +136,7 @@ pub(crate) enum ScriptCommand {
         #[arg(key, optional)]
         copy: bool,
     },
-    /// Sends messages again that were held back.
+    /// Releases messages that were held back.
     Release(String),
     /// Cuts all links between groups: `partition 1-2 3-4-5`.
     Partition(Vec<Numbers>),
@@ -151,7 +151,7 @@ pub(crate) enum ScriptCommand {
     Heal,
     /// Makes a node's disk, applier or reader wait for commands.
     Slow { node: u64, part: String },
-    /// Makes it work at once again, starting with what has waited.
+    /// Makes a slow disk, applier or reader work immediately again, starting with its pending work.
     Fast { node: u64, part: String },
     /// Makes the writes of a slow disk durable, all or up to a number.
     Durable { node: u64, through: Option<u64> },
@@ -187,7 +187,7 @@ pub(crate) enum ScriptCommand {
         #[arg(key)]
         name: Option<String>,
     },
-    /// Requests a vote for a learner.
+    /// Requests the promotion of a learner to voter.
     Promote {
         node: u64,
         learner: u64,

@@ -19,7 +19,7 @@ pub(crate) struct Disk {
     pub(crate) tables: BTreeMap<Generation, Tables>,
 }
 
-/// The contents of a disk, as a start reads them.
+/// The contents of a disk, as a node reads them at startup.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DiskContents {
     pub(crate) hard: HardState,

@@ -76,7 +76,7 @@ impl Network {
         matching
     }
 
-    /// Sends the messages again that were held back under a name.
+    /// Releases the messages that were held back under a name.
     pub(crate) fn release(&mut self, name: &str) -> Vec<Packet> {
         let released = self.held_back.remove(name).unwrap_or_default();
         self.queue.extend(released.clone());

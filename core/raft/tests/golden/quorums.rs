@@ -7,7 +7,7 @@ use kernel::{Index, Member, Membership, NodeId};
 
 const NODES: u64 = 5;
 
-/// The nodes of a set that is given as the bits of a number.
+/// The nodes in a bit set.
 fn nodes(bits: u64) -> BTreeSet<NodeId> {
     (0..NODES).filter(|node| bits & (1 << node) != 0).map(NodeId).collect()
 }
@@ -46,7 +46,7 @@ fn two_majorities_share_a_voter() {
 }
 
 #[test]
-fn a_change_of_one_vote_needs_no_joint_configuration() {
+fn changing_one_voter_needs_no_joint_configuration() {
     for voters in all_sets() {
         for changed in 0..NODES {
             let next = voters ^ (1 << changed);

@@ -171,7 +171,7 @@ fn bytes(hex: &str) -> Option<Vec<u8>> {
 }
 
 #[test]
-fn every_message_keeps_its_bytes() -> io::Result<()> {
+fn the_encoding_of_every_message_is_stable() -> io::Result<()> {
     let line =
         |(name, message): &(&str, Message)| format!("{name}: {}\n", hex(&message.to_bytes()));
     let written: String = messages().iter().map(line).collect();

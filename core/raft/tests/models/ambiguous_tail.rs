@@ -48,9 +48,9 @@ enum Rule {
     ForgetVote,
     /// Takes term and vote from the head, but waits only for an index, whatever the term of the entry.
     IndexOnly,
-    /// Like the code, but only the first batch of the next incarnation records the uncertainty.
+    /// Like the implemented rule, but only the first batch of the next incarnation records the uncertainty.
     UncertaintyInFirstBatchOnly,
-    /// The rule of the code.
+    /// The rule that the real code implements.
     Implemented,
 }
 
@@ -367,8 +367,8 @@ fn drop_obsolete_messages(mut state: State) -> State {
             let is_candidate = role == Role::Candidate && current.term == term;
             !is_candidate && !is_faulty(usize::from(candidate))
         }
-        // Once a quorum has acknowledged an entry, it does not matter which nodes did. Before that it matters while
-        // others still can.
+        // Once a quorum has acknowledged an entry, it does not matter which nodes did. Until then, an acknowledgement
+        // matters as long as other nodes can still add theirs.
         MessageBody::Appended { through, .. } => {
             !is_acknowledged(state.sent, term, through)
                 && (0..NODES).all(|node_index| {

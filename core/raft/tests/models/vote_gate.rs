@@ -147,7 +147,7 @@ struct Node {
     durable: HardState,
     current: HardState,
     role: Role,
-    /// The nodes that have voted for this one, each a bit.
+    /// The nodes that have voted for this node, as a bit set.
     votes: u8,
     writes: Vec<Write>,
 }
@@ -157,7 +157,7 @@ struct State {
     nodes: [Node; NODES],
     /// The messages in flight.
     network: u128,
-    /// The nodes that have X as far as node 1 knows, each a bit.
+    /// The nodes that store X as far as node 1 knows, as a bit set.
     has_x: u8,
     acknowledged: bool,
     timeouts_left: u8,

@@ -1,5 +1,6 @@
-//! Checkpoints of cluster time. A new leader continues from the last entry, so the time since then is lost, and each
-//! lease or time to live would grow by it. While a deadline is pending, an idle log therefore gets ticks.
+//! Checkpoints of cluster time. A new leader continues from the time in the last entry, so the time since then is lost,
+//! and every lease and time to live would be extended by that much. An idle log therefore gets ticks while a deadline
+//! is pending.
 
 use core::time::Duration;
 
@@ -9,7 +10,7 @@ use kernel::ClusterTime;
 const INTERVAL_MIN: Duration = Duration::from_millis(500);
 const INTERVAL_MAX: Duration = Duration::from_secs(5);
 
-/// Between these limits, a change of leader delays a deadline by one part in this many of its remaining time.
+/// Within the interval limits, a leader change delays a deadline by at most 1/`PARTS` of its remaining time.
 const PARTS: u64 = 16;
 
 /// When the next tick is needed, for `deadline` or as a checkpoint. The last entry was made at `now`.
@@ -19,7 +20,8 @@ pub(super) fn next_tick(
     term_start: ClusterTime,
 ) -> ClusterTime {
     let part_ns = deadline.0.saturating_sub(now.0) / PARTS;
-    // A term begins with short intervals, so that time also passes while each leader fails after a second or two.
+    // A term begins with short intervals, so that cluster time advances even if every leader fails after a second or
+    // two.
     let interval = Duration::from_nanos(part_ns.min(now.0.saturating_sub(term_start.0)));
     deadline.min(now.after(interval.clamp(INTERVAL_MIN, INTERVAL_MAX)))
 }

@@ -3,8 +3,8 @@
 //! ```text
 //! table 5   nothing   large growth max u64 | session bytes max u64 | large growth u64
 //! ```
-//! The limits are those of the last tick that had any. The large growth is what all commands with large results have
-//! added to the tables. Other commands are refused before the log, where their size is known.
+//! The limits come from the last tick that carried limits. "Large growth" is the total that commands with large results
+//! have added to the tables. Other commands are refused before they reach the log, because their size is known by then.
 
 use kernel::{
     DecodeError, DiskLimits, Entry, EntryKind, FatalError, Growth, ReadView, Reader, StateMachine,
@@ -13,7 +13,7 @@ use kernel::{
 
 const LIMITS: TableId = TableId(5);
 
-/// A result is large if it exceeds twice its entry by more than this many bytes.
+/// A result is large if it exceeds twice the size of its entry by more than this many bytes.
 const SMALL_RESULT_BYTES: u64 = 64 << 10;
 
 /// The limits in the log, and how much of them is used.
@@ -41,7 +41,7 @@ impl GrowthLimit {
         view.get(LIMITS, &[])?.map_or(Ok(Self::NONE), Self::from_bytes).map_err(malformed)
     }
 
-    /// Stores the limits of a tick, if `entry` is one and has any.
+    /// Stores the limits in `entry`, if it is a tick that carries limits.
     pub(super) fn update(&mut self, entry: &Entry, tables: &mut Tables) -> Result<(), FatalError> {
         if entry.kind() != EntryKind::Tick || entry.data().is_empty() {
             return Ok(());

@@ -44,16 +44,18 @@ use growth_limit::{GrowthLimit, ResultFit};
 pub use short::{SHORT_WORK_MAX, ShortLimits, ShortProgress};
 use work_limit::WorkLimit;
 
-/// Since this format the storage may have sorted runs. Until then, a node can go back to a version without them.
+/// From this format on, the storage may contain sorted runs. Until then, a node can be downgraded to a version without
+/// them.
 const HAS_SORTED_RUNS: FormatVersion = FormatVersion(12);
 
 /// The default of [`Applier::set_flush_bytes`].
 pub const FLUSH_BYTES: u64 = 16 << 20;
 
-/// A flush also starts when this many times more bytes of entries than of writes have been applied.
+/// A flush also starts once the applied entries total this many times the flush threshold for writes.
 const LOG_TO_TABLES: u64 = 4;
 
-/// How long the next tick is delayed after one that exceeded its work limit. It would do so again.
+/// How long the next tick is delayed after a tick exceeded its work limit, because an immediate retry would exceed it
+/// again.
 const TICK_PAUSE: Duration = Duration::from_secs(60);
 
 /// An output of the applier.
@@ -102,7 +104,7 @@ pub enum ApplierOutput {
     },
 }
 
-/// What has become of an entry in the state machine.
+/// The outcome of an entry in the state machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum MachineResult {
     Applied,
@@ -110,7 +112,7 @@ enum MachineResult {
     Refused,
     /// All replicas refuse it, because its result does not fit on the leader's disk. A retry may succeed.
     NoRoom,
-    /// It exceeds the limits for short entries, and is to be applied later.
+    /// The entry exceeds the limits for short entries, and must be applied later.
     TooLong,
 }
 
@@ -129,7 +131,8 @@ pub struct Applier<S> {
     next_deadline: Option<ClusterTime>,
     /// No tick is requested before this cluster time.
     next_tick_after: ClusterTime,
-    /// When the last term began whose first entry was applied here. It only decides when ticks are requested.
+    /// The start of the latest term whose first entry this applier has applied. It only affects when ticks are
+    /// requested.
     term_start: ClusterTime,
     /// The format that the group writes.
     format: FormatVersion,
@@ -148,8 +151,8 @@ pub struct Applier<S> {
     flushing: Option<(Index, i64)>,
     /// The growth of the tables until the last durable entry, in bytes.
     durable_growth_bytes: i64,
-    /// True from a canceled flush until one succeeds. The log cannot be shortened meanwhile, so checkpoints would use
-    /// up the space that is reserved for deletions.
+    /// True from a canceled flush until the next successful flush. The log cannot be compacted meanwhile, so
+    /// checkpoints would use up the space that is reserved for deletions.
     lacks_flush_space: bool,
     stopped: Option<FatalError>,
 }
@@ -341,7 +344,7 @@ impl<S: StateMachine> Applier<S> {
     /// As [`Tables::replace_storage`].
     ///
     /// # Errors
-    /// That of `next`, which stops the applier.
+    /// The error of `next`, which stops the applier.
     pub fn replace_storage(
         &mut self,
         next: impl FnOnce() -> Result<Arc<dyn DurableView>, FatalError>,
@@ -421,7 +424,7 @@ impl<S: StateMachine> Applier<S> {
         self.tables.active_bytes()
     }
 
-    /// The number of those writes.
+    /// The number of writes in memory that are not being flushed.
     #[must_use]
     pub const fn active_writes(&self) -> usize {
         self.tables.active_writes()
@@ -581,7 +584,7 @@ impl<S: StateMachine> Applier<S> {
         if fit == ResultFit::TooLarge {
             return Ok(MachineResult::NoRoom);
         }
-        // Only the entry's own limit refuses it. The budget differs between replicas.
+        // Only the entry's own work limit may cause a refusal, because the budget differs between replicas.
         if limit < work_max || short.is_some_and(|short| short.budget.is_exhausted()) {
             return Ok(MachineResult::TooLong);
         }
@@ -647,8 +650,8 @@ impl<S: StateMachine> Applier<S> {
         Ok(())
     }
 
-    /// Sets the group's format. If the state machine takes the time of day from the log from now on, it gets that of
-    /// `entry`, because it has ignored the first entry of this term.
+    /// Sets the group's format. If the new format makes the state machine take wall-clock time from the log, the
+    /// machine is given the time of `entry`, because it ignored the first entry of this term.
     fn set_format(&mut self, format: FormatVersion, entry: &Entry) -> Result<(), FatalError> {
         let previous = core::mem::replace(&mut self.format, format);
         if previous < wall_clock::IN_LOG_SINCE
@@ -674,7 +677,8 @@ impl<S: StateMachine> Applier<S> {
         }
     }
 
-    /// Applies a command with a session, unless it is a retry. Returns false as [`Applier::apply_one`].
+    /// Applies a command with a session, unless it is a retry. Returns false in the same case as
+    /// [`Applier::apply_one`].
     fn apply_once(
         &mut self,
         entry: &Entry,

@@ -6,7 +6,7 @@ use kernel::{Budget, Entry, FatalError, StateMachine, tables::coding_cost};
 
 use super::{Applier, ApplierOutput};
 
-/// The most work of an entry on the consensus thread, in the units of [`Tables::work`](kernel::Tables::work).
+/// The work limit of an entry on the consensus thread, in the units of [`Tables::work`](kernel::Tables::work).
 pub const SHORT_WORK_MAX: u64 = 20_000;
 
 /// The cost of an entry besides its bytes and the work of the state machine.
@@ -15,13 +15,13 @@ const ENTRY_COST: u64 = 8;
 /// The cost of checking and updating a session.
 const SESSION_COST: u64 = 32;
 
-/// The start of a flush hashes so many bytes of hot rows in about a millisecond.
+/// Hashing this many bytes of hot rows at the start of a flush takes about a millisecond.
 const SHORT_HOT_BYTES_MAX: usize = 1 << 20;
 
-/// When entries are no longer short.
+/// The limits within which an entry counts as short.
 #[derive(Clone, Copy, Debug)]
 pub struct ShortLimits<'a> {
-    /// The most work of each entry, in the units of [`Tables::work`](kernel::Tables::work).
+    /// The work limit per entry, in the units of [`Tables::work`](kernel::Tables::work).
     pub work_max: u64,
     /// The budget that all entries share with the other work of the thread's turn.
     pub budget: &'a Budget,
@@ -32,8 +32,8 @@ pub struct ShortLimits<'a> {
 pub struct ShortProgress {
     /// How many entries were applied. The next one has had no effect.
     pub applied: usize,
-    /// False if [`Applier::apply`] must follow with the other entries, even if there are none: the search for the next
-    /// deadline can be long too.
+    /// False if the caller must pass the remaining entries to [`Applier::apply`], even if none remain, because the
+    /// search for the next deadline can be slow too.
     pub is_complete: bool,
 }
 
@@ -66,7 +66,7 @@ impl<S: StateMachine> Applier<S> {
         Ok(progress)
     }
 
-    /// True if the last entry had more work than a short one may have.
+    /// True if the last entry exceeded the work limit for short entries.
     #[must_use]
     pub const fn was_last_entry_long(&self) -> bool {
         self.tables.work() > SHORT_WORK_MAX

@@ -2,7 +2,7 @@
 
 use kernel::{Entry, EntryKind, FormatVersion, Rng, tables::WORK_MAX};
 
-/// Since this format, an entry that exceeds the limit is rolled back and refused.
+/// From this format on, an entry that exceeds the limit is rolled back and refused.
 pub(super) const LIMITED: FormatVersion = FormatVersion(6);
 
 /// The small limits of tests are powers of two below 2 to this power.
@@ -11,14 +11,14 @@ const SMALL_LIMIT_BITS: u64 = 9;
 /// The work limit of each entry.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct WorkLimit {
-    /// For tests: one in so many commands has a small limit.
+    /// For tests: one in this many commands gets a small limit.
     pub(super) small_one_in: Option<u64>,
 }
 
 impl WorkLimit {
     /// The limit of `entry` in a group that writes `format`.
     pub(super) fn for_entry(self, entry: &Entry, format: FormatVersion) -> u64 {
-        // Ticks keep the usual limit, because timers must fire at some time.
+        // Ticks keep the usual limit, because timers must fire eventually.
         let small_one_in =
             if entry.kind() == EntryKind::Command { self.small_one_in } else { None };
         if let Some(one_in) = small_one_in {

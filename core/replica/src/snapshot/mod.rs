@@ -29,5 +29,5 @@ pub use sender::{SenderEffect, SnapshotSender};
 /// The size limit of a chunk in bytes. A single larger pair is sent alone.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
 
-/// The most chunks in flight.
+/// The maximum number of chunks in flight.
 const WINDOW: u64 = 16;

@@ -14,8 +14,8 @@ use super::{CHUNK_BYTES_MAX, Chunk, SnapshotMessage, WINDOW};
 /// How long to wait for an acknowledgement before a chunk is sent again.
 const RESEND_AFTER: Duration = Duration::from_secs(1);
 
-/// How often a chunk is sent before the transfer fails, after half a minute. The receiver is silent while it makes the
-/// last chunk durable.
+/// How many times a chunk is sent before the transfer fails, which takes half a minute. The receiver is silent while it
+/// makes the last chunk durable.
 const SENDS_MAX: u32 = 30;
 
 /// How many pairs are read at a time. Those that do not fit into a chunk wait for the next one.
@@ -44,7 +44,7 @@ pub enum SenderEffect {
 /// Sends one view of the tables to one replica, with a window of chunks in flight.
 ///
 /// [`SnapshotSender::poll`] and [`SnapshotSender::handle`] read the tables and may wait for the disk. A host therefore
-/// runs them on another thread than the consensus.
+/// does not run them on the consensus thread.
 #[derive(Debug)]
 pub struct SnapshotSender {
     to: NodeId,
@@ -52,7 +52,7 @@ pub struct SnapshotSender {
     source: Option<PairSource>,
     /// The first chunk that the receiver has not acknowledged.
     first_unacknowledged: u64,
-    /// That chunk and all later ones that were sent.
+    /// The first unacknowledged chunk, and all chunks sent after it.
     in_flight: VecDeque<SentChunk>,
     /// True once the last chunk was sent.
     has_sent_last: bool,
@@ -188,7 +188,7 @@ impl SnapshotSender {
             return Ok(());
         }
         self.send_more(now, effects)?;
-        // Chunks that were lost together with an acknowledged one are also late now.
+        // Other chunks that were lost along with the now acknowledged chunk are overdue too.
         self.resend_if_due(now, effects);
         Ok(())
     }

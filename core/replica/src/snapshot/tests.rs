@@ -128,7 +128,8 @@ impl Simulation {
     fn step(&mut self) {
         self.now = self.now.after(Duration::from_millis(self.rng.between(1, 100)));
         for node in [NodeId(1), NodeId(2)] {
-            // Once the link is reliable, a sender that has succeeded does not start again, so that the other one can.
+            // Once the link is reliable, a sender that has succeeded does not start again, so that the other sender can
+            // finish.
             let tries = self.now < self.heals_at || !self.delivered.contains(&node);
             if tries && !self.senders.contains_key(&node) && self.rng.ratio(1, 30) {
                 self.begin(node);
@@ -296,13 +297,13 @@ fn stream(view: &ReadView, chunk_bytes_max: usize) -> Vec<SnapshotMessage> {
 }
 
 #[test]
-fn tables_without_a_pair_are_one_chunk() {
+fn empty_tables_are_sent_as_one_chunk() {
     let empty = Tables::new(MapStorage::default().read_view(), TablesMeta::default()).read_view();
     assert_eq!(stream(&empty, 1000).len(), 1);
 }
 
 #[test]
-fn a_chunk_keeps_its_limit_unless_one_pair_is_larger() {
+fn a_chunk_stays_within_its_limit_unless_a_single_pair_is_larger() {
     let view = tables(&mut Rng::new(5), 300);
     let pairs = MapStorage::of(&view).pairs.len();
     assert_eq!(stream(&view, 1).len(), pairs);
@@ -479,7 +480,7 @@ fn a_sender_gives_up_after_half_a_minute_of_silence() {
 
 /// The encoding of every kind of message. Lines may be added here, but never changed.
 #[test]
-fn messages_keep_their_bytes() {
+fn the_encoding_of_messages_is_stable() {
     let pairs = vec![(Bytes::from_static(b"\x10k"), Bytes::from_static(b"v"))];
     let meta =
         Some(SnapshotMeta { cluster_time: ClusterTime(7), digest: 8, ..SnapshotMeta::default() });

@@ -54,7 +54,8 @@ fn expand_items(items: &mut Value, language: Language) -> Result<(), String> {
     Ok(())
 }
 
-/// Replaces `{{#labs CHAPTER}}` and `{{#projects CHAPTER}}`, which are drafts to mdBook, and numbers the pages again.
+/// Replaces `{{#labs CHAPTER}}` and `{{#projects CHAPTER}}`, which mdBook treats as draft chapters, and renumbers the
+/// pages.
 fn add_labs(chapter: &mut Value, language: Language) {
     let mut pages = Vec::new();
     for page in chapter["sub_items"].as_array().into_iter().flatten() {

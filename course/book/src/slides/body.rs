@@ -7,7 +7,7 @@ impl Slide {
     /// The body with its tables, lists and commands. `render` replaces each other insert, given its kind and arguments.
     ///
     /// # Errors
-    /// The first insert that the prose does not have.
+    /// Names the first insert that does not occur in the slide's prose.
     pub(super) fn fill(
         &self,
         render: impl Fn(&str, &str) -> Result<String, String>,
@@ -15,7 +15,7 @@ impl Slide {
         let fill_line = |line: &str| {
             let filled = match insert_of(line) {
                 None => Some(line.to_owned()),
-                // The deck places it outside the text, and the lesson plan has no room for it.
+                // The deck places an illustration outside the text, and the lesson plan has no room for it.
                 Some(("illustration", _)) => Some(String::new()),
                 Some(("table", _)) => self.first_block(&["|"]),
                 Some(("list", _)) => self.first_block(&["- ", "1. "]),

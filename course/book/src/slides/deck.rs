@@ -78,7 +78,7 @@ fn step(Step { title, listings, state, .. }: &Step) -> String {
     format!("<div class=\"phase walk\">\n\n{title}\n\n{listings}{state}</div>\n\n")
 }
 
-/// The speaker explains the code, so of its comments only the marks of gaps and omissions remain.
+/// Removes the comments, except those that mark gaps and omissions, because the speaker explains the code.
 fn without_comments(code: &str) -> String {
     let shorten = |line: &str| {
         let text = line.trim_start();
@@ -107,7 +107,7 @@ fn quiz(kind: &str, name: &str, language: Language, up: &str) -> Result<String, 
     };
     let items: String = choices.iter().map(item).collect();
     let figure = figure.unwrap_or_default();
-    // A cluster to break has no question: the slide before it has the instructions.
+    // An exercise in breaking a cluster has no question: its instructions are on the previous slide.
     if exercise.is_some_and(|exercise| matches!(exercise.task, Task::Break { .. })) {
         return Ok(format!(
             "{figure}<div class=\"phase choices\"></div><div class=\"phase answer\"><p>{why}</p></div>"

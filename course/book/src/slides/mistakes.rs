@@ -7,7 +7,7 @@ use crate::{
     questions::{tables, text, translated},
 };
 
-/// A wrong solution from a lab's `mistakes.toml` that is within reach of a session's exercise.
+/// A wrong solution from a lab's `mistakes.toml` that a learner could write in a session's exercise.
 #[derive(Clone, Debug)]
 pub struct CommonMistake {
     /// The name of the lab.
@@ -22,7 +22,7 @@ pub struct CommonMistake {
     pub says: Translated,
 }
 
-/// Those of all sessions.
+/// The common mistakes of all sessions.
 #[must_use]
 pub fn common_mistakes() -> &'static [CommonMistake] {
     static MISTAKES: LazyLock<Vec<CommonMistake>> = LazyLock::new(|| {

@@ -7,8 +7,8 @@
 //!   prose  ─▶ notes      sessions/05-notes.html, and the session's own page
 //!   both   ─▶ plan       sessions/05-plan.html, with the lab's `mistakes`
 //! ```
-//! A slide can only show a figure, question, table or command that its prose has, so the two cannot drift apart.
-//! Only its illustration is its own.
+//! A slide can only show a figure, question, table or command that also appears in its prose, so the two cannot drift
+//! apart. Only the illustration is specific to the slide.
 
 mod body;
 mod deck;
@@ -37,7 +37,7 @@ pub struct Slide {
     pub body: String,
     /// For the teacher only: the answer to an open question in its body.
     pub answer: Option<String>,
-    /// The prose that follows it. Consecutive slides share theirs.
+    /// The prose that follows the slide. Consecutive slides share the same prose.
     pub notes: String,
 }
 
@@ -55,7 +55,7 @@ impl CourseSession {
     /// Its slides.
     ///
     /// # Panics
-    /// If a slide has no end. A test reads them all.
+    /// If a slide is not closed. A test parses all slides.
     #[must_use]
     pub fn slides(&self, language: Language) -> Vec<Slide> {
         let name = format!("{}/{}", language.tag(), self.path);
@@ -131,7 +131,7 @@ pub(crate) enum View {
 impl View {
     pub(crate) const ALL: [Self; 3] = [Self::Slides, Self::Notes, Self::Plan];
 
-    /// The end of its address, and the name of its script and style in `page/teaching/`.
+    /// The suffix of the view's address, and the name of its script and style sheet in `page/teaching/`.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Slides => "slides",

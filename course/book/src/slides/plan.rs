@@ -67,7 +67,7 @@ fn timing(session: &CourseSession, slides: &[Slide], language: Language) -> Stri
     .concat()
 }
 
-/// What to prepare follows from the session's labs and commands.
+/// What the teacher must prepare, derived from the session's labs and commands.
 fn prepare(
     session: &CourseSession,
     prose: &str,

@@ -1,4 +1,4 @@
-//! A question or an exercise for a whole class. It is no form, so it neither stores nor shows anybody's progress.
+//! A question or an exercise for a whole class. It is not a form, so it neither stores nor shows anybody's progress.
 
 use notation::html::escape;
 
@@ -15,7 +15,7 @@ pub(super) struct Quiz {
     pub(super) choices: Vec<LetteredChoice>,
     /// The right forms of a short answer, separated by `|`.
     pub(super) accepts: String,
-    /// Likewise, the wrong answers that must not stand beside the right one.
+    /// The wrong answers that must not appear alongside the right answer, separated by `|`.
     pub(super) rivals: String,
 }
 

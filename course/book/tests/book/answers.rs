@@ -1,4 +1,4 @@
-//! The answers are right: those about runs come from the runs, and every exercise can be solved.
+//! The answers are correct: answers about runs are taken from those runs, and every exercise can be solved.
 
 use std::collections::BTreeSet;
 

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 const BUILD_TIMEOUT: Duration = Duration::from_secs(900);
 const LIBRARY: &str = include_str!("../../../library/node.go");
 
-/// The blocks of code of one kind. Another test checks that the French page has the same.
+/// The code blocks of one kind. Another test checks that the French page has the same blocks.
 fn blocks<const COUNT: usize>(page: &str, kind: &str) -> [&'static str; COUNT] {
     let page = book::file(&format!("en/queue-labs/{page}.md")).expect("the page exists");
     let all = page.split("```").skip(1).step_by(2);
@@ -42,7 +42,7 @@ fn build(parent: &Folder, name: &str, sources: &[&str]) -> Command {
     command(folder.join(name))
 }
 
-/// The line of `init`, and one for each of these bodies.
+/// The input lines: an `init` message, and a message for each of these bodies.
 fn input(bodies: &[Value]) -> String {
     let init = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
     let line = |body: &Value| json!({"src": "c1", "dest": "n0", "body": body}).to_string() + "\n";

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use book::{Contents, Language, expand, file};
 use labs::{CodeLanguage, Version, choice::choose, labs};
 
-/// What makes sense only in Python, and only in TypeScript.
+/// Phrases that make sense only for Python, and phrases that make sense only for TypeScript.
 const SIGNS: [&[&str]; 2] = [
     &["main.py", "node.py", "--python", "python3 ", "```python", "lambda", "input()", "`print"],
     &["main.ts", "node.ts", "--typescript", "```typescript", "`console.", "`this."],
@@ -85,7 +85,7 @@ fn marks_choose_words_and_blocks_and_leave_other_braces() {
 }
 
 #[test]
-fn each_language_gets_its_own_note_for_windows_and_a_mark_must_end() {
+fn each_language_gets_its_own_windows_note_and_an_unclosed_mark_is_an_error() {
     let expanded = |page| expand(page, Language::English, "../");
     let page = expanded("```sh\n{{python3|node}} a.{{py|ts}}\n```\n").expect("the page is valid");
     let (python, typescript) = page.split_once("TypeScript").expect("it has both languages");

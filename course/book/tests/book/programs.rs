@@ -10,8 +10,8 @@ use std::{
 
 use harness::{command, foreign, require_program, run};
 
-/// Runs each program, and compares what it prints with its text file. `command_for` runs the program
-/// with the path of that file, in one of the languages. Only Rust is optional.
+/// Runs each program, and compares its output with its text file. Given that file's path, `command_for` returns the
+/// command that runs the program in one language. Only the Rust version is optional.
 fn check_outputs(command_for: impl Fn(&Path) -> Option<Command>) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("programs");
     let files = folder_listing::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());

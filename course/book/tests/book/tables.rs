@@ -20,7 +20,7 @@ fn leader(run: &mut SimulatedRun, ms: u32) -> Option<Leader> {
     run.leader(ms.into()).expect("the run has reached this moment")
 }
 
-/// A row: the elections without a reason in a minute, and how long a cluster is without a leader after a crash.
+/// Measures one row: the spurious elections per minute, and how long a cluster is without a leader after a crash.
 fn measure(election_ms: u32) -> String {
     let mut needless = 0;
     let mut waits_ms = Vec::new();
@@ -32,7 +32,7 @@ fn measure(election_ms: u32) -> String {
              --election-timeout {election_ms}ms"
         );
         let mut quiet = run(&scenario, CRASH_MS);
-        // The first half is for the first election.
+        // The first half of the time is reserved for the initial election.
         let terms = [CRASH_MS / 2, CRASH_MS]
             .map(|ms| leader(&mut quiet, ms).map_or(0, |leader| leader.term));
         needless += terms[1].saturating_sub(terms[0]);
@@ -41,7 +41,7 @@ fn measure(election_ms: u32) -> String {
         };
         let end_ms = CRASH_MS + 20 * election_ms.max(50);
         let mut crashed = run(&format!("{scenario} --actions {CRASH_MS}:power-cut:{node}"), end_ms);
-        // With short timeouts, leaders come and go, so this looks for the first one with a later term.
+        // With short timeouts, leaders come and go, so this looks for the first leader with a later term.
         let mut is_elected =
             |ms: &u32| leader(&mut crashed, *ms).is_some_and(|later| later.term > term);
         let elected = (CRASH_MS..end_ms).step_by(4).find(&mut is_elected).unwrap_or(end_ms);

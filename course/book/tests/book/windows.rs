@@ -15,7 +15,7 @@ fn pages() -> Vec<(String, String)> {
     Language::ALL.into_iter().flat_map(of_language).collect()
 }
 
-/// For each command with one of these beginnings: the command, and the note below its block.
+/// For each command with one of these prefixes: the command, and the note below its block.
 fn notes<'a>(page: &'a str, beginnings: &[&str]) -> Vec<(&'a str, &'a str)> {
     let mut notes = Vec::new();
     for beginning in beginnings {
@@ -51,7 +51,7 @@ fn each_command_that_starts_servers_has_its_compose_command() {
 }
 
 #[test]
-fn each_request_to_the_readers_containers_has_its_form_in_powershell() {
+fn each_request_to_the_readers_containers_has_a_powershell_equivalent() {
     let mut count = 0;
     for (name, page) in pages().iter().filter(|(name, _)| name.ends_with("/deploy.md")) {
         for (command, note) in notes(page, &["$ curl "]) {

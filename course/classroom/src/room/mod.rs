@@ -21,9 +21,9 @@ use crate::{
 };
 
 const LEARNERS_MAX: usize = 1000;
-/// The most labs of one learner, in reports and in hand-ins.
+/// The maximum number of labs per learner, in reports and in hand-ins.
 const LABS_MAX: usize = 64;
-/// The length of a name, a lab, a rule or an answer.
+/// The maximum length of a name, a lab, a rule or an answer.
 const LABEL_CHARACTERS_MAX: usize = 50;
 const TOKEN_BYTES_MIN: usize = 32;
 const LEARNER_BYTES_MAX: usize = 4 << 20;
@@ -32,9 +32,9 @@ const WRONG_CODES_PER_MINUTE: u32 = 10;
 /// A whole lecture hall may share one address behind a router.
 const JOINS_PER_MINUTE: u32 = 400;
 const WRITES_PER_MINUTE: u32 = 60;
-/// A question closes by itself if its slide has not asked for the votes for so long.
+/// A question closes by itself if its slide has not polled the votes for this long.
 const QUESTION_LEASE_S: u64 = 15;
-/// After so many events, a snapshot replaces the log.
+/// After this many events, a snapshot replaces the log.
 const LOG_EVENTS_MAX: usize = 10_000;
 
 /// Who has sent a request, and when.
@@ -241,7 +241,7 @@ impl Room {
         code: &str,
         name: &str,
     ) -> Result<(), ClassError> {
-        // The right code is refused too, or a client could go on guessing.
+        // Once the limit is reached, even the right code is refused. Otherwise a client could keep guessing.
         self.wrong_codes.check(&caller.address, caller.now_s)?;
         if hash(code) != hash(&self.roster.code) {
             self.wrong_codes.spend(caller.address, caller.now_s)?;

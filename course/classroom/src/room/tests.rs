@@ -1,4 +1,4 @@
-//! The rules of a class, with time as a value.
+//! Tests of a class's rules, with the time passed in as a value.
 
 use harness::Folder;
 use serde_json::{Value, from_value, json};
@@ -113,7 +113,7 @@ fn a_name_with_hand_ins_is_reserved_until_the_teacher_frees_it() {
 }
 
 #[test]
-fn a_learners_token_is_not_the_teachers() {
+fn a_learners_token_does_not_give_teacher_access() {
     let mut class = Class::new();
     class.join(1, "Ann").unwrap();
     let reply = class.room.handle_teacher(&class.caller(1), TeacherRequest::Download);

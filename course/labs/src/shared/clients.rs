@@ -13,18 +13,18 @@ use serde_json::{Value, json};
 
 use super::requests::answers;
 
-/// So many requests are under way at most. A model tries all their orders.
+/// The maximum number of requests in flight. A model tries all their orderings.
 const OPEN_MAX: usize = 4;
 /// A client gives up a little after the second in which a reply is due.
 const TIMEOUT_MS: u64 = 1100;
-/// A long wait ends after so many turns, so that a program with a fast timer is checked as quickly as others.
+/// A long wait ends after this many turns, so that a program with a fast timer is checked as quickly as others.
 const SLEEP_TURNS_MAX: usize = 250;
 
 #[derive(Default)]
 pub(crate) struct Clients {
     /// The requests that await their replies.
     pub(crate) open: Vec<Message>,
-    /// Each sender counts by itself, so two requests may have the same `msg_id`.
+    /// Each sender has its own counter, so two requests may have the same `msg_id`.
     last_ids: BTreeMap<String, u64>,
     restart_count: u64,
     /// True while requests and replies are left out of the story.
@@ -39,11 +39,12 @@ impl Clients {
         self.send_from(play, client, body);
     }
 
-    /// Sends a request. If it has a `msg_id` already, it keeps that.
+    /// Sends a request, keeping its `msg_id` if it already has one.
     pub(crate) fn send_from(&mut self, play: &mut Play<'_, '_>, src: &str, mut body: Value) {
         if body.get("msg_id").is_none() {
-            // A client skips ahead to the number of another, so that open requests often share one. A number that
-            // a lab has chosen itself does not count: the client could then use it for two open requests.
+            // A client skips ahead to another client's `msg_id`, so that open requests often share an id. Ids that a
+            // lab has chosen explicitly are ignored, because the client could then use the same id for two open
+            // requests.
             let counted = |open: &Message| {
                 open.body["msg_id"].as_u64().filter(|id| Some(id) <= self.last_ids.get(&open.src))
             };
@@ -73,7 +74,7 @@ impl Clients {
         }
     }
 
-    /// A peer has started again. As with the library, its `msg_id`s are new, but may be lower than before.
+    /// Handles the restart of a peer. As with the library, its `msg_id`s are new, but may be lower than before.
     pub(crate) fn renumber(&mut self, peer: &str) {
         self.restart_count += 1;
         self.last_ids.insert(peer.to_owned(), (1000 - self.restart_count) * 10_000);
@@ -84,8 +85,8 @@ impl Clients {
         self.open.iter().find(|open| answers(reply, &open.src, &open.body)).map(|open| &open.body)
     }
 
-    /// Takes any message of the node, and returns the body of the request that it answers. Of the other messages, the
-    /// story has no repetitions.
+    /// Handles any message from the node, and returns the body of the request that it answers. For other messages, the
+    /// story omits repetitions.
     pub(crate) fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Option<Value> {
         let index = self.open.iter().position(|open| answers(message, &open.src, &open.body));
         let request = index.map(|index| self.open.remove(index));
@@ -106,7 +107,7 @@ impl Clients {
         request.map(|request| request.body)
     }
 
-    /// Lets the story have a message again that it has had, because something new has happened since.
+    /// Lets the story show an already shown message once more, because something new has happened since.
     pub(crate) fn tell_repetitions_once(&mut self) {
         self.told.clear();
     }
@@ -116,7 +117,7 @@ impl Clients {
 pub(crate) trait WithClients: Peers {
     fn clients(&mut self) -> &mut Clients;
 
-    /// Waits until at most so many requests are open. After a second, the clients give up all of them.
+    /// Waits until at most `open_max` requests are open. After a second, the clients abandon all open requests.
     fn wait_for_replies(&mut self, play: &mut Play<'_, '_>, open_max: usize) -> Result<(), Stop> {
         let mut waited_ms = 0;
         while self.clients().open.len() > open_max {
@@ -136,13 +137,13 @@ pub(crate) trait WithClients: Peers {
         self.wait_for_replies(play, OPEN_MAX - 1)
     }
 
-    /// Sends a request, which further ones may overlap.
+    /// Sends a request that later requests may overlap.
     fn begin(&mut self, play: &mut Play<'_, '_>, body: Value) -> Result<(), Stop> {
         self.clients().send(play, body);
         self.make_room(play)
     }
 
-    /// Like [`Self::begin`], but every other time a copy follows at once, and so arrives during the flush.
+    /// Like [`Self::begin`], but half of the time a duplicate follows at once, and so arrives during the flush.
     fn begin_with_copy(&mut self, play: &mut Play<'_, '_>, body: Value) -> Result<(), Stop> {
         if play.rng.ratio(1, 2) {
             self.clients().send(play, body.clone());
@@ -156,7 +157,7 @@ pub(crate) trait WithClients: Peers {
         self.wait_for_replies(play, 0)
     }
 
-    /// Sends many requests one after the other, without a word in the story.
+    /// Sends many requests one after the other, and leaves them out of the story.
     fn ask_quietly(
         &mut self,
         play: &mut Play<'_, '_>,
@@ -174,7 +175,7 @@ pub(crate) trait WithClients: Peers {
         Ok(())
     }
 
-    /// Lets so much time pass, or less if the node is busy meanwhile.
+    /// Waits for `milliseconds`, or less if the node is busy meanwhile.
     fn sleep(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<(), Stop> {
         self.sleep_within(play, milliseconds, SLEEP_TURNS_MAX)
     }
@@ -194,7 +195,7 @@ pub(crate) fn pick_recent<T: Clone>(play: &mut Play<'_, '_>, items: &[T]) -> Opt
     play.rng.pick(&items[items.len().saturating_sub(count)..]).cloned()
 }
 
-/// A name that is not among the `count` earlier ones, but may look like one of them, like a number, or like none.
+/// A name that differs from the `count` earlier names, but may resemble one of them, look like a number, or be empty.
 pub(crate) fn new_name(
     play: &mut Play<'_, '_>,
     stem: &str,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use node_tester::rulebook::{Moment, Setting};
 
-/// A served node runs for ever, so it keeps only so many facts of each kind.
+/// A served node runs indefinitely, so it keeps at most this many facts of each kind.
 const SERVED_FACTS_MAX: usize = 4096;
 
 /// The first value that was seen for each key, with the event that has shown it.

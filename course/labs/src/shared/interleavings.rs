@@ -1,7 +1,7 @@
 //! [`Interleavings`]: linearizability, decided at each reply.
 //!
-//! A node may carry out the operations that it has not answered in any order, or not yet. So a model keeps every state
-//! to which that can have led, and a reply rules out those that do not explain it.
+//! A node may have executed its unanswered operations in any order, or not yet. So a model keeps every possible
+//! resulting state, and each reply rules out the states that cannot explain it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ type Candidate<S> = (S, BTreeMap<usize, <S as Sequential>::Result>);
 
 pub(crate) struct Interleavings<S: Sequential> {
     open: BTreeMap<usize, S::Operation>,
-    /// It is empty if there were too many.
+    /// The possible states; empty if there were too many.
     candidates: BTreeSet<Candidate<S>>,
 }
 
@@ -39,7 +39,7 @@ impl<S: Sequential> Interleavings<S> {
     /// Ends an open operation with this result.
     ///
     /// # Errors
-    /// The results that it can have had, if this is none of them.
+    /// If this result is impossible: the results that the operation could have had.
     pub(crate) fn end(&mut self, id: usize, result: &S::Result) -> Result<(), BTreeSet<S::Result>> {
         let mut others = BTreeSet::new();
         for (state, mut results) in self.explore(Some(id)) {
@@ -78,7 +78,7 @@ impl<S: Sequential> Interleavings<S> {
         }
     }
 
-    /// Takes the candidates, and returns all that they lead to. No operation is applied after `last`.
+    /// Takes the candidates, and returns all candidates reachable from them. No operation is applied after `last`.
     fn explore(&mut self, last: Option<usize>) -> BTreeSet<Candidate<S>> {
         let mut reached = std::mem::take(&mut self.candidates);
         let mut unexplored: Vec<_> = reached.iter().cloned().collect();
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn too_many_open_operations_are_no_failure() {
+    fn too_many_open_operations_do_not_cause_a_failure() {
         assert_eq!(with_open(&[1, 2, 4, 8, 16, 32, 64, 128]).end(1, &0), Ok(()));
     }
 }

@@ -11,11 +11,12 @@ use node_tester::{
 };
 use serde_json::Value;
 
-/// A reply that takes longer may find that its sender has stopped waiting, so it obliges the node to nothing.
+/// A reply that takes longer may arrive after the requester has stopped waiting, so the node need not act on it.
 pub(crate) const PROMPT_NS: u64 = 10 * MILLISECOND_NS;
-/// What a node may add to a period that a page states, because it polls its timers or waits for a flush.
+/// The slack that a node may add to a period stated on a lab's page, because it polls its timers or waits for a flush.
 pub(crate) const SLACK_NS: u64 = 250 * MILLISECOND_NS;
-/// So many recent requests of other nodes may be open. Models search them at each message, so there must be a limit.
+/// The maximum number of recent open requests from other nodes. Models search them on each message, so there must be a
+/// limit.
 const BACKLOG_MAX: usize = 1_000;
 /// Older requests do not count, because a long run with faults may leave any number of them.
 const BACKLOG_NS: u64 = 10 * SECOND_NS;
@@ -58,7 +59,7 @@ fn is_reply(message: &Message) -> bool {
 /// A request that the node has received.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
-    /// The event in which it has arrived. It grows with each request.
+    /// The event in which the request arrived, so ids increase with each request.
     pub(crate) id: usize,
     /// The node at which it has arrived.
     pub(crate) node: String,
@@ -77,7 +78,7 @@ impl Request {
         text(&self.body[field])
     }
 
-    /// True if something happened at this time, and so before the request arrived.
+    /// True if `ns` is set, and the request arrived after that time.
     pub(crate) fn follows(&self, ns: Option<u64>) -> bool {
         ns.is_some_and(|ns| ns < self.arrived_ns)
     }
@@ -200,8 +201,8 @@ impl Requests {
         .citing([last.id]))
     }
 
-    /// Demands that open requests do not pile up, and in a scene, that none for which `is_due` holds has waited for
-    /// more than a second.
+    /// Checks that open requests do not pile up and, in a scene, that no request for which `is_due` holds has waited
+    /// for more than a second.
     pub(crate) fn check_delays(
         &self,
         at: &Moment,
@@ -226,8 +227,8 @@ impl Requests {
     }
 }
 
-/// Adds what the disk shows to a violation, if the power has failed since the promise that it breaks. A missing flush
-/// is suggested only if a record from the time of that promise was erased.
+/// Adds evidence from the disk to a violation, if the power has failed since the broken promise. A missing flush is
+/// suggested only if a record from the time of that promise was erased.
 pub(crate) fn explain_loss(
     at: &Moment,
     promised_ns: u64,

@@ -1,10 +1,10 @@
-//! What the labs `bank` and `shop` share. Their programs run together, so both have all rules.
+//! What the labs `bank` and `shop` share. Their programs run together, so all rules apply in both labs.
 
 use node_tester::rules;
 
 /// The other service in a scene, and the bank in a run.
 pub(crate) const PEER: &str = "n1";
-/// The cards, with their first balances.
+/// The cards, with their initial balances.
 pub(crate) const CARDS: [(&str, i64); 3] = [("ada", 500), ("bob", 200), ("eve", 20)];
 /// A script waits a little longer for a reply than the models do.
 pub(crate) const REPLY_MS: u64 = 1_100;

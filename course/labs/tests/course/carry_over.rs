@@ -21,7 +21,7 @@ fn filled_lines(text: &str) -> Vec<&str> {
     text.lines().filter(|line| !line.trim().is_empty()).collect()
 }
 
-/// Each lab that continues another one, after that one, in both programming languages.
+/// Each pair of a lab and a lab that continues it, in both programming languages.
 fn pairs() -> impl Iterator<Item = (&'static Lab, &'static Lab, CodeLanguage)> {
     let pairs = labs().filter_map(|lab| Some((Lab::named(lab.continues.first()?)?, lab)));
     pairs.flat_map(|(earlier, lab)| {
@@ -91,7 +91,7 @@ fn new_code_is_added_whole_or_only_as_comments() {
 }
 
 #[test]
-fn a_lab_in_between_is_added_solved_and_an_unrelated_one_is_refused() {
+fn a_skipped_lab_is_added_with_its_solution_and_an_unrelated_lab_is_refused() {
     let [echo, log, disk] = ["echo", "raft-log", "raft-disk"].map(|name| Lab::named(name).unwrap());
     let solution = program(log, CodeLanguage::Python, Version::Solution);
     let carried = carry("raft-log", "raft-disk", &solution).program;

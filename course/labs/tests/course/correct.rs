@@ -1,5 +1,5 @@
-//! Whole correct programs that are not today's solutions: the short ones, those in a lab's folder `alternatives`,
-//! and those of a release.
+//! Complete correct programs other than the current solutions: the short solutions, the programs in a lab's folder
+//! `alternatives`, and released solutions.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use node_tester::language::Language;
 
 use crate::judge::{assert_alternative_passes, assert_passes, has_other_short_solution, root};
 
-/// The commits from which learners have programs and libraries. The first has the labs up to `shop`.
+/// The released commits whose programs and libraries learners use. The first release contains the labs up to `shop`.
 const FIRST_RELEASE: &str = "aec5d000";
 const RELEASE_0_3: &str = "7f6bb0c1";
 

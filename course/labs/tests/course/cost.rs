@@ -23,7 +23,7 @@ fn measure(lab: &'static Lab, version: Version) -> CostFigures {
     CostFigures::of(&grade.cost)
 }
 
-/// The figures of the short solution, if the lab has one. `long` are those of its solution.
+/// The figures of the short solution, if the lab has one. `long` holds the figures of the full solution.
 fn measure_short(lab: &'static Lab, long: CostFigures) -> Option<CostFigures> {
     lab.has_short_starter().then(|| {
         match judge::has_other_short_solution(lab, CodeLanguage::Python) {

@@ -55,7 +55,7 @@ include!(concat!(env!("OUT_DIR"), "/lab_tests.rs"));
 fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     let lab = judge::lab(name);
     let text = |version| lab.program(code_language, version, Language::English).unwrap();
-    // The quick level has these tests. The step `course` gives solutions the whole check.
+    // These tests run at the quick CI level. The CI step `course` runs the whole check on the solutions.
     let solution = text(Version::Solution);
     if code_language != CodeLanguage::Python {
         assert_passes_a_sample(lab, code_language, &solution, "the solution");

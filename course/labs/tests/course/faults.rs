@@ -6,7 +6,7 @@ use crate::judge;
 
 #[test]
 #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
-fn a_basket_without_tombstones_may_not_keep_the_old_dots_of_an_item_that_both_sides_have() {
+fn a_basket_without_tombstones_must_drop_old_dots_of_an_item_present_on_both_sides() {
     let dots = std::fs::read_to_string(judge::root().join("basket/alternatives/dots.py")).unwrap();
     let program = dots
         .replace("live - theirs if", "live - theirs if dot[0] not in {it[0] for it in theirs} and");

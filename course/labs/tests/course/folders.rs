@@ -44,7 +44,7 @@ fn each_lab_has_both_pages_both_solutions_hints_and_edits_that_fit() {
 }
 
 #[test]
-fn each_rule_that_a_wrong_solution_breaks_has_a_hint_in_both_languages() {
+fn every_rule_broken_by_a_wrong_solution_has_a_hint_in_both_languages() {
     for lab in labs() {
         for mistake in lab.mistakes(&folder(&lab.name)).unwrap() {
             let name = &lab.name;
@@ -57,7 +57,7 @@ fn each_rule_that_a_wrong_solution_breaks_has_a_hint_in_both_languages() {
 }
 
 #[test]
-fn a_rule_has_the_hints_of_the_latest_lab_that_names_it() {
+fn a_rule_gets_its_hints_from_the_latest_lab_that_names_it() {
     let [log, leaders, clients] =
         ["raft-log", "raft-leaders", "raft-clients"].map(|name| Lab::named(name).unwrap());
     assert_eq!(clients.hints_about("log-matching"), log.hints_about("log-matching"));
@@ -68,7 +68,7 @@ fn a_rule_has_the_hints_of_the_latest_lab_that_names_it() {
 }
 
 #[test]
-fn the_manual_has_the_table_of_labs() {
+fn the_manual_contains_the_table_of_labs() {
     const HEAD: &str = "| number | name | title |\n|---|---|---|\n";
     let path = root().join("../../docs/learn/labs.md");
     let manual = fs::read_to_string(&path).unwrap();

@@ -54,7 +54,8 @@ pub(crate) fn has_other_short_solution(lab: &Lab, code_language: CodeLanguage) -
     lab.has_short_starter() && code(Version::ShortSolution) != code(Version::Solution)
 }
 
-/// The solution in Python, in which each first text stands once and is replaced by the second.
+/// The Python solution with `edits` applied. The first text of each pair must occur once, and is replaced by the
+/// second.
 pub(crate) fn edited(lab: &str, edits: &[(&str, &str)]) -> String {
     edits.iter().fold(solution(lab, CodeLanguage::Python), |text, (old, new)| {
         assert_eq!(
@@ -126,7 +127,7 @@ pub(crate) fn grade_text(plan: Plan, code_language: CodeLanguage, text: &str) ->
     grade_with(plan, code_language, text, |_, _| {})
 }
 
-/// The same, after `prepare` has changed the program or the files beside it.
+/// Like `grade_text`, but first lets `prepare` change the program or the files beside it.
 pub(crate) fn grade_with(
     plan: Plan,
     code_language: CodeLanguage,
@@ -169,8 +170,8 @@ pub(crate) fn assert_passes(
     assert_plan_passes(plan_for_correct_programs(lab), code_language, text, &[], what)
 }
 
-/// The same for one of the many correct programs that are not our solutions: outside a sweep, it gets a sample of the
-/// scenes and one run. `companions` are other files beside it, each with its name.
+/// Like `assert_passes`, for one of the many correct programs that are not our solutions. Outside a sweep, the program
+/// gets a sample of the scenes and one run. `companions` are other files beside it, each with its name.
 pub(crate) fn assert_alternative_passes(
     lab: &'static Lab,
     code_language: CodeLanguage,
@@ -187,7 +188,7 @@ pub(crate) fn assert_alternative_passes(
     assert_plan_passes(plan, code_language, text, companions, what);
 }
 
-/// It leaves out the scenes that the test of an earlier lab plays with the same solution.
+/// Skips the scenes that the test of an earlier lab plays with the same solution.
 pub(crate) fn assert_python_solution_passes(lab: &'static Lab) -> Grade {
     let code = |lab: &Lab| lab.code(CodeLanguage::Python, Version::Solution, Language::English);
     let mut plan = plan_for_correct_programs(lab);
@@ -199,7 +200,8 @@ pub(crate) fn assert_python_solution_passes(lab: &'static Lab) -> Grade {
     assert_plan_passes(plan, CodeLanguage::Python, &text, &[], "the solution")
 }
 
-/// Only the scenes that `ARCHIPEL_SCENES` names, if it is set. It tries a new scene on all correct programs.
+/// A plan with only the scenes that `ARCHIPEL_SCENES` names, if it is set. Use it to try a new scene on all correct
+/// programs.
 pub(crate) fn plan_of_chosen_scenes(lab: &'static Lab) -> Option<Plan> {
     let names = env::var("ARCHIPEL_SCENES").ok()?;
     let scenes = names.split(',').filter_map(|name| lab.scene_named(name)).collect();
@@ -255,7 +257,7 @@ fn assert_plan_passes(
     grade
 }
 
-/// Returns the failure in English. The French one must be the same, with other words in every line.
+/// Returns the failure in English. The French failure must be the same, with every line translated.
 pub(crate) fn assert_fails(
     lab: &'static Lab,
     code_language: CodeLanguage,

@@ -21,14 +21,14 @@ fn only_scene(lab: &str, scene: &str) -> Plan {
 }
 
 #[test]
-fn a_find_that_circles_ends_its_scene() {
+fn a_find_in_a_routing_loop_ends_its_scene() {
     let failure =
         check(only_scene("dht", "sixteen-nodes"), &circling_dht()).first_failure().unwrap();
     assert!(failure.rule == "owner" && failure.story.contains("back to you"), "{failure:?}");
 }
 
 #[test]
-fn requests_that_a_node_keeps_passing_on_are_called_a_circle() {
+fn requests_that_a_node_keeps_forwarding_are_reported_as_a_routing_loop() {
     let code = r#"
 @node.on("who_leads")
 def pass_on(message):
@@ -54,7 +54,7 @@ fn a_turn_with_thousands_of_messages_ends_its_scene() {
 #[test]
 #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
 fn requests_that_pile_up_end_a_run_soon() {
-    // Each node passes a write on twice, and never answers it. The number hides the repetition.
+    // Each node forwards a write twice, and never answers it. The hop count makes the forwarded writes look different.
     let program = r#"
 from node import Node
 node = Node()
@@ -71,7 +71,7 @@ node.run()
     assert!(grade.report.unwrap().work < 50_000);
 }
 
-/// Checks the lab's solution with this code added, and with the limit on processor time that the command has.
+/// Checks the lab's solution with this code added, under the same CPU time limit as the command.
 fn check_with_addition(plan: Plan, code: &str) -> archipel_labs::Grade {
     let program = judge::edited(&plan.lab.name, &[("node.run()", &format!("{code}\nnode.run()"))]);
     judge::grade_with(plan, CodeLanguage::Python, &program, |own, _| {
@@ -81,7 +81,7 @@ fn check_with_addition(plan: Plan, code: &str) -> archipel_labs::Grade {
 
 #[test]
 #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
-fn timers_that_double_in_step_are_not_taken_for_a_busy_loop() {
+fn timers_that_double_in_lockstep_are_not_mistaken_for_a_busy_loop() {
     let code = r"
 @node.on_init
 def double():

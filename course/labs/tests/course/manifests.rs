@@ -1,4 +1,4 @@
-//! A teacher's folder, as people type it.
+//! Tests of hand-written lab folders, as teachers create them.
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Page, Version};
 use node_tester::{MILLISECOND_NS, SECOND_NS, language::Language, options::Nemesis};
@@ -29,7 +29,7 @@ fn code(lab: &Lab, version: Version) -> String {
 }
 
 #[test]
-fn a_folder_from_windows_in_one_language_is_a_lab() {
+fn a_single_language_folder_written_on_windows_is_a_valid_lab() {
     let saved = |text: &str| format!("\u{feff}{}", text.replace('\n', "\r\n"));
     let more = "hints = ['''One\n two.''']\n[runs]\nworkload = 'echo'\nnode_count = '2'\nnemesis = 'loss, kill'\n";
     let lab = read(&saved(&format!("{MANIFEST}{more}")), &saved(SOLUTION)).unwrap();
@@ -42,7 +42,7 @@ fn a_folder_from_windows_in_one_language_is_a_lab() {
 }
 
 #[test]
-fn a_variant_has_what_it_does_not_change_from_its_original() {
+fn a_variant_inherits_unchanged_settings_from_its_original() {
     let original = Lab::named("raft-log").unwrap();
     let lab = variant(
         "variant-of = 'raft-log'\nseeds = 9\n[all-runs]\nnode-count = 7\nlatency = '15 ms'",
@@ -162,7 +162,7 @@ fn a_missing_or_unreadable_file_is_named() {
 }
 
 #[test]
-fn an_edit_must_fit_the_solution_once() {
+fn an_edit_must_match_the_solution_exactly_once() {
     let lab = read(MANIFEST, SOLUTION).unwrap();
     let mistakes = |old: &str| {
         let text = format!(

@@ -46,7 +46,7 @@ fn a_lab_its_folder_and_a_plain_variant_have_the_same_check() {
 }
 
 #[test]
-fn a_model_judges_what_a_teachers_lab_shares_with_its_own() {
+fn a_model_judges_the_parts_that_a_teachers_lab_shares_with_the_models_lab() {
     for (manifest, expected) in [
         ("variant-of = 'pay-once'; scenes = ['pay-once']", ["pay-once"; 3]),
         ("variant-of = 'pay-once'; scenes = 'pay-once/lost-reply'", ["pay-once", "", "pay-once"]),

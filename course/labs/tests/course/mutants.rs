@@ -15,14 +15,14 @@ use toml::de::{DeTable, DeValue};
 
 use crate::judge::{self, root};
 
-/// The full level tries one mutant in so many.
+/// The full CI level tries one in this many mutants.
 const STRIDE: usize = 20;
 
 /// The time for which a mutant may compute in one turn. Waiting for a processor does not count.
 const STALL: Duration = Duration::from_secs(1);
 
-/// The key of each mutant, and its program: those of the solution, and those of the alternatives that
-/// `survivors.toml` lists as `mutated`.
+/// The key and the program of each mutant of the solution, and of the alternatives that `survivors.toml` lists as
+/// `mutated`.
 fn mutants(lab: &Lab) -> Vec<(String, String)> {
     let program = |version| lab.program(CodeLanguage::Python, version, Language::English).unwrap();
     let solution = program(Version::Solution);
@@ -74,7 +74,7 @@ fn text<'a>(table: &'a DeValue<'_>, key: &str) -> &'a str {
     table.get(key).and_then(|text| text.get_ref().as_str()).unwrap_or_else(|| panic!("add `{key}`"))
 }
 
-/// The keys in `survivors.toml`. Each must be that of one of the mutants.
+/// The keys in `survivors.toml`. Each key must belong to one of the mutants.
 fn listed(lab: &Lab, mutants: &[(String, String)]) -> BTreeSet<String> {
     let lists = read_list(&root().join(&lab.name).join("survivors.toml"), "survivors", |entry| {
         assert!(!text(entry, "reason").trim().is_empty(), "{}: a reason is empty", lab.name);
@@ -114,7 +114,7 @@ fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a
                 failure.place.scene().unwrap_or("a run")
             );
         }
-        // The next mutant is of the same lines, so the same scene probably catches it.
+        // The next mutant changes the same lines, so the same scene probably catches it.
         if let Place::Scene(catching) = failure.place {
             plan.first_scene = Some(catching);
             plan.scenes.sort_by_key(|scene| scene.name != catching.name);
@@ -123,7 +123,8 @@ fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a
     accepted
 }
 
-/// `ARCHIPEL_MUTANTS` selects the `listed` or `unlisted` mutants, the `last` survivors, or those whose key contains it.
+/// `ARCHIPEL_MUTANTS` selects the `listed` or `unlisted` mutants, the `last` survivors, or the mutants whose key
+/// contains the variable's value.
 pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
     let lab = Lab::named(name).unwrap();
     let began_at = Instant::now();

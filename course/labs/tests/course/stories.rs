@@ -35,7 +35,7 @@ fn quoted_in_scene(sentence: &str) -> Option<Sighting> {
     (is_quote && fields.ends_with(['}', '…'])).then(|| (is_received, party.into(), body.into()))
 }
 
-/// The first of the told sightings that the happened ones lack, in that order.
+/// The first item of `told` that does not occur in `happened` in the same order.
 fn first_untrue<T: PartialEq>(
     mut told: impl Iterator<Item = T>,
     mut happened: impl Iterator<Item = T>,
@@ -52,7 +52,7 @@ pub(crate) fn assert_scene_is_told_in_order(outcome: &Outcome) {
         Event::Sent(it) => Some((false, it.dest.clone(), format_body(&it.body))),
         _ => None,
     });
-    // The last sentence is the violation, which may look back.
+    // The last sentence is the violation, which may refer to earlier messages.
     let sentences = outcome.story.iter().take(outcome.story.len().saturating_sub(1));
     let told = sentences.filter_map(|sentence| quoted_in_scene(sentence));
     assert_eq!(first_untrue(told, happened), None, "{:#?}", outcome.story);
@@ -72,7 +72,7 @@ pub(crate) fn assert_run_is_told_in_order(report: &Report) {
 }
 
 #[test]
-fn a_message_that_has_not_arrived_or_is_told_too_early_is_untrue() {
+fn a_story_is_untrue_if_it_quotes_a_message_too_early_or_one_that_never_arrived() {
     let story = [r#"n1 sent you vote {"term":1}."#, "Time passed.", "You sent append to n2."];
     let told = || story.iter().filter_map(|sentence| quoted_in_scene(sentence));
     let [vote, append] = <[Sighting; 2]>::try_from(told().collect::<Vec<_>>()).unwrap();

@@ -46,7 +46,7 @@ impl History {
         // Heartbeats often carry a counter or a time, so numbers do not make a message new.
         let text = signature(body).replace(|character: char| character.is_ascii_digit(), "");
         let is_new = self.traffic.record_signature(self.now, &message, &text);
-        // A healing releases a backlog. The answers to it would push the message that mattered off the screen.
+        // Healing a partition releases a backlog, whose answers would push the important message off the screen.
         let cause = cause.and_then(|cause| self.traffic.get(cause));
         let answers_backlog = cause.is_some_and(|cause| cause.fate == Fate::Late);
         let is_listed = (is_new && !answers_backlog) || message.request.is_some();

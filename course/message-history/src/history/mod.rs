@@ -25,7 +25,7 @@ struct Process {
     state: ProcessState,
     shown: NodeState,
     commands: Commands,
-    /// Where the program is, while it does not respond.
+    /// The code location at which the program is stuck, while it does not respond.
     stuck_at: Option<String>,
     /// The fields that changed last, and when.
     last_change: (Vec<String>, Micros),
@@ -71,7 +71,7 @@ impl History {
     /// Adds an observation.
     ///
     /// # Panics
-    /// If it names a process that does not exist.
+    /// If the observation names a process that does not exist.
     pub fn observe(&mut self, observation: Observation) {
         let Observation { at, process, event } = observation;
         self.now = at;
@@ -143,7 +143,7 @@ impl History {
         serde_json::to_string(&report).expect("all keys are strings")
     }
 
-    /// The place of a program that does not respond, or that did not when it crashed. The text may be empty.
+    /// The code location of a program that is stuck, or was stuck when it crashed. The text may be empty.
     #[must_use]
     pub fn stuck_at(&self, process: usize) -> Option<&str> {
         self.processes[process].stuck_at.as_deref()

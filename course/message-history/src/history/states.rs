@@ -109,7 +109,7 @@ impl History {
         causes: &[MessageId],
     ) -> Vec<Note> {
         let mut differences = old.changed_keys(new);
-        // Beside a role, the other fields are the bookkeeping of an election or a log.
+        // In a state with a `role`, the other fields are only bookkeeping for an election or a log.
         if new.0["role"].is_null() {
             differences.extend(old.changed_fields(new));
         }
@@ -147,8 +147,8 @@ impl History {
             .collect()
     }
 
-    /// A program that shows its state after a flush may have handled several messages since the last time. The cause
-    /// is then the first one that carries the new value or, for a removal, no longer carries the key.
+    /// A program that shows its state after a flush may have handled several messages since the last time. The cause is
+    /// then the first message that carries the new value or, for a removal, no longer carries the key.
     fn choose_cause(&self, difference: &Difference<'_>, causes: &[MessageId]) -> Option<MessageId> {
         if let [only] = causes {
             return Some(*only);

@@ -40,7 +40,7 @@ fn close_code(socket: &mut WebSocket<TcpStream>) -> CloseCode {
 }
 
 #[test]
-fn each_route_becomes_its_request_from_a_new_client() {
+fn each_route_is_translated_to_a_request_from_a_new_client() {
     let node = Served::start(|_| {});
     let mut clients = Vec::new();
     for (line, body, mut expected) in [

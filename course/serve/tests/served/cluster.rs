@@ -42,7 +42,7 @@ fn peers_exchange_messages_and_reconnect() {
         wait_for_link(&first, "n1", true);
         wait_for_link(&second, "n0", true);
         assert_eq!(ask(&first, "n1", &json!({ "type": "echo" }))["got"]["src"], "n0");
-        // The request goes on with the client's name as `src`, and the other node replies to that client.
+        // The request is forwarded with the client's name as `src`, and the other node replies to that client.
         let got = first.post("forward", &json!({ "dest": "n1" })).body["got"].take();
         assert!(got["dest"] == "n1" && got["src"].as_str().unwrap().ends_with("-n0"), "{got}");
         drop(second);
@@ -92,7 +92,7 @@ fn only_nodes_with_the_same_secret_connect() {
         "{replies}"
     );
 
-    // A listener without the secret gets no message, and not the secret either.
+    // A listener without the secret receives neither a message nor the secret.
     let listener = std::net::TcpListener::bind(("127.0.0.1", ports[1])).unwrap();
     let (mut stream, _) = listener.accept().unwrap();
     stream.write_all(line("n1", "n0", json!({ "type": "hello_ok" })).as_bytes()).unwrap();
@@ -161,7 +161,7 @@ fn the_disk_loads_what_was_appended() {
 }
 
 #[test]
-fn a_service_of_maelstrom_answers_that_it_does_not_exist() {
+fn a_request_to_a_maelstrom_service_gets_the_error_that_the_service_does_not_exist() {
     let node = Served::start(|_| {});
     let answer = ask(&node, "lin-kv", &json!({ "type": "read", "key": 1 }));
     assert_eq!(answer["code"], 1);
@@ -170,7 +170,7 @@ fn a_service_of_maelstrom_answers_that_it_does_not_exist() {
 }
 
 #[test]
-fn the_status_has_the_state_that_the_program_shows() {
+fn the_status_includes_the_state_that_the_program_shows() {
     let node = Served::start(|_| {});
     node.post("tell", &json!({ "dest": "lab", "body": { "type": "show", "state": [1] } }));
     assert_eq!(

@@ -1,4 +1,4 @@
-//! A user of the chat leaves with their WebSocket.
+//! A user leaves the chat when their WebSocket closes.
 
 use harness::wait_for;
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ fn join(user: &str) -> String {
     json!({ "type": "join", "user": user, "after": 0 }).to_string()
 }
 
-/// Waits until the program has received `leave` for this user, and returns all users for whom it has.
+/// Waits until the program has received `leave` for this user, and returns all users for whom it has received `leave`.
 fn wait_for_leave(node: &Served, user: &str) -> Value {
     wait_for("the user has left", || {
         let users = node.post("who_left", &json!({})).body["users"].take();
@@ -21,7 +21,7 @@ fn wait_for_leave(node: &Served, user: &str) -> Value {
 }
 
 #[test]
-fn a_closed_socket_leaves_unless_its_user_has_joined_again() {
+fn closing_a_socket_sends_leave_unless_its_user_has_joined_again() {
     let node = Served::start(|config| config.limits.client_timeout = crate::HOUR);
     let [mut old, mut new] = [(); 2].map(|()| open(&node, None).unwrap());
     ask(&mut old, &join("ann"));

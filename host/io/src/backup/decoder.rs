@@ -11,14 +11,14 @@ use super::{BackupHeader, END, HEADER, MAGIC, ROWS, Row};
 const LENGTHS_BYTES: usize = 8;
 const CHECKSUM_BYTES: usize = 8;
 
-/// A checked part of a backup.
+/// A verified frame of a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Frame {
-    /// The first one.
+    /// The first frame.
     Header(BackupHeader),
     /// Rows that follow all earlier ones in the order of the tables.
     Rows(Vec<Row>),
-    /// The last one.
+    /// The last frame.
     End,
 }
 
@@ -67,7 +67,7 @@ impl BackupDecoder {
         let Some(mut lengths) = self.received.get(prefix.len()..start) else {
             return Ok(None);
         };
-        // A damaged length would otherwise fill the memory before the checksum shows it.
+        // Check the length first, or a corrupt length would exhaust memory before the checksum is verified.
         let length = lengths.get_u32_le();
         if lengths.get_u32_le() != !length || !self.received.starts_with(prefix) {
             return Err(damaged);

@@ -7,8 +7,9 @@
 //!          2 rows     for each, ascending: table u8 | key | value
 //!          3 end
 //! ```
-//! A checksum is the XXH3 of the content, with the previous checksum as its seed. So a frame that is missing, repeated
-//! or moved is noticed. A frame is checked before its rows are used, and neither side holds more than one.
+//! A checksum is the XXH3 of the content, seeded with the previous checksum. So a missing, duplicated or reordered
+//! frame is detected. A frame is verified before its rows are used, and neither the encoder nor the decoder holds more
+//! than one frame.
 
 mod decoder;
 mod encoder;
@@ -74,7 +75,8 @@ impl BackupHeader {
     }
 }
 
-/// Writes a row of a backup into the tables of a new replica. The formats that the old members read are left out.
+/// Writes a row of a backup into the tables of a new replica. Skips the rows that record which formats the old members
+/// can read.
 pub fn restore_row(tables: &mut Tables, (table, key, value): &Row) {
     if *table != FORMATS || key.is_empty() {
         tables.insert(*table, key, value);

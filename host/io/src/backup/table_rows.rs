@@ -11,7 +11,7 @@ use super::Row;
 /// A page ends once it has this many bytes.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// How many rows are read at a time. Each may have more than a megabyte.
+/// How many rows are read at a time. A single row may exceed a megabyte.
 const ROWS_AT_ONCE: usize = 16;
 
 /// The rows of all tables at one moment, in pages.

@@ -63,7 +63,7 @@ impl BlockChecksums {
         blocks.truncate(to_index(length / BLOCK_BYTES));
     }
 
-    /// The checksums, extended to this length of the file.
+    /// The checksums, extended to cover a file of length `end`.
     fn blocks_up_to(&self, end: u64) -> RwLockReadGuard<'_, Vec<AtomicU32>> {
         let needed = to_index(end.div_ceil(BLOCK_BYTES));
         loop {

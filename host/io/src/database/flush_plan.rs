@@ -1,7 +1,7 @@
 //! [`FlushPlan`]: how a flush is written, given the space on the disk.
 //!
-//! A flush begins only if it can end. One that ran out of space halfway would hold on to all that is left, and the
-//! deletions that follow it could never be written.
+//! A flush begins only if there is space to finish it. A flush that ran out of space halfway would occupy all remaining
+//! space, and later deletions could never be written.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -25,7 +25,7 @@ pub(super) struct FlushPlan<'f> {
 }
 
 impl<'f> FlushPlan<'f> {
-    /// Plans steps if the pages that one transaction copies could use up the room.
+    /// Plans a flush in steps if the pages copied by a single transaction could use up the available space.
     pub(super) fn new<N: Node>(
         shared: &Shared<N>,
         database: &Arc<FileDatabase>,

@@ -44,7 +44,7 @@ pub(crate) fn create(
     remove_if_exists(path)?;
     let database = FileDatabase::create(TablesFile::new(path, cache_bytes), cache_bytes, meta);
     if database.is_err() {
-        // A partial file only takes up space, so the first error is returned.
+        // A leftover partial file only wastes space, so ignore this error and return the original one.
         let _ = fs::remove_file(path);
     }
     database
@@ -112,8 +112,8 @@ fn remove_if_exists(path: &Path) -> Result<(), FatalError> {
     }
 }
 
-/// The file of a generation. It is closed with its last reader, and then also deleted if the tables have moved on to
-/// another generation.
+/// The file of a generation. It is closed when its last reader is dropped, and is then also deleted if the tables have
+/// switched to another generation.
 pub(crate) struct TablesFile {
     path: PathBuf,
     cache_bytes: usize,
@@ -152,8 +152,8 @@ impl TablesFile {
         self.path.parent().expect("a generation's file is in a folder")
     }
 
-    /// Marks the file as replaced: it is deleted with its last reader. The switch to the next generation must be
-    /// durable before.
+    /// Marks the file as replaced, so that it is deleted when its last reader is dropped. The switch to the next
+    /// generation must already be durable.
     pub(crate) fn retire(&self) {
         self.is_retired.store(true, Ordering::Release);
     }

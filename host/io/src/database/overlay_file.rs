@@ -20,7 +20,7 @@ struct Overlay {
     file: File,
     /// The length that readers see.
     length: u64,
-    /// How much of the file has never been cut off. Beyond it, unwritten bytes are zeros.
+    /// The length of the prefix of the file that has never been truncated. Beyond it, unwritten bytes are zeros.
     file_length: u64,
     /// The changed blocks by their offsets.
     blocks: BTreeMap<u64, Vec<u8>>,
@@ -122,7 +122,7 @@ mod tests {
     use crate::scratch::scratch;
 
     #[test]
-    fn an_overlay_behaves_like_a_file_and_leaves_its_own_unchanged() {
+    fn an_overlay_behaves_like_a_file_and_leaves_the_underlying_file_unchanged() {
         let path = scratch("overlay").join("file");
         let original: Vec<u8> = (1..=251).cycle().take(10_000).collect();
         fs::write(&path, &original).unwrap();

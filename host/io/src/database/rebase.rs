@@ -1,7 +1,7 @@
 //! [`rebase`]: moves the applier to a new view of the same generation, outside the end of a flush.
 //!
-//! The applier always has a view of the file, which keeps every page that was freed since. The new view has the same
-//! pairs, except for those of the flush in progress, which the applier still reads from memory.
+//! The applier always holds a view of the file, which pins every page freed since the view was created. The new view
+//! contains the same pairs, except for those of the flush in progress, which the applier still reads from memory.
 
 use std::{
     sync::{
@@ -19,7 +19,7 @@ use crate::{applier_thread::ApplierWork, shared::Shared};
 /// How often the flush thread checks whether the node stops, while it waits for the applier.
 const STOP_POLL: Duration = Duration::from_millis(50);
 
-/// The applier's part. It drops this if the generation is no longer its own.
+/// The applier's side of a rebase. The applier drops it if it has switched to another generation.
 #[derive(Debug)]
 pub(crate) struct Rebase {
     pub(crate) database: Arc<FileDatabase>,
@@ -36,8 +36,8 @@ impl Rebase {
     }
 }
 
-/// Calls `without_view` while the applier has no view of the file, and then gives it a new one. The call is left out if
-/// the node stops or has moved on to another generation.
+/// Calls `without_view` while the applier holds no view of the file, and then gives the applier a new view. The call is
+/// skipped if the node stops or has switched to another generation.
 pub(super) fn rebase<N: Node>(
     shared: &Shared<N>,
     database: &Arc<FileDatabase>,

@@ -1,9 +1,9 @@
 //! [`Reclaimer`]: returns the space of deleted data to a disk that is nearly full. It runs on the flush thread.
 //!
-//! redb reuses free pages, but neither says how many it has nor prefers them to parts of its file that were never
-//! written. So only space that the file system has back counts as free. Reads wait while the file is compacted, which
-//! is why this is only done shortly before growth is refused, while it is, and after deletions that are large compared
-//! with the room that is left.
+//! redb reuses free pages, but neither reports their number nor prefers them to never-written parts of its file. So
+//! only space that has been returned to the file system counts as free. Compaction blocks reads, so it runs only
+//! shortly before growth is refused, while growth is refused, and after deletions that are large compared with the
+//! remaining space.
 
 use std::{
     sync::Arc,
@@ -16,7 +16,7 @@ use kernel::{DiskSpace, FatalError, Node};
 use super::{FileDatabase, rebase::rebase};
 use crate::shared::Shared;
 
-/// The pause between two attempts is at least so many times as long as the first took.
+/// The minimum pause after an attempt, as a multiple of that attempt's duration.
 const PAUSE_RATIO: u32 = 4;
 
 /// The pause doubles within these limits as long as the tables hardly change.
@@ -33,13 +33,13 @@ const PACK_TIME: Duration = Duration::from_secs(1);
 /// Free space for the transactions of a compaction, in bytes.
 const COMPACTION_BYTES: u64 = 2 << 20;
 
-/// A file is compacted if one in so many of its bytes are free.
+/// A file is compacted if at least `1 / COMPACTED_ONE_IN` of its bytes are free.
 const COMPACTED_ONE_IN: u64 = 64;
 
-/// Pages are packed if one in so many bytes of the data were deleted.
+/// Pages are packed if at least `1 / PACKED_ONE_IN` of the data was deleted.
 const PACKED_ONE_IN: u64 = 16;
 
-/// What is kept between attempts.
+/// The state that is kept between attempts to reclaim space.
 #[derive(Debug)]
 pub(super) struct Reclaimer {
     last_end: Instant,
@@ -51,9 +51,9 @@ pub(super) struct Reclaimer {
     leftover_bytes: u64,
     /// The size of the keys and values after the last flush. Deletions that are only in memory have freed no page.
     data_bytes: u64,
-    /// Its maximum since pages were last packed.
+    /// The maximum of `data_bytes` since pages were last packed.
     data_bytes_max: u64,
-    /// The same since the last attempt to compact.
+    /// The maximum of `data_bytes` since the last attempt to compact.
     recent_data_bytes_max: u64,
     packing: Option<PackPosition>,
     /// False until this process has first counted the pages in use.
@@ -86,7 +86,7 @@ impl Reclaimer {
         self.data_bytes = data_bytes.unwrap_or(self.data_bytes);
     }
 
-    /// Measures the space, and gets some back if that is needed and due.
+    /// Measures the disk space, and reclaims space if that is needed and an attempt is due.
     pub(super) fn run<N: Node>(
         &mut self,
         shared: &Shared<N>,
@@ -129,7 +129,7 @@ impl Reclaimer {
         Ok(())
     }
 
-    /// Begins to pack if deletions have not ended the refusal: scattered ones free no whole page.
+    /// Starts packing pages if growth is still refused after deletions, because scattered deletions free no whole page.
     fn plan_packing<N: Node>(&mut self, shared: &Shared<N>) {
         let data_bytes = self.data_bytes;
         let deleted_min = (data_bytes / PACKED_ONE_IN).max(shared.space.reserve_bytes / 8);
@@ -142,13 +142,13 @@ impl Reclaimer {
         }
     }
 
-    /// Packs for a while. False at the end, or if that needs a compaction first.
+    /// Packs pages for a limited time. Returns false if packing has finished, or needs a compaction to make room first.
     fn pack<N: Node>(
         &mut self,
         shared: &Shared<N>,
         database: &Arc<FileDatabase>,
     ) -> Result<bool, FatalError> {
-        // A backup would keep all old pages.
+        // A backup would pin all old pages.
         shared.end_backups(u64::MAX);
         let start = Instant::now();
         let step_bytes = shared.space.reserve_bytes / 32;
@@ -174,7 +174,7 @@ impl Reclaimer {
         let file = database.file();
         let allocated = database.allocated_bytes()?;
         if !std::mem::replace(&mut self.has_counted_pages, true) {
-            // Pages that are less than half full show deletions from before the start.
+            // Pages that are less than half full indicate deletions from before this process started.
             self.data_bytes_max = self.data_bytes_max.max(allocated / 2);
         }
         let free = file.disk_bytes().saturating_sub(allocated);
@@ -183,7 +183,7 @@ impl Reclaimer {
             0 => (allocated / COMPACTED_ONE_IN).max(shared.space.reserve_bytes / 16),
             _ => COMPACTION_BYTES,
         };
-        // Pages move into parts of the file that were never written before its end is cut off.
+        // Compaction needs space for the file's holes, because it moves pages into them before it truncates the file.
         if free - self.leftover_bytes < gain_min
             || !shared.make_room(COMPACTION_BYTES + file.hole_bytes_before(allocated))
         {
@@ -218,7 +218,7 @@ pub(super) fn shrink_between_steps<N: Node>(
     })
 }
 
-/// Repeats an attempt that fails while the file has a reader. False if the reads take too long.
+/// Retries an attempt that fails while the file has a reader. Returns false if the reads take too long.
 fn retry_while_read<N: Node>(
     shared: &Shared<N>,
     mut attempt: impl FnMut() -> Result<bool, FatalError>,

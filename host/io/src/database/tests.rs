@@ -1,4 +1,4 @@
-//! Database files: committed data survives every kind of end, uncommitted data does not.
+//! Database files: committed data survives any shutdown or crash, and uncommitted data does not.
 
 use std::{fs, sync::Arc};
 
@@ -87,7 +87,7 @@ fn a_crash_keeps_the_last_completed_flush() {
 }
 
 #[test]
-fn a_rewritten_file_has_the_same_pairs_in_less_space() {
+fn a_rewritten_file_stores_the_same_pairs_in_less_space() {
     let (database, mut tables, path) = new_tables("storage-rewritten");
     put(&mut tables, 0..100_000);
     flush(&database, &mut tables);
@@ -127,7 +127,7 @@ fn a_read_transaction_does_not_see_later_writes() {
 }
 
 #[test]
-fn a_retired_generation_is_deleted_with_its_last_reader() {
+fn a_retired_generation_is_deleted_when_its_last_reader_is_dropped() {
     let (database, tables, path) = new_tables("storage-retired");
     let view = tables.read_view();
     database.file().retire();

@@ -1,7 +1,7 @@
 //! [`WriteBuffer`]: the pages that redb has written and the file does not have yet, sorted by their offsets.
 //!
-//! redb writes the pages of a commit in the order of a hash. Each portion of them would reach the disk as hundreds of
-//! small requests, behind which the log's flushes wait. Sorted, neighbouring pages become one write.
+//! redb writes the pages of a commit in hash order. Each portion of these pages would reach the disk as hundreds of
+//! small requests, which would delay the log's flushes. Sorting lets adjacent pages be coalesced into one write.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,13 @@ pub(super) struct WriteBuffer {
     bytes: usize,
 }
 
-/// What a buffer has of a range of the file.
+/// What the buffer holds for a range of the file.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Buffered {
     Nothing,
     /// A write of exactly this range.
     Whole(Bytes),
-    /// Writes that overlap it.
+    /// Writes that overlap the range without matching it exactly.
     Part,
 }
 
@@ -40,7 +40,8 @@ impl WriteBuffer {
         self.writes.last_key_value().is_some_and(|(start, data)| start + data.len() as u64 > end)
     }
 
-    /// Adds a write that overlaps no other, or replaces one of the same range. Returns the size of all.
+    /// Adds a write that overlaps no other write, or replaces the write of the same range. Returns the total buffered
+    /// size.
     pub(super) fn insert(&mut self, offset: u64, data: Bytes) -> usize {
         self.bytes += data.len();
         self.bytes -= self.writes.insert(offset, data).map_or(0, |old| old.len());
@@ -53,7 +54,7 @@ impl WriteBuffer {
     }
 }
 
-/// Writes between two flushes of the file. Neighbours are joined.
+/// The writes between two flushes of the file. Adjacent writes are coalesced.
 #[derive(Debug, Default)]
 pub(super) struct Portion {
     data: Vec<u8>,

@@ -20,7 +20,7 @@ pub enum LastInputsError {
     },
     /// Its content has changed since it was written.
     Damaged,
-    /// Another build wrote it, whose node has other fields.
+    /// The file was written by another build, whose node type has different fields.
     OtherBuild(DecodeError),
 }
 

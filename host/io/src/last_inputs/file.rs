@@ -36,7 +36,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub struct RecordedNode {
     /// Its id and incarnation.
     pub me: PeerId,
-    /// Its name for people.
+    /// The node's human-readable name.
     pub name: String,
     /// The name of the system that it runs.
     pub system: String,

@@ -1,13 +1,13 @@
-//! A flight recorder: it keeps a node's last inputs, so that they can be replayed if the node breaks an invariant, and
-//! while it runs.
+//! A flight recorder: it keeps a node's last inputs, so that they can be replayed, either after the node breaks an
+//! invariant or while it is still running.
 //!
 //! ```text
 //!            older half                      newer half
 //!   copy of the node ─▶ inputs ─▶│ copy of the node ─▶ inputs ─▶ now
 //!   └──────── written to the file ───────────────────────────┘
 //! ```
-//! When the newer half is full, it replaces the older one. So there is always at least one full half of the past, with
-//! a copy of the node from its beginning.
+//! When the newer half is full, it replaces the older half. So the recording always covers at least one full half, with
+//! a copy of the node from the start of that half.
 
 mod error;
 mod file;

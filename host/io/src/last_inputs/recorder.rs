@@ -10,8 +10,8 @@ use kernel::{Bytes, Image, Input, Instant, Node, Wire, Writer};
 
 use super::file::{self, RecordedNode};
 
-/// Size of a half in bytes of inputs. Inputs are stored encoded: so they keep no network buffers alive, cost one copy
-/// of their data, and are freed at once.
+/// The size of one half of the recording, in bytes of inputs. Inputs are stored encoded, so they keep no network
+/// buffers alive, cost one copy of their data, and are freed all at once.
 ///
 /// An idle node has about 60 inputs of 50 bytes per second, so a half covers minutes. With 20,000 small writes per
 /// second it covers one second.
@@ -31,7 +31,7 @@ pub struct FlightRecorder<N> {
     newer: Half<N>,
     /// Number of inputs since the start.
     count: u64,
-    /// Sends old copies to a thread that frees them. `None` until there is one.
+    /// Sends old halves to a thread that frees them. `None` until that thread is started.
     to_free: Option<Sender<Half<N>>>,
 }
 
@@ -104,7 +104,7 @@ impl<N: Node<Request: Wire> + Clone + Send + 'static> FlightRecorder<N> {
         }
     }
 
-    /// Frees a half on another thread, because its node can be megabytes in small pieces.
+    /// Frees a half on another thread, because its copy of the node can consist of megabytes of small allocations.
     fn free_later(&mut self, half: Half<N>) {
         if self.to_free.is_none() {
             let (to_free, halves) = mpsc::channel::<Half<N>>();

@@ -9,7 +9,7 @@ use kernel::{DurableView, FatalError, ReadView};
 
 use crate::mailbox::lock;
 
-/// The views, each with the unused bytes that the file of the tables had when it began.
+/// The backup views, each with the number of unused bytes in the tables' file when the view was created.
 #[derive(Debug, Default)]
 pub(crate) struct BackupViews(Mutex<Vec<(Weak<Revocable>, u64)>>);
 
@@ -25,7 +25,8 @@ impl BackupViews {
         })
     }
 
-    /// Revokes the views that began with fewer unused bytes than this. True if there was one.
+    /// Revokes the views that were created when the file had fewer unused bytes than this. Returns true if any view was
+    /// revoked.
     pub(crate) fn revoke_below(&self, unused_bytes: u64) -> bool {
         let mut views = lock(&self.0);
         let revoked = views.extract_if(.., |(_, at_start)| *at_start < unused_bytes);

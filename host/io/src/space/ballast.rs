@@ -1,7 +1,7 @@
 //! [`Ballast`]: a file without content that keeps the node's reserve from other programs on the same disk.
 //!
-//! The node shortens it when it needs the space, and extends it when there is plenty again. Errors are ignored: without
-//! a ballast, the node only depends on what other programs leave.
+//! The node shrinks the ballast when it needs the space, and extends it when there is plenty again. Errors are ignored:
+//! without a ballast, the node merely depends on the space that other programs leave free.
 
 use std::{
     fs::{self, File},
@@ -14,10 +14,10 @@ use crate::{
     private_files::private_options,
 };
 
-/// This part is only released for a start, in bytes.
+/// The part of the ballast that is released only at startup, in bytes.
 const START_BYTES: u64 = 2 << 20;
 
-/// A disk with more free space gets no ballast yet, in bytes.
+/// No ballast is created while the disk has more free bytes than this.
 const FREE_BYTES_MAX: u64 = 2 << 30;
 
 /// The ballast of a data folder.
@@ -32,7 +32,7 @@ impl Ballast {
         Self { folder: folder.to_path_buf(), reserve_bytes }
     }
 
-    /// Releases all of the ballast in a folder, so that a start finds space.
+    /// Releases the whole ballast of a folder, so that the node has space to start.
     pub(crate) fn release_all(folder: &Path) {
         let _ = fs::remove_file(path_in(folder));
     }
@@ -51,7 +51,7 @@ impl Ballast {
         released > 0 && self.open().and_then(shorten).is_ok()
     }
 
-    /// Extends the file towards its full size, as far as `kept_bytes` remain free.
+    /// Extends the file towards its full size, but leaves at least `kept_bytes` free.
     pub(crate) fn refill(&self, kept_bytes: u64) {
         let is_needed = |free: &u64| self.reserve_bytes.max(*free) < FREE_BYTES_MAX;
         let Some(free) = free_bytes(&self.folder).ok().filter(is_needed) else {

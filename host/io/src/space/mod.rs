@@ -1,8 +1,8 @@
 //! [`Space`]: measures the space on the node's disk, and hands out its reserve.
 //!
-//! A node keeps the space that it needs to delete, compact and restart, and refuses growth before that is gone. The
-//! [`SpaceGauge`] has the thresholds. The flush thread measures several times a second, and gets space back from the
-//! tables (`database/reclaim.rs`).
+//! A node reserves the space that it needs to delete, compact and restart, and refuses growth before that space is used
+//! up. The [`SpaceGauge`] defines the thresholds. The flush thread measures the free space several times a second, and
+//! reclaims space from the tables (`database/reclaim.rs`).
 
 mod backup_views;
 mod ballast;
@@ -26,7 +26,7 @@ use crate::{
 use backup_views::BackupViews;
 pub(crate) use ballast::Ballast;
 
-/// After a start, the ballast takes back all free space but this, in bytes.
+/// The bytes that are left free when the ballast is refilled after startup.
 const KEPT_AT_START_BYTES: u64 = 1 << 20;
 
 /// The ballast is released in pieces of at least this many bytes.
@@ -42,18 +42,18 @@ pub(crate) struct Space {
     /// What the applier has last reported.
     applied: Mutex<AppliedSizes>,
     backups: BackupViews,
-    /// True if the last flush could have had steps.
+    /// True if the last flush was allowed to be written in steps.
     pub(crate) allows_steps: AtomicBool,
     /// The bytes that the transaction in progress may need.
     claimed_bytes: AtomicU64,
     /// The fixed part of the reserve, in bytes. The sizes of steps and margins are fractions of it.
     pub(crate) reserve_bytes: u64,
-    /// The same with one segment of the log.
+    /// `reserve_bytes` plus the size of one log segment.
     ballast_bytes: u64,
 }
 
 impl Space {
-    /// Also creates the ballast, which the start has released.
+    /// Also recreates the ballast, which was released at startup.
     pub(crate) fn new(layout: &Layout, limits: &Limits) -> Self {
         // Copy-on-write file systems need new space to overwrite the zeros of a segment.
         let for_zeros = if overwrites_in_place(layout.root()) { 0 } else { limits.segment_bytes };
@@ -88,8 +88,8 @@ impl Space {
         *lock(&self.applied) = sizes;
     }
 
-    /// The disk space in bytes that a flush or one of its steps should need at most. Writes that were accepted and are
-    /// not flushed yet then fit into the room, or at least into the reserve.
+    /// The maximum disk space in bytes that a flush, or one of its steps, should need. With this limit, accepted but
+    /// unflushed writes fit into the remaining room, or at least into the reserve.
     pub(crate) fn flush_bytes_max(&self) -> u64 {
         (self.gauge().room_bytes() / 4).max(self.reserve_bytes / 8)
     }
@@ -99,12 +99,12 @@ impl Space {
         self.gauge().room_bytes() < bytes.saturating_add(self.reserve_bytes / 2)
     }
 
-    /// Releases `bytes` of the ballast and a margin, or what is left of it. False if that is nothing.
+    /// Releases `bytes` of the ballast plus a margin, or whatever is left of it. Returns false if nothing was left.
     pub(crate) fn release_ballast(&self, bytes: u64) -> bool {
         lock(&self.ballast).release(bytes.saturating_add(RELEASE_MARGIN_BYTES))
     }
 
-    /// Runs a transaction that may need `bytes`. No new segment takes them meanwhile.
+    /// Runs a transaction that may need `bytes` of disk space, and keeps new segments from taking that space meanwhile.
     pub(crate) fn with_claim<T>(&self, bytes: u64, transaction: impl FnOnce() -> T) -> T {
         self.claimed_bytes.store(bytes, Ordering::Relaxed);
         let result = transaction();
@@ -117,7 +117,8 @@ impl Space {
         self.claimed_bytes.load(Ordering::Relaxed)
     }
 
-    /// Creates or removes a segment. A measurement meanwhile would count its space and miss its file, or the reverse.
+    /// Creates or removes a segment while no measurement runs. A concurrent measurement could count the segment's space
+    /// but miss its file, or the reverse.
     pub(crate) fn change_segments<T>(&self, change: impl FnOnce() -> T) -> T {
         let _measuring = lock(&self.measuring);
         change()
@@ -128,7 +129,7 @@ impl<N: Node> Shared<N> {
     /// Measures the space, and tells the node if its level or its limits have changed.
     pub(crate) fn measure_space(&self) {
         let Ok(_measuring) = self.space.measuring.try_lock() else { return };
-        // This comes first, so that writes which are flushed meanwhile count twice rather than not at all.
+        // Read these sizes first, so that concurrently flushed writes are counted twice rather than not at all.
         let applied = self.space.applied();
         let ballast = lock(&self.space.ballast);
         ballast.refill(self.space.ballast_bytes);
@@ -169,7 +170,7 @@ impl<N: Node> Shared<N> {
         free.saturating_add(ballast.releasable_bytes())
     }
 
-    /// True if `bytes` are free, after as much of the ballast was released as that takes.
+    /// Releases as much ballast as is needed for `bytes` to be free. Returns true on success.
     pub(crate) fn make_room(&self, bytes: u64) -> bool {
         // Other threads write meanwhile, so one release may not be enough.
         loop {
@@ -185,8 +186,8 @@ impl<N: Node> Shared<N> {
         self.space.backups.add(view, self.unused_tables_bytes())
     }
 
-    /// Ends the backups that hold on to much space once a flush has taken `bytes` more. A backup of tables that hardly
-    /// change continues, also on a full disk.
+    /// Aborts the backups that would pin too much space once a flush has used `bytes` more. A backup of tables that
+    /// hardly change continues, even on a full disk.
     pub(crate) fn end_backups(&self, bytes: u64) {
         let unused_bytes = self.unused_tables_bytes().saturating_add(bytes);
         if self
@@ -201,7 +202,7 @@ impl<N: Node> Shared<N> {
         }
     }
 
-    /// What the file of the tables takes on the disk besides keys and values, in bytes.
+    /// The disk space that the tables' file occupies beyond its keys and values, in bytes.
     fn unused_tables_bytes(&self) -> u64 {
         let on_disk = self.generations.current().map_or(0, |database| database.file().disk_bytes());
         on_disk.saturating_sub(self.metrics.tables_used_bytes())

@@ -24,13 +24,14 @@ use crate::{
 pub const FENCED: &str = "serves no clients, because other members have found that its data folder was lost, or \
                           replaced with an old copy. See \"A node is fenced\" in `archipel docs disaster`.";
 
-/// Ends the refusal of an earlier member that expects another id here. Its next handshake then has its hello.
+/// The end of the refusal for an earlier member that expects another node id at this address. It makes that member
+/// include its hello in the next handshake.
 pub(super) const ASKS_FOR_HELLO: &str = "The node there may have lost its data folder.";
 
 /// Versions before format 17 say this in place of [`ANOTHER_DISK`] once most voters have lost their disks.
 const FORMER_MAJORITY_REPLACED: &str = "most voters have another disk than before";
 
-/// An [`Admission`], and what has been sent and stored of it.
+/// An [`Admission`], and the parts of it that have been sent and stored.
 pub(crate) struct AdmissionState {
     pub(super) rules: Admission,
     name: String,
@@ -83,12 +84,12 @@ impl Transport {
     }
 
     /// True if the node runs on an old copy of its folder. Such a node neither opens nor accepts connections: each
-    /// restart raises its incarnation, and other nodes must not take that for the latest one of its disk.
+    /// restart raises its incarnation, and other nodes must not mistake that for the latest incarnation of its disk.
     pub(super) const fn is_old_copy(&self) -> bool {
         self.admission.rollbacks.is_old_copy()
     }
 
-    /// True once after the node has learned that its folder is an old copy.
+    /// Returns true exactly once after the node has learned that its folder is an old copy.
     pub(crate) const fn take_unwritten_mark(&mut self) -> bool {
         self.admission.rollbacks.take_unwritten_mark()
     }
@@ -125,7 +126,7 @@ impl Transport {
                 peer.node, handshake.to, me.address, me.node
             ));
         }
-        // This cannot wait for the hello: the connection would replace that of the real member.
+        // This check cannot wait for the hello, because this connection would replace the real member's connection.
         if admission.rules.known().contradicts(peer.node, peer.disk) {
             return Err(Conflict::AnotherDisk(peer.node).to_string());
         }
@@ -139,15 +140,15 @@ impl Transport {
             .map_err(|conflict| conflict.to_string())
     }
 
-    /// True if a handshake is meant for the member that ran here before this founder, under another id. That one had
-    /// joined again, or its cluster had a restored or random id.
+    /// True if a handshake is meant for the member that ran at this address before this founder, under another id. That
+    /// member had rejoined, or its cluster had a restored or random id.
     fn is_for_predecessor(&self, Handshake { identity: peer, to, .. }: &Handshake) -> bool {
         let AdmissionState { hello, name, varying_cluster_bits, .. } = &self.admission;
         let has_same_options = match *varying_cluster_bits {
             u128::MAX => *to == founder_id(peer.cluster, name),
             varying => (self.identity.cluster.0 ^ peer.cluster.0) & !varying == 0,
         };
-        // A node that has members may as well be the earlier one, and the other node a restored copy.
+        // If this node has members, it may itself be the earlier node, and the other node a restored copy.
         let may_be_new = hello.is_founder && (hello.is_empty || self.members.is_empty());
         let is_for_member = *to == hello.node || self.members.contains(to);
         has_same_options && may_be_new && !is_for_member && hello.known.disk_of(peer.node).is_none()

@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_are_reassembled_however_the_stream_is_cut() {
+    fn frames_are_reassembled_however_the_stream_is_split() {
         let bytes = frames(100);
         for chunk_bytes in [1, 2, 7, 8, 9, 100, 5000] {
             let bodies = feed(&mut FrameReader::new(), &bytes, chunk_bytes);

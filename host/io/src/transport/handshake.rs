@@ -8,9 +8,9 @@
 //!        address with length | refusal with length        empty: accepted
 //!        hello                                            only in version 2
 //! ```
-//! The node that connects sends version 1, which every build can read, unless the last refusal has asked for its hello.
-//! Builds before format 17 ignore its refusal, so later ones put the word `hello` there, and get a response of
-//! version 2.
+//! The connecting node sends version 1, which every build can read, unless the last refusal asked for its hello. Builds
+//! before format 17 ignore the `refusal` field of a request, so later builds put the word `hello` in that field, and
+//! get a response of version 2.
 
 use bootstrap::Hello;
 use bytes::Bytes;
@@ -45,7 +45,7 @@ pub(super) struct Handshake {
     pub(super) to: NodeId,
     /// Why the other side is refused; empty if it is accepted.
     pub(super) refusal: String,
-    /// The hello of the node that sends it, if the other one can read it.
+    /// The sender's hello, if the receiver can read hellos.
     pub(super) hello: Option<Hello>,
 }
 

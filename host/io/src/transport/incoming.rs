@@ -104,7 +104,7 @@ impl Incoming {
             read_bytes += count;
             self.reader.read(count);
             self.read_frames(bytes_max, bodies).map_err(End::InvalidData)?;
-            // A short read has emptied the socket, and the system reports new data.
+            // A short read means that the socket is drained, and the OS will report new data.
             if count < capacity && self.stream.is_drained_by_short_read() {
                 return Ok(false);
             }

@@ -1,4 +1,4 @@
-//! The status of connections to other nodes and of the bootstrap, for people.
+//! The status of connections to other nodes and of the bootstrap, for display to operators.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub struct BootstrapStatus {
     pub is_fenced: bool,
     /// The id of the node, if it runs on an old copy of its folder.
     pub old_copy: Option<NodeId>,
-    /// Why it has recently refused nodes, whether they are members or not.
+    /// Why this node has recently refused other nodes, whether they are members or not.
     pub conflicts: Vec<Conflict>,
 }
 

@@ -186,7 +186,7 @@ impl Transport {
         Self { credentials, ..self }
     }
 
-    /// Connects to the second address of a route in place of the first.
+    /// Sets the routes. Each route maps a node's address to the address that is dialed instead.
     pub(crate) fn with_routes(self, routes: BTreeMap<SocketAddr, SocketAddr>) -> Self {
         Self { routes, ..self }
     }

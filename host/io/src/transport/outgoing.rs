@@ -26,8 +26,8 @@ use crate::{GROUP, dead_connections::set_silence_timeout};
 /// Time limit for connecting, and for a DNS lookup: each takes one round trip.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
 
-/// Time limit for the handshake after that, which takes up to three round trips with TLS. If it were too short for a
-/// slow link, every new attempt would fail as well.
+/// Time limit for the handshake after connecting, which takes up to three round trips with TLS. If it were too short
+/// for a slow link, every new attempt would fail as well.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(3);
 
 /// The connection is closed if sent data is not acknowledged for this long.
@@ -149,7 +149,7 @@ impl Outgoing {
         LinkStatus { node: self.node, address: self.address.clone(), state, silent_for: None }
     }
 
-    /// True once after each change of the status.
+    /// Returns true exactly once after each change of the status.
     pub(super) const fn take_changed(&mut self) -> bool {
         std::mem::replace(&mut self.has_changed, false)
     }
@@ -209,8 +209,8 @@ impl Outgoing {
         self.is_writable |= is_writable;
     }
 
-    /// Ends the backoff, because the other node is known to be running. Nodes that refuse each other keep theirs, or
-    /// each attempt would cause the next one.
+    /// Ends the backoff, because the other node is known to be running. Nodes that refuse each other keep backing off,
+    /// or each attempt would trigger the next.
     pub(super) fn reconnect_now(&mut self, now: Instant) {
         if let (State::Waiting { until }, None) = (&mut self.state, &self.refusal) {
             *until = now;
@@ -254,7 +254,8 @@ impl Outgoing {
         Ok(())
     }
 
-    /// The handshake is complete, so messages can be sent: after `hello`, if the other node can read it.
+    /// Marks the handshake as complete, so that messages can be sent. `hello` is sent first, if the other node can read
+    /// it.
     pub(super) fn open(&mut self, hello: Option<&Hello>) {
         let state = std::mem::replace(&mut self.state, State::Waiting { until: Instant(0) });
         if let State::Handshaking { stream, .. } = state {

@@ -225,7 +225,7 @@ fn a_broken_link_reconnects() {
 }
 
 #[test]
-fn a_host_name_is_looked_up_once_at_a_time_however_long_that_takes() {
+fn a_host_name_has_at_most_one_lookup_in_flight_however_long_it_takes() {
     let mut one = TestNode::new(identity(1, 1, 11));
     let two = TestNode::new(identity(1, 2, 22));
     let member = Member { peer_address: String::from("node2.invalid:1"), ..Member::default() };

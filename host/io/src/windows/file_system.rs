@@ -75,7 +75,7 @@ pub(crate) fn free_bytes(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Only a node needs this. The error keeps it from starting.
+/// Only a node needs this function. Its error keeps a node from starting on Windows.
 pub(crate) fn settle_failed_flush(_: &File) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }

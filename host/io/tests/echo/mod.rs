@@ -1,5 +1,5 @@
-//! A minimal node for tests. Node 1 is always the leader, entries on a majority are committed, and each response
-//! repeats its request. It uses every input and effect of a host.
+//! A minimal node for tests. Node 1 is always the leader, entries on a majority are committed, and each response echoes
+//! its request. It uses every input and effect of a host.
 
 use std::{collections::BTreeMap, time::Duration};
 

@@ -26,7 +26,7 @@ fn run_in_own_process(test: &str, folder: &Path) {
     // Without the trap, the signal for a rejected write would end the process at once.
     let mut shell = command("sh");
     shell.args(["-c", "trap '' XFSZ; exec \"$0\" --exact \"$1\" --ignored"]);
-    // The name of a test does not begin with that of its crate.
+    // Test names do not include the crate name.
     let (_, module) = module_path!().split_once("::").unwrap();
     shell.arg(env::current_exe().unwrap()).arg(format!("{module}::{test}"));
     let stdout = run_within(4 * TIMEOUT, shell.env(FOLDER, folder)).success();
@@ -120,11 +120,11 @@ fn child_of_a_joiner_without_space() {
     runtime.block_on(joiner.handle().request(Request::Meet(membership))).unwrap();
     let send = || runtime.block_on(leader.handle().request(Request::Snapshot(NodeId(2)))).unwrap();
     let generations = || fs::read_dir(root.join("node2/tables")).unwrap().count();
-    // Each node prepares its next segment in the background, and would stop if the limit met that.
+    // Each node prepares its next segment in the background, and would stop if that write hit the limit.
     let has_segment =
         |node, number: u64| root.join(format!("node{node}/log/{number:016}.log")).exists();
     wait_until("both have their next segment", || has_segment(1, 6) && has_segment(2, 2));
-    // First enough space for an empty database, then for none.
+    // The first limit leaves enough space for an empty database, and the second does not.
     for limit in [2 << 20, 4096] {
         limit_file_size(Some(limit));
         assert_eq!(send()[..], 0u64.to_le_bytes(), "it is not delivered");

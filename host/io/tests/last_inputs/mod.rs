@@ -39,7 +39,7 @@ fn last_inputs_path(folder: &Path, incarnation: u64) -> PathBuf {
     folder.join(format!("last-inputs-{incarnation}.replay"))
 }
 
-/// Repeats all recorded inputs. Returns the panic message if there is one.
+/// Replays all recorded inputs. Returns the panic message if there is one.
 fn replay(last_inputs: LastInputs<Echo>) -> Option<String> {
     let LastInputs { mut node, inputs, .. } = last_inputs;
     for (now, input) in inputs {

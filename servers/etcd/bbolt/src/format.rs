@@ -19,7 +19,7 @@
 
 use core::fmt;
 
-/// The size of the pages that are written here, in bytes. Files from elsewhere may have another.
+/// The size of the pages that this crate writes, in bytes. Files from other sources may use a different size.
 pub const PAGE_BYTES: u32 = 4096;
 /// The longest key that bbolt takes, in bytes.
 pub const KEY_BYTES_MAX: usize = 32_768;

@@ -6,8 +6,8 @@
 //! │  u32  │   u32   │    u32     │  u32  │ page u64│ seq. u64 │ page u64  │ use u64  │     u64     │   u64    │
 //! └───────┴─────────┴────────────┴───────┴─────────┴──────────┴───────────┴──────────┴─────────────┴──────────┘
 //! ```
-//! bbolt writes them alternately, so that one is intact after a crash. The valid one with the higher transaction is
-//! used. The checksum is 64-bit FNV-1a over all fields before it.
+//! bbolt writes the two metas alternately, so that one is intact after a crash. The valid meta with the higher
+//! transaction id is used. The checksum is 64-bit FNV-1a over all fields before it.
 
 use crate::{
     format::{FREELIST_PAGE, PAGE_BYTES, PageId, read_u32, read_u64},

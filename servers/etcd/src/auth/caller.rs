@@ -10,16 +10,16 @@ use framework::access::{Token, TokenOwner};
 
 use crate::{Deadline, EtcdService, errors, into_result, require_leader};
 
-/// The headers that may have the token: that of gRPC clients, that of HTTP clients, and gRPC metadata through the
-/// gateway.
+/// The headers that may carry the token: one for gRPC clients, one for HTTP clients, and one for gRPC metadata sent
+/// through the gateway.
 const TOKEN_HEADERS: [&str; 3] = ["token", "authorization", "grpc-metadata-token"];
 
 /// What a token or certificate says, compared with the users of a read view.
 enum Identity {
     /// The caller; `None` if authentication is off, or if the request names nobody.
     Current(Option<Caller>),
-    /// The user's record in this view differs from that in the token. Their last change may not have been applied here
-    /// yet.
+    /// The user's record in this view differs from the record in the token. This node may not have applied the user's
+    /// last change yet.
     Outdated,
 }
 
@@ -39,7 +39,7 @@ impl EtcdService {
         }
         match self.identify_at(&self.read_view(true).await?)? {
             Identity::Current(caller) => Ok(caller),
-            // Another node has applied a change of this user before this one.
+            // Another node has applied a change to this user that this node has not applied yet.
             Identity::Outdated => self.caller_at(&self.read_view(false).await?),
         }
     }

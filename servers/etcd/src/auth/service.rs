@@ -58,8 +58,8 @@ impl EtcdService {
         }
     }
 
-    /// The token names the user's record as it was when the password was checked. If that changes, the token is
-    /// invalid.
+    /// The token is bound to the user's record as it was when the password was checked. If the record changes, the
+    /// token becomes invalid.
     pub(crate) async fn authenticate(
         &self,
         request: AuthenticateRequest,
@@ -88,7 +88,7 @@ impl EtcdService {
         Ok(AuthenticateResponse { header, token })
     }
 
-    /// As in etcd, a hash that a client sends is ignored: only etcd's members send one, to each other.
+    /// As in etcd, a password hash from a client is ignored: only etcd's members send hashes, and only to each other.
     pub(crate) async fn user_add(
         &self,
         request: AuthUserAddRequest,

@@ -7,7 +7,8 @@ use tonic::{Code, Status, body::Body};
 use super::response;
 use crate::errors::KEY_REUSED;
 
-/// The body of an error response. The old gateway has the first three fields, that of etcd 3.6 the last three.
+/// The body of an error response. The old gateway sends the first three fields, and the gateway of etcd 3.6 sends the
+/// last three.
 #[derive(Serialize)]
 struct ErrorBody<'a> {
     error: &'a str,
@@ -16,8 +17,8 @@ struct ErrorBody<'a> {
     details: [(); 0],
 }
 
-/// The error in the last line of a stream. The old gateway has the first four fields, that of etcd 3.6 the message and
-/// the last two.
+/// The error in the last line of a stream. The old gateway sends the first four fields, and the gateway of etcd 3.6
+/// sends the message and the last two.
 #[derive(Serialize)]
 pub(super) struct StreamError<'a> {
     grpc_code: i32,
@@ -49,7 +50,8 @@ impl<'a> StreamError<'a> {
 pub(super) fn into_response(status: Status) -> Response<Body> {
     let message = status.message();
     let code = status.code();
-    // As on all other paths of this port. etcd has no idempotency keys, so its own clients never see this.
+    // A reused idempotency key gets status 422, as on all other paths of this port. etcd has no idempotency keys, so
+    // its own clients never see this.
     let http =
         if message == KEY_REUSED { StatusCode::UNPROCESSABLE_ENTITY } else { http_status(code) };
     let body = ErrorBody { error: message, message, code: code.into(), details: [] };

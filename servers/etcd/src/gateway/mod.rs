@@ -45,7 +45,7 @@ const PREFIX: &str = "/v3/";
 /// The prefix of etcd 3.3, which etcd 3.5 still serves and some clients use by default.
 const BETA_PREFIX: &str = "/v3beta/";
 
-/// The rest of a path behind the gateway's prefix; `None` if the path does not belong to the gateway.
+/// The rest of a path after the gateway's prefix; `None` if the path does not belong to the gateway.
 pub(crate) fn strip_prefix(path: &str) -> Option<&str> {
     path.strip_prefix(PREFIX).or_else(|| path.strip_prefix(BETA_PREFIX))
 }
@@ -70,7 +70,7 @@ impl EtcdService {
         response
     }
 
-    /// A stream may take any time until its first message, so only the client's own deadline applies.
+    /// A stream may wait indefinitely for its first message, so only the client's own deadline applies.
     async fn call_with_json(&self, method: &Method, body: Bytes) -> Result<Response<Body>, Status> {
         let (_, handle) = method.gateway.expect("the method has a path in the gateway");
         self.check_leader()?;
@@ -98,7 +98,7 @@ impl EtcdService {
             let token = HeaderValue::from_str(&token).expect("a token is ASCII");
             headers.insert(AUTHORIZATION, token);
         }
-        // Most HTTP clients take any successful renewal for one of the full length.
+        // Most HTTP clients assume that a successful renewal restores the lease's full time to live.
         let accepts_time_left = head.uri.query() == Some("timeLeft=true");
         Ok(Self { session, accepts_time_left, ..self.clone().for_request(headers) })
     }

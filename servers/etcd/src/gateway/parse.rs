@@ -12,8 +12,8 @@ pub(super) fn parse_one<M: Message + Default + DeserializeOwned>(body: &[u8]) ->
     parse_objects(body, Code::InvalidArgument).next().unwrap_or_else(|| Ok(M::default()))
 }
 
-/// Parses all objects of `body`, up to the first invalid one. It is an error only if no valid one precedes it: etcd
-/// would have sent those before it already.
+/// Parses all objects of `body`, up to the first invalid object. That is an error only if no valid object precedes it,
+/// because etcd would already have sent the earlier ones.
 pub(super) fn parse_all<M>(body: &[u8]) -> Result<Vec<M>, Status>
 where
     M: Message + Default + DeserializeOwned,

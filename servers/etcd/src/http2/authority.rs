@@ -1,6 +1,6 @@
-//! Clients of etcd 3.4 and older send a whole URL as `:authority` if their endpoint is given as one, and those of etcd
-//! 3.5.0 a list of all endpoints: `#initially=[http://one:2379;http://two:2379]`. HTTP/2 forbids that, but Go's server
-//! accepts it. Here the first host and port replace it before hyper sees it.
+//! Clients of etcd 3.4 and older send a whole URL as `:authority` if their endpoint is a URL, and clients of etcd 3.5.0
+//! send a list of all endpoints: `#initially=[http://one:2379;http://two:2379]`. HTTP/2 forbids that, but Go's server
+//! accepts it. This module replaces such a value with its first host and port before hyper sees it.
 
 /// The host and port in a URL or in a list of endpoints, which may have no scheme. `None` for a valid authority.
 pub(super) fn host_and_port(authority: &[u8]) -> Option<&[u8]> {

@@ -39,7 +39,7 @@ pub(crate) type ResponseFuture = BoxFuture<'static, Result<Bytes, Status>>;
 
 /// Decides which calls are direct, and executes them.
 pub(crate) trait DirectService {
-    /// The paths of those methods.
+    /// The paths of the direct methods.
     const PATHS: &'static [&'static str];
 
     /// Starts a call of one of these paths; `None` leaves it to hyper.

@@ -1,7 +1,7 @@
 //! Checks the headers of a request before its path is chosen, and encodes them for hyper.
 //!
-//! Hyper would end the whole connection for some invalid or large headers. So it gets others in their place, for which
-//! it fails only that request.
+//! Hyper would close the whole connection for some invalid or oversized headers. So they are replaced with headers that
+//! make hyper fail only that request.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use super::{
     hpack::{Field, FieldList, put_field},
 };
 
-/// A request whose headers are too large reaches hyper with this one in place of most others, and has to be refused.
+/// If a request's headers are too large, this marker header replaces most of them before the request reaches hyper.
+/// Such a request must be refused.
 pub(crate) const TOO_LARGE_HEADER: &str = "archipel-headers-too-large";
 
 const PSEUDO_HEADERS: [&str; 4] = [":method", ":scheme", ":authority", ":path"];
@@ -21,7 +22,7 @@ const PSEUDO_HEADERS: [&str; 4] = [":method", ":scheme", ":authority", ":path"];
 const CONNECTION_HEADERS: [&str; 5] =
     ["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"];
 
-/// False if the fields make a request malformed (RFC 9113, sections 8.2 and 8.3). Some may be missing.
+/// False if the fields make a request malformed (RFC 9113, sections 8.2 and 8.3). Does not check for missing fields.
 pub(super) fn are_valid(fields: &[Arc<Field>]) -> bool {
     let pseudo_count = fields.iter().take_while(|field| field.name.starts_with(b":")).count();
     let (pseudo, regular) = fields.split_at(pseudo_count);
@@ -51,13 +52,13 @@ pub(super) fn malformed() -> Vec<u8> {
     block
 }
 
-/// Encodes valid fields for hyper. It misses the blocks of direct calls, so its table would differ from the client's,
-/// and it gets each field whole.
+/// Encodes valid fields for hyper. Hyper never sees the header blocks of direct calls, so its HPACK table would differ
+/// from the client's. Each field is therefore encoded as a literal.
 pub(super) fn encode(list: &FieldList) -> Vec<u8> {
     let mut block = Vec::with_capacity(256);
     for Field { name, value } in list.fields.iter().map(Arc::as_ref) {
         if name == ":authority" {
-            // No method depends on it, and Go's server accepts any.
+            // No method depends on the authority, and Go's server accepts any value.
             let authority = host_and_port(value).unwrap_or(value);
             if Authority::try_from(authority).is_ok() {
                 put_field(&mut block, name, authority);

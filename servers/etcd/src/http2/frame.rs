@@ -114,7 +114,8 @@ pub(super) fn put_headers(bytes: &mut BytesMut, stream: u32, mut block: &[u8], e
     put_frame(bytes, kind, flags | END_HEADERS, stream, block);
 }
 
-/// Bytes of data that a peer may send again on the connection. They are granted in portions, to save frames.
+/// Flow-control credit: the bytes of data that a peer may send again on the connection. Credit is granted in batches,
+/// to save frames.
 #[derive(Debug, Default)]
 pub(super) struct Credit(usize);
 
@@ -123,7 +124,7 @@ impl Credit {
         self.0 += bytes;
     }
 
-    /// Appends a `WINDOW_UPDATE` if enough has collected.
+    /// Appends a `WINDOW_UPDATE` if enough credit has accumulated.
     pub(super) fn grant(&mut self, to_peer: &mut BytesMut) {
         if self.0 >= PAYLOAD_BYTES_MAX {
             let bytes =

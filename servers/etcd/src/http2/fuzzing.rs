@@ -9,7 +9,7 @@ use super::hpack::{Decoder, Field, FieldList, put_field};
 use super::router::{DirectCalls, Router};
 use super::sender::{Part, Sender};
 
-/// Takes every call with a body, and responds with that.
+/// Accepts every call that has a body, and echoes the body.
 struct Echo(Vec<(u32, Bytes)>);
 
 impl DirectCalls for Echo {
@@ -47,7 +47,7 @@ pub fn check_frames(data: &[u8]) {
     let mut router = Router::default();
     let mut sender = Sender::default();
     let mut calls = Echo(vec![]);
-    // Hyper's `SETTINGS`, and the client's preface with its own.
+    // Hyper's `SETTINGS`, and the client's preface with the client's `SETTINGS`.
     sender.from_hyper.extend_from_slice(&[0, 0, 0, 4, 0, 0, 0, 0, 0]);
     sender.send(&mut router.to_hyper);
     router.received.extend_from_slice(&[0; 24]);

@@ -5,9 +5,10 @@
 //! client ─▶ router ──┤                                                ├─▶ sender ─▶ client
 //!                    └─ all other frames ─▶ pipe ─▶ hyper ─▶ pipe ────┘
 //! ```
-//! A task, a stream state and a body channel for each call cost hyper more than a read costs the store. A direct call
-//! has none of these, and all responses that are ready go out in one write. Hyper still has the handshake, pings,
-//! streams, long requests, and every request that is invalid. Clients cannot tell which of the two has responded.
+//! Hyper needs a task, a stream state and a body channel for each call, which costs more than a read from the store. A
+//! direct call needs none of these, and all responses that are ready go out in one write. Hyper still handles the
+//! handshake, pings, streams, long requests, and every invalid request. Clients cannot tell which of the two paths has
+//! responded.
 //!
 //! Only this file performs I/O.
 
@@ -47,7 +48,8 @@ pub(crate) use hpack::HEADER_LIST_BYTES_MAX;
 use router::Router;
 use sender::Sender;
 
-/// The most requests of a connection that hyper has in flight at once. Clients hold further ones back until one ends.
+/// The maximum number of requests per connection that are in flight in hyper. Clients hold back further requests until
+/// one ends.
 const STREAMS_MAX: u32 = 4096;
 
 /// The capacity of each direction of the pipe, in bytes.
@@ -59,7 +61,7 @@ const READ_BYTES: usize = 16 << 10;
 /// How long a request waits for its body before it goes to hyper. Many clients write the headers separately.
 const BODY_WAIT: Duration = Duration::from_millis(2);
 
-/// How often the timeout is checked while it runs.
+/// The client timeout is divided into this many periods, and is checked after each period.
 const PERIODS: u32 = 20;
 
 /// The two ends of the pipe: one for [`serve`], and one for hyper to serve.
@@ -70,11 +72,11 @@ pub(crate) fn pipe() -> (DuplexStream, DuplexStream) {
 /// The settings that hyper needs behind the pipe.
 pub(crate) fn hyper_builder() -> Builder<TokioExecutor> {
     let mut builder = Builder::new(TokioExecutor::new());
-    // Calls that expire are reset by the client or the server, and any number of them may do so at once. Hyper would
-    // take that for an attack, and end the connection with its watches. Instead, the router drops calls that are reset
-    // before they start, and limits the resets that can wait for a client.
+    // Calls that expire are reset by the client or the server, and any number of them may expire at once. Hyper would
+    // mistake that for an attack, and close the connection with its watches. Instead, the router drops calls that are
+    // reset before they start, and limits the resets that can be queued for a client.
     builder.max_pending_accept_reset_streams(usize::MAX).max_local_error_reset_streams(None);
-    // Hyper refuses a list that reaches its limit.
+    // Hyper refuses a header list whose size equals its limit.
     builder
         .max_header_list_size(HEADER_LIST_BYTES_MAX as u32 + 1)
         .max_concurrent_streams(STREAMS_MAX);
@@ -110,7 +112,7 @@ pub(crate) async fn serve<C: AsyncRead + AsyncWrite + Unpin>(
         client.write_all(&sender.to_client).await?;
         client.shutdown().await
     };
-    // The client may be gone, or not read.
+    // The client may have disconnected or stopped reading.
     let _ = timeout(period, finish).await;
 }
 
@@ -125,7 +127,7 @@ struct Connection<'a, C, S> {
     /// The last stream that has waited for its body, and the end of that wait.
     body_timer: (u32, Pin<Box<Sleep>>),
     timer: Interval,
-    /// How long the connection has waited for its first frame, or for its end after that of hyper.
+    /// How many periods the connection has waited for its first frame, or to finish after hyper has ended.
     periods_waited: u32,
 }
 
@@ -197,13 +199,14 @@ impl<C: AsyncRead + AsyncWrite + Unpin, S: DirectService> Connection<'_, C, S> {
                 Ok(bytes) => piped = bytes,
                 Err(_) => self.hyper = None,
             }
-            // Unless the pipe was full, hyper has written all that it had. Otherwise, it may have been only resets.
+            // If the pipe was not full, hyper has written all its responses. Otherwise, the bytes read may have
+            // consisted only of reset frames.
             let answered = if piped < PIPE_BYTES { usize::MAX } else { piped / (HEAD_BYTES + 4) };
             self.router.unanswered_frames = self.router.unanswered_frames.saturating_sub(answered);
         }
         let to_hyper = &mut self.router.to_hyper;
         self.sender.send(to_hyper);
-        // What hyper has written before its end is still read.
+        // Output that hyper wrote before it ended is still read.
         let written = self.hyper.as_mut().and_then(|hyper| write(hyper, to_hyper, context).ok());
         piped + written.unwrap_or_else(|| std::mem::take(to_hyper).len())
     }
@@ -243,7 +246,7 @@ fn write(
         bytes.advance(count);
         written = count;
     }
-    // TLS may have kept a part. If that cannot be sent now, the task is woken for it.
+    // TLS may have buffered some bytes. If they cannot be sent now, the task is woken when they can.
     let _ = Pin::new(stream).poll_flush(context)?;
     Ok(written)
 }

@@ -1,9 +1,9 @@
 //! [`Router`]: takes the direct calls out of a client's frames, and passes all other frames on to hyper.
 //!
 //! A call is direct only if its request is short and has arrived completely. Streams must begin in ascending order, so
-//! all frames behind a request wait until that is decided. The caller ends the wait after a moment.
+//! all frames after a request wait until the request is routed. The caller ends the wait after a short timeout.
 //!
-//! A call whose reset has arrived with it is dropped: its client has given up, as it does when a node was paused.
+//! A call that arrives together with its reset is dropped: its client has given up, as happens when a node was paused.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -25,8 +25,8 @@ use super::{
 /// The length of the connection preface, which hyper checks.
 const PREFACE_BYTES: usize = 24;
 
-/// The most bytes of a header block, and the most frames that it may be split into. Even a block that is refused
-/// has to be decoded, because it may change HPACK's table.
+/// The maximum size of a header block in bytes, and the maximum number of frames that it may be split into. Even a
+/// refused block has to be decoded, because it may change HPACK's table.
 const BLOCK_MAX: (usize, usize) = (4 << 20, 1024);
 
 /// How many frames are searched for the rest of a request. Some clients send the headers of all their calls first.
@@ -38,8 +38,8 @@ const BODY_BYTES_MAX: usize = 16 << 10;
 /// Nothing more is routed while this many bytes wait for hyper.
 const TO_HYPER_BYTES_MAX: usize = 64 << 10;
 
-/// The limit of [`Router::unanswered_frames`]. Hyper may respond to any frame with a reset, and would keep all of those
-/// for a client that does not read.
+/// The limit of [`Router::unanswered_frames`]. Hyper may respond to any frame with a reset, and would buffer all those
+/// resets for a client that does not read.
 const UNANSWERED_FRAMES_MAX: usize = 64 << 10;
 
 /// Executes direct calls.
@@ -47,7 +47,7 @@ pub(super) trait DirectCalls {
     /// True if the headers name a direct method.
     fn is_direct(&self, fields: &[Arc<Field>]) -> bool;
 
-    /// Starts a call. False if it is one for hyper after all.
+    /// Starts a direct call. Returns false if the call must go to hyper after all.
     fn start(&mut self, stream: u32, fields: &[Arc<Field>], body: Bytes) -> bool;
 
     /// Cancels the call of a stream, if it has one.
@@ -63,10 +63,10 @@ enum Item {
 
 /// What has arrived of a request's body.
 enum Body {
-    /// All of it, and the position of its last frame.
+    /// The whole body, and the position of its last frame.
     Whole(Bytes, usize),
     Incomplete,
-    /// It is long, or does not end in the ordinary way.
+    /// The body is too long for a direct call, or does not end in the ordinary way.
     ForHyper,
 }
 
@@ -83,9 +83,9 @@ pub(super) struct Router {
     open_block: Vec<Frame>,
     /// What is parsed and not routed yet.
     items: VecDeque<Item>,
-    /// The streams with a reset among the items, and whether their call was dropped for that.
+    /// The streams that have a reset in `items`, and whether the reset has caused their call to be dropped.
     resets: BTreeMap<u32, bool>,
-    /// How many frames hyper has got whose responses it may not have been able to write yet.
+    /// The number of frames passed to hyper whose responses it may not have been able to write yet.
     pub(super) unanswered_frames: usize,
     /// The highest stream that the client has begun, and the highest one that hyper has seen.
     last_stream: u32,
@@ -100,7 +100,8 @@ impl Router {
         self.to_hyper.len() < TO_HYPER_BYTES_MAX
     }
 
-    /// Routes what was received, as long as there is room. Returns the stream whose body everything waits for.
+    /// Routes the received frames while there is room. If routing is blocked on a request's body, returns that
+    /// request's stream.
     pub(super) fn route(
         &mut self,
         sender: &mut Sender,
@@ -231,8 +232,8 @@ impl Router {
         Ok(true)
     }
 
-    /// True if the client has used or skipped a stream, but for hyper it has not begun, so that a frame of it is an
-    /// error. Hyper ignores those of streams below its last one.
+    /// True if the client has used or skipped a stream that hyper still considers idle, so that hyper would treat a
+    /// frame on it as an error. Hyper ignores frames on streams below the last one that it has seen.
     const fn is_closed_unseen(&self, stream: u32) -> bool {
         stream > self.last_of_hyper && stream <= self.last_stream && stream % 2 == 1
     }
@@ -319,7 +320,7 @@ impl Router {
     }
 }
 
-/// Concatenates two parts. Mostly one of them is empty, and nothing is copied.
+/// Concatenates two parts. Usually one of them is empty, and nothing is copied.
 fn join(first: Bytes, second: Bytes) -> Bytes {
     match (first.is_empty(), second.is_empty()) {
         (true, _) => second,

@@ -21,7 +21,8 @@ use super::{
     hpack::NO_TABLE,
 };
 
-/// The most direct calls of a connection. Further ones go to hyper, which has the limit that the client was told.
+/// The maximum number of direct calls per connection. Further calls go to hyper, which enforces the limit that was
+/// advertised to the client.
 const CALLS_MAX: usize = 256;
 
 /// Frames are encoded until this many bytes wait for the socket.
@@ -83,7 +84,7 @@ pub(super) struct Sender {
     last_direct: u32,
     /// The window with which a stream begins.
     stream_window: i64,
-    /// The client's settings that hyper has not acknowledged yet. They count only from then on.
+    /// The client's settings that hyper has not acknowledged yet. They take effect only once they are acknowledged.
     unacknowledged: VecDeque<Settings>,
     /// True once hyper has sent its `SETTINGS`, which must be the first frame.
     has_begun: bool,
@@ -178,7 +179,7 @@ impl Sender {
         true
     }
 
-    /// Lets the client send as many bytes again as hyper has not seen.
+    /// Returns flow-control credit to the client for bytes that bypassed hyper.
     pub(super) fn grant_client(&mut self, bytes: usize) {
         self.client_credit.add(bytes);
         self.client_credit.grant(&mut self.to_client);
@@ -189,8 +190,8 @@ impl Sender {
         if self.window > WINDOW_MAX { Err(ConnectionError::FlowControl) } else { Ok(()) }
     }
 
-    /// Widens the window of a stream. False if it has become too large, and the stream was reset for that. Hyper checks
-    /// that for its own streams.
+    /// Increases a stream's window. Returns false if the window overflowed, in which case the stream is reset. Hyper
+    /// makes this check for its own streams.
     pub(super) fn widen_stream(&mut self, id: u32, increment: i64) -> bool {
         let Some(stream) = self.streams.get_mut(&id) else {
             return true;
@@ -206,7 +207,8 @@ impl Sender {
         false
     }
 
-    /// Notes the payload of a `SETTINGS` frame, and returns the one for hyper, which checks and acknowledges it.
+    /// Records the payload of a `SETTINGS` frame, and returns the payload to pass to hyper, which checks and
+    /// acknowledges it.
     pub(super) fn note_settings(&mut self, payload: &[u8]) -> Result<Bytes, ConnectionError> {
         let (pairs, []) = payload.as_chunks::<6>() else {
             return Err(ConnectionError::FrameSize);
@@ -236,7 +238,8 @@ impl Sender {
         put_frame(&mut self.to_client, GOAWAY, 0, 0, payload.as_flattened());
     }
 
-    /// Counts a period of time for all direct responses that wait. Returns the most periods without progress.
+    /// Counts one more stalled period for each waiting direct response. Returns the highest number of periods without
+    /// progress.
     pub(super) fn count_stall(&mut self) -> u32 {
         let waiting =
             self.streams.values_mut().filter(|stream| stream.is_direct && !stream.parts.is_empty());
@@ -276,7 +279,8 @@ impl Sender {
             }
             RST_STREAM if self.push(frame.stream, Part::Reset(frame.payload.clone())) => return,
             GOAWAY => {
-                // The client repeats the calls after the last stream, and hyper has not seen the direct ones.
+                // The client retries calls above the last stream id of a `GOAWAY`, so that id must cover the direct
+                // calls, which hyper has not seen.
                 let mut payload = frame.payload.to_vec();
                 let last = payload.first_chunk_mut().expect("hyper's GOAWAY has a stream");
                 *last = u32::from_be_bytes(*last).max(self.last_direct).to_be_bytes();
@@ -295,7 +299,8 @@ impl Sender {
         block.extend_from_slice(&frame.payload);
         *ends_stream |= frame.has(END_STREAM);
         if frame.has(END_HEADERS) {
-            // This confirms what hyper was told, not what the client has set.
+            // Drop this table size update: it confirms the size that hyper was told, not the size that the client has
+            // set.
             if block.starts_with(&[NO_TABLE]) {
                 block.advance(1);
             }
@@ -368,7 +373,7 @@ impl Sender {
         if has_ended {
             return self.remove(id);
         }
-        // Without a window of its own, a stream is queued again when it gets one.
+        // A stream whose own window is exhausted is requeued when that window reopens.
         match stream.parts.front().map(Part::data_bytes) {
             Some(1..) if stream.window <= 0 => {}
             Some(1..) if self.window <= 0 => stream.enqueue(id, &mut self.blocked),
@@ -388,7 +393,7 @@ impl Stream {
 }
 
 impl Part {
-    /// What the part takes from the windows.
+    /// The bytes that this part consumes from the flow-control windows.
     const fn data_bytes(&self) -> usize {
         match self {
             Self::Data { data, .. } => data.len(),
@@ -397,7 +402,7 @@ impl Part {
     }
 }
 
-/// The bytes that a window allows. It is negative after the client has made it smaller than what was already sent.
+/// The bytes that a window allows. A window is negative if the client has shrunk it below what was already sent.
 fn usable(window: i64) -> usize {
     usize::try_from(window).unwrap_or(0)
 }

@@ -24,7 +24,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
 /// The size above which a response is split, if the client allows it, in bytes.
 const FRAGMENT_BYTES_MAX: usize = 2 << 20;
 
-/// The watch id in responses that belong to no single watch: a refused one, and the progress of all.
+/// The watch id in responses that belong to no single watch: the refusal of a watch, and progress notifications for all
+/// watches.
 const NO_WATCH: i64 = -1;
 
 /// The client of a watch stream.
@@ -66,7 +67,7 @@ impl Connection {
             tokio::select! {
                 request = requests.message(), if is_reading => match request {
                     Ok(Some(request)) => {
-                        // The rate limit has counted the first request with the stream.
+                        // The first request was already counted against the rate limit when the stream was opened.
                         if !std::mem::take(&mut is_first) {
                             self.etcd.client.throttle().await;
                         }
@@ -135,7 +136,7 @@ impl WatchClient for Connection {
             WatchResponse::Compacted { watch, revision } => {
                 message.watch_id = watch;
                 message.compact_revision = revision;
-                // As in etcd, it is false if the compaction was at revision 0.
+                // As in etcd, `canceled` is false if the compaction was at revision 0.
                 message.canceled = revision != 0;
             }
             WatchResponse::Changes(spec, changes, permit) => {

@@ -16,7 +16,7 @@ use super::{
 };
 use response_body::{Demand, GrpcBody, MessageStream, ResponseReceiver};
 
-/// The most responses that wait for a client.
+/// The maximum number of responses queued for a client.
 const RESPONSES_WAITING_MAX: usize = 64;
 
 impl EtcdService {

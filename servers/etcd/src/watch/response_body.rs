@@ -32,7 +32,7 @@ use crate::{
 /// About how many bytes are collected before they are sent.
 const BUFFER_BYTES: usize = 32 << 10;
 
-/// Changes up to this size are copied next to each other, in bytes.
+/// Changes up to this size in bytes are copied into one contiguous buffer.
 const COPIED_BYTES_MAX: usize = 4 << 10;
 
 /// A response without its events, and the changes that they are made of.
@@ -42,7 +42,7 @@ pub(super) struct PendingResponse {
     pub(super) changes: Vec<Arc<Change>>,
     /// Events include the previous pair.
     pub(super) with_previous: bool,
-    /// Its memory, if the changes were read for this client alone.
+    /// The response's memory permit, if the changes were read for this client alone.
     pub(super) permit: Option<Permit>,
 }
 
@@ -61,7 +61,7 @@ pub(super) fn encoded(change: &Change, with_previous: bool) -> &Bytes {
     })
 }
 
-/// The responses to a client, in order. An error is the last one.
+/// The responses to a client, in order. An error ends the stream.
 pub(super) type ResponseReceiver = mpsc::Receiver<Result<PendingResponse, Status>>;
 
 /// Backpressure: tells the stream whether the client has read all that was sent and can take more.

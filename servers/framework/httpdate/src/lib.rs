@@ -17,7 +17,7 @@ const WEEKDAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/// A second of the years 1970 to 9999. Any other time becomes the nearest of them.
+/// A time in whole seconds within the years 1970 to 9999. Other times are clamped to this range.
 #[derive(Clone, Copy, Debug)]
 pub struct HttpDate(u64);
 
@@ -64,7 +64,7 @@ mod tests {
     use super::HttpDate;
 
     #[test]
-    fn every_time_has_a_date_of_the_same_length() {
+    fn every_time_is_formatted_as_a_date_of_the_same_length() {
         let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
         for (time, expected) in [
             (UNIX_EPOCH - Duration::from_secs(1), "Thu, 01 Jan 1970 00:00:00 GMT"),

@@ -33,7 +33,7 @@ impl PresentedCredential {
             STANDARD.decode(rest.trim()).ok().and_then(|text| String::from_utf8(text).ok());
         let pair = decoded.as_deref().and_then(|pair| pair.split_once(':'));
         let (user, password) = pair.ok_or_else(|| {
-            // The message must not repeat the header, because it contains a password.
+            // The error message must not echo the header, because the header contains a password.
             ApiError::bad_request(
                 "bad_header",
                 "The header Authorization must consist of Basic and NAME:PASSWORD in base64.",

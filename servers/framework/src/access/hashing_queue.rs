@@ -47,7 +47,7 @@ pub struct TooManyLogins;
 #[derive(Debug, Default)]
 pub(super) struct HashingQueue(Mutex<QueueState>);
 
-/// The right to compute a hash, until it is dropped.
+/// A permit to compute a hash, which is released when it is dropped.
 #[derive(Debug)]
 pub(super) struct HashingSlot(Option<Arc<HashingQueue>>);
 

@@ -138,7 +138,8 @@ async fn authenticate_token(
     if owner == TokenOwner::Changed
         && let Some(node) = server.node.replica()
     {
-        // Another node may already know a change of the user that this one does not, so read the latest data first.
+        // Another node may already have applied a change to the user that this node has not, so read the latest data
+        // first.
         linearizable_view(node).await.map_err(outcome::read_error)?;
         owner = find_owner(server.system.user_store().await?)?;
     }
@@ -167,7 +168,7 @@ pub async fn require_root(server: &CommonServer, request: &ApiRequest) -> Result
     }
 }
 
-/// True if the sender of a request has full access, as [`authenticate`] has returned them.
+/// True if the caller that [`authenticate`] returned for a request has full access.
 ///
 /// # Errors
 /// If the users cannot be read.
@@ -179,8 +180,8 @@ pub async fn has_root_access(
     Ok(user_store.has_root_access(caller)? && !lacks_required_root(server, &*user_store)?)
 }
 
-/// `POST /token`: issues a token for a password or a certificate. A token cannot get a new one, because a stolen token
-/// would then be valid forever.
+/// `POST /token`: issues a token for a password or a certificate. A token cannot be exchanged for a new token, because
+/// a stolen token would then be valid forever.
 pub async fn token(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let Some(caller) = authenticate(server, request).await? else {
         return Err(unauthenticated());
@@ -246,7 +247,8 @@ impl CommonServer {
         self.formats.supports_proofs()
     }
 
-    /// Until when, in cluster time, clients may have received data without a proof. `None` if that was not recently.
+    /// The cluster time until which clients may have received data without a proof. `None` if that has not happened
+    /// recently.
     #[must_use]
     pub fn gave_no_proofs_until(&self) -> Option<ClusterTime> {
         self.formats.changed_at()

@@ -18,10 +18,10 @@ const COST: u32 = 10;
 /// Number of bytes of a password that bcrypt uses. Longer ones are refused, not truncated.
 const PASSWORD_BYTES_MAX: usize = 72;
 
-/// Number of correct passwords to remember, and also of wrong ones.
+/// The number of correct passwords to cache. The same limit applies to wrong passwords.
 const CACHED_MAX: usize = 4096;
 
-/// A valid hash that no password has. Checking it takes as long as checking any other.
+/// A valid hash that matches no password. Checking it takes as long as checking any other hash.
 const DUMMY_HASH: &str = "$2a$10$.....................................................";
 
 /// Checks and hashes passwords, a few at a time, without blocking the server's threads.

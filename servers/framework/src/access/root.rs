@@ -27,7 +27,7 @@ pub async fn ensure_required_root(server: &CommonServer) -> Result<bool, ApiErro
     root_exists(server).await
 }
 
-/// True if this node's data has the user `root`.
+/// True if the user `root` exists in this node's data.
 ///
 /// # Errors
 /// If the users cannot be read.
@@ -35,8 +35,9 @@ pub async fn root_exists(server: &CommonServer) -> Result<bool, ApiError> {
     Ok(server.system.user_store().await?.password_hash("root")?.is_some())
 }
 
-/// A chat or a shop without the user `root` lets everybody administer it. Its recordings and backups stay closed once
-/// it has other users, because they contain private messages, hashes of passwords and the secret that signs tokens.
+/// A chat or a shop without the user `root` lets everybody administer it. But once it has other users, access to its
+/// recordings and backups is denied, because they contain private messages, password hashes and the secret that signs
+/// tokens.
 pub(crate) async fn require_existing_root(
     server: &CommonServer,
     what: &str,
@@ -55,7 +56,7 @@ pub(crate) async fn require_existing_root(
 /// The client's address would prove nothing: behind a proxy, every visitor comes from the same machine.
 ///
 /// # Errors
-/// If the node has no such password, or another one.
+/// If the node has no root password, or the password does not match.
 pub async fn require_root_password(
     server: &CommonServer,
     client: &ClientInfo,

@@ -1,7 +1,8 @@
 //! Sessions belong to their user: two users with the same client id have different sessions.
 //!
-//! A repeated request gets the response of the first attempt. If users shared sessions, one of them could use a client
-//! id first. The request of its real owner would then not be executed, and its response would be the other one's.
+//! A retried request gets the response of the first attempt. If users shared sessions, one user could use another
+//! user's client id first. The real owner's request would then not be executed, and would get the other user's
+//! response.
 
 use bytes::Bytes;
 use host_io::session_of_user;
@@ -16,8 +17,8 @@ use crate::{
 /// The session of a request, which belongs to `caller`, with the request's fingerprint. While authentication is off,
 /// all clients share their ids.
 ///
-/// In earlier versions sessions had no owner. For a response stored then, `is_own_response` decides whether it belongs
-/// to the caller; refusals for a missing credential do not.
+/// In earlier versions sessions had no owner. For a response that such a version stored, `is_own_response` decides
+/// whether it belongs to the caller. A refusal for a missing credential does not belong to the caller.
 ///
 /// # Errors
 /// If the headers of the session are invalid, or the node cannot be read.
@@ -60,8 +61,8 @@ async fn has_begun_without_owner(
         .is_some_and(|response| is_own_response(&response)))
 }
 
-/// The session for a new attempt after a refusal, because the refusal is stored under the first session. A repetition
-/// of the request takes the same path.
+/// The session for a new attempt after a refusal, because the refusal is stored under the first session. A retry of the
+/// request takes the same path.
 #[must_use]
 pub fn session_after_refusal(session: Session) -> Session {
     session_of_user(session, "")

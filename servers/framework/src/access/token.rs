@@ -4,8 +4,9 @@
 //! user, percent-encoded . login, in seconds since 1970 . proof of the user's record . proof of all before
 //! ```
 //! Tokens are not stored. They are signed with a secret of the cluster, so every member can verify them. A token
-//! expires some days after the login, or when its user changes: it contains a proof of the user's record. It cannot be
-//! renewed, so a stolen token is useless after that. Requests and streams that began in time may take longer.
+//! expires some days after the login, or when its user changes, because it contains a proof of the user's record. It
+//! cannot be renewed, so a stolen token is useless after that. Requests and streams that began before the expiry may
+//! continue past it.
 //!
 //! Members of version 0.1 use other tokens, which expire after minutes and whenever any user changes:
 //!
@@ -49,7 +50,7 @@ pub struct Token {
 pub enum TokenOwner {
     /// The token is valid for this user.
     Known(AuthenticatedUser),
-    /// The user has changed since, or this node does not know the user's last change yet.
+    /// The user has changed since the token was issued, or this node has not applied the user's last change yet.
     Changed,
     /// The token is invalid or has expired.
     Nobody,
@@ -62,7 +63,8 @@ impl Token {
         Self { text: Arc::from(text), received_s: unix_seconds() }
     }
 
-    /// Finds the user of the token. `lifetime` is that of tokens, and `record` returns the stored record of a user.
+    /// Finds the user of the token. `lifetime` is how long tokens are valid, and `record` returns the stored record of
+    /// a user.
     ///
     /// # Errors
     /// The errors of `record`.
@@ -162,7 +164,7 @@ fn read_v01(
     is_valid.then(|| AuthenticatedUser { auth_revision, user: user.to_owned() })
 }
 
-/// The clocks of members may differ by less than the lifetime of a token.
+/// Clock skew between members is tolerated as long as it is less than the lifetime of a token.
 fn unix_seconds() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
@@ -247,7 +249,7 @@ mod tests {
         let caller = AuthenticatedUser { auth_revision: 7, user: USER_NAME.to_owned() };
         let (token, ends) = make_v01(&caller, &auth_status(7));
         assert_eq!(read(&token, 7, None), known_user(7));
-        // This member does not know yet the revision at which the token was issued.
+        // This member has not yet reached the revision at which the token was issued.
         assert_eq!(read(&token, 6, None), known_user(7));
         assert_eq!(read(&token, 8, None), TokenOwner::Nobody);
         assert_eq!(read_at(ends, &token, 7, None), TokenOwner::Nobody);

@@ -31,8 +31,8 @@ pub trait UserStore: Send {
     /// If the users cannot be read.
     fn has_root_access(&self, caller: Option<&AuthenticatedUser>) -> Result<bool, ApiError>;
 
-    /// What `caller` may do with a name: a key or a queue. Without a name: whether there is any that they may read or
-    /// write. Systems whose permissions have no names allow it to those with full access.
+    /// What `caller` may do with a name, which is a key or a queue. Without a name: whether the caller may read or
+    /// write any name at all. Systems without per-name permissions grant access to users with full access.
     ///
     /// # Errors
     /// If the users cannot be read.
@@ -46,12 +46,12 @@ pub trait UserStore: Send {
     }
 }
 
-/// What a user may do with a name, or whether there is any name with which they may do it.
+/// A user's access to a given name or, if no name is given, to at least one name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameAccess {
-    /// True if they may read it.
+    /// True if the user has read access.
     pub reads: bool,
-    /// True if they may write it.
+    /// True if the user has write access.
     pub writes: bool,
 }
 
@@ -64,6 +64,6 @@ pub struct AuthStatus {
     pub revision: u64,
     /// The secret of the cluster with which tokens are signed.
     pub key: Bytes,
-    /// The same for tokens of version 0.1.
+    /// The secret with which tokens of version 0.1 are signed.
     pub key_of_version_0_1: Bytes,
 }

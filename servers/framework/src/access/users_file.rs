@@ -42,7 +42,7 @@ const LEVEL: &str = "level:";
 /// The role with full access.
 const ROOT: &str = "root";
 
-/// The user store of such a file, or an empty one.
+/// The user store for a users file, or an empty store if there is no file.
 #[must_use]
 pub fn user_store_of(users: Option<&Arc<Users>>) -> Box<dyn UserStore> {
     Box::new(FileUserStore(users.cloned()))
@@ -110,11 +110,11 @@ impl User {
 /// The access that a request needs to a queue or key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Read it and take its content.
+    /// Read the queue or key, and take its content.
     Read,
-    /// Write to it.
+    /// Write to the queue or key.
     Write,
-    /// Read, write and configure it.
+    /// Read, write and configure the queue or key.
     ReadWrite,
 }
 
@@ -308,7 +308,8 @@ impl NamePermission {
     }
 }
 
-/// Advice for a name that looks like a list, a pattern or a quotation. All its characters are allowed in names.
+/// Advice for a name that looks like a list, a pattern or a quotation. Such a name is valid, because all these
+/// characters are allowed in names.
 fn likely_mistake(names: &str) -> Option<&'static str> {
     const QUOTES: [char; 6] = ['"', '\'', '\u{2018}', '\u{2019}', '\u{201c}', '\u{201d}'];
     if names.contains([',', ';']) {
@@ -324,9 +325,9 @@ fn likely_mistake(names: &str) -> Option<&'static str> {
 /// The items of a line of a users file, without its comment.
 ///
 /// A permission in quotes may contain `#`. Without quotes, it is unclear whether a name or a comment was meant, so the
-/// narrowest meaning holds: the whole word is the permission, because the part before the `#` could permit more, and
-/// the rest of the line is a comment. Only a `#` between a permission and prose, as in `read:mail# for ann`, is no part
-/// of the name.
+/// narrowest reading applies: the whole word is the permission, because the part before the `#` could permit more, and
+/// the rest of the line is a comment. The exception is a `#` between a permission and prose, as in
+/// `read:mail# for ann`, which is not part of the name.
 #[must_use]
 pub fn items_of_line(line: &str) -> Vec<&str> {
     let words: Vec<&str> =
@@ -372,8 +373,8 @@ fn parse(path: &Path, bytes: Vec<u8>) -> Result<UsersConfig, String> {
 }
 
 impl UsersConfig {
-    /// Parses the file. An error consists of the line number, or 0 if no single line is wrong, and a text. The text
-    /// never repeats the line, because that may contain a secret, but it may name a user and a role.
+    /// Parses the file. An error consists of the line number, or 0 if no single line is wrong, and a message. The
+    /// message never quotes the line, which may contain a secret, but it may name a user and a role.
     fn read(text: String) -> Result<Self, (usize, Cow<'static, str>)> {
         let mut config = Self::default();
         for (number, line) in text.lines().enumerate() {

@@ -20,12 +20,13 @@ enum Request {
     Renew,
 }
 
-/// A handle to a backup in progress, which ends with the last handle.
+/// A handle to a backup in progress. The backup ends when the last handle is dropped.
 #[derive(Clone, Debug)]
 pub(super) struct Download(mpsc::Sender<Request>);
 
 impl Download {
-    /// It ends after `lease` without a request: while it lasts, the database cannot reuse the space of old rows.
+    /// Starts a backup that ends after `lease` without a request, because the database cannot reuse the space of old
+    /// rows while a backup lasts.
     pub(super) fn start(
         backup: NewBackup,
         lease: Duration,
@@ -52,7 +53,7 @@ impl Download {
         Self(sender)
     }
 
-    /// Starts the time of the lease again.
+    /// Renews the backup's lease.
     pub(super) async fn renew(&self) -> Result<(), ApiError> {
         self.0.send(Request::Renew).await.map_err(|_| no_such_backup())
     }
@@ -73,7 +74,7 @@ struct Parts {
     /// The number of `part`.
     number: u64,
     part: Bytes,
-    /// What is encoded already, and follows `part`.
+    /// The bytes after `part` that are already encoded.
     rest: Bytes,
 }
 

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-/// The backups, snapshots of etcd and exports in progress. While one lasts, the node cannot reuse the disk space of
-/// what clients overwrite.
+/// The backups, etcd snapshots and exports in progress. While any of them runs, the node cannot reuse the disk space of
+/// data that clients overwrite.
 #[derive(Debug, Default)]
 pub struct BackupsInProgress(Arc<()>);
 
 impl BackupsInProgress {
-    /// Counts one more until the result is dropped. Keep it for as long as the view of the tables.
+    /// Counts one more backup until the returned guard is dropped. Keep the guard for as long as the view of the
+    /// tables.
     #[must_use]
     pub fn begin(&self) -> impl Send + use<> {
         Arc::clone(&self.0)

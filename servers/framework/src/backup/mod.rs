@@ -1,4 +1,5 @@
-//! Backups over HTTP. A client fetches the file in parts, so each response is small, and a lost one can be repeated.
+//! Backups over HTTP. A client fetches the file in parts, so each response is small, and a lost part can be requested
+//! again.
 //!
 //! ```text
 //! PUT    /backups/{name}          begins: the node holds its tables as they are after a linearizable read
@@ -35,7 +36,8 @@ pub(crate) use last_backup::LastBackup;
 pub(crate) use routes::ROUTES;
 pub use source::{BackupSource, NewBackup};
 
-/// The most backups in progress on a node. Another one ends the one that has been idle longest.
+/// The maximum number of backups in progress on a node. Starting another backup ends the one that has been idle
+/// longest.
 const DOWNLOADS_MAX: usize = 4;
 
 /// The backups in progress by their names, with the time of the last request.
@@ -57,7 +59,7 @@ impl Downloads {
     }
 }
 
-/// The disk ids that a data folder has by node id, as [`BegunBackup`] lists them.
+/// The disk ids stored in a data folder, keyed by node id, as [`BegunBackup`] lists them.
 #[must_use]
 pub fn disk_ids(folder: &Path) -> BTreeMap<String, String> {
     let disks = host_io::known_disks(folder).into_iter();

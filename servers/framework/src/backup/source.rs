@@ -15,7 +15,7 @@ use crate::{
 
 /// Reads the rows of a backup in ascending order.
 pub trait BackupSource: Send {
-    /// The next rows, of which there may be none; `None` after the last ones. A call after an error skips no rows.
+    /// The next page of rows, which may be empty; `None` after the last page. A call after an error skips no rows.
     fn next_page(&mut self) -> BoxFuture<'_, Result<Option<Vec<Row>>, ApiError>>;
 }
 
@@ -29,7 +29,8 @@ pub struct NewBackup {
     pub source: Box<dyn BackupSource>,
 }
 
-/// Begins a backup of this node's tables. Unless it may be stale, they have every write that was acknowledged before.
+/// Begins a backup of this node's tables. Unless a stale backup is allowed, it includes every write that was
+/// acknowledged before it began.
 pub(super) async fn of_replica(
     system: &str,
     node: &NodeHandle,

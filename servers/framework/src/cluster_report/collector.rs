@@ -21,13 +21,14 @@ use crate::{
     route::find,
 };
 
-/// How long a collection waits for nodes that responded before. Their responses arrive with the next one otherwise.
+/// How long a collection waits for nodes that responded before. Later responses are included in the next collection.
 const RESPONSE_WAIT: Duration = Duration::from_millis(400);
-/// A node whose last response is older than this is shown as silent. Two collections have missed it.
+/// A node whose last response is older than this has missed two collections, and is shown as silent.
 const SILENCE_MAX: Duration = Duration::from_millis(2200);
 /// How long a request may take. A node far away needs several round trips for its first TLS connection.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
-/// A report contains the metrics of the last seconds. A page that has missed more requests all of them.
+/// How many seconds of recent metrics a report contains. A page that has missed more than that requests the whole
+/// history.
 const RECENT_SECONDS: u64 = 5;
 
 /// What this node has collected about the others.
@@ -117,7 +118,7 @@ impl Collector {
         ClusterMetrics { nodes: std::iter::once(own).chain(others).collect() }
     }
 
-    /// Uses the list of members of the node whose view counts: the leader's, if it responded.
+    /// Takes the member list from the reference node, which is the leader if the leader responded.
     fn update_members(&mut self, server: &CommonServer, own: &NodeReport) {
         let responding = self.others.values().filter(|other| other.responds());
         let reports = responding.map(|other| &other.report).chain([own]);
@@ -192,7 +193,8 @@ impl Collector {
         let mut reports: Vec<NodeReport> = self.others.values().map(OtherNode::report).collect();
         reports.push(own);
         let mut findings = doctor::check(&reports, server.api.check_cluster);
-        // An election or a node that is busy for a moment is no problem, so only the second report in a row counts.
+        // An election or a briefly busy node is not a problem, so a finding counts only if it appears in two
+        // consecutive reports.
         let codes = findings.iter().map(|finding| finding.code).collect();
         if let Some(previous) = self.codes.replace(codes) {
             findings.retain(|finding| previous.contains(&finding.code));
@@ -227,7 +229,7 @@ impl Collector {
 }
 
 impl NodeClient {
-    /// The client for these certificates. Connections that were opened with earlier ones are closed.
+    /// The client for these certificates. Connections that were opened with earlier certificates are closed.
     fn with<'a>(
         client: &'a mut Option<Self>,
         config: Option<&Arc<ClientConfig>>,

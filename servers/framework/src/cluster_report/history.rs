@@ -7,7 +7,7 @@ use api::node::Metrics;
 /// The number of samples that are kept.
 const SAMPLES_MAX: usize = 15 * 60;
 
-/// The metrics of one second. Those that the node does not have are `None`.
+/// The metrics of one second. Metrics that the node does not report are `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sample {
     /// The second, since 1970. All nodes take their samples when a second begins, so they can be compared.
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn another_node_adds_what_it_has_not_received_yet() {
+    fn a_copy_of_a_history_is_extended_with_the_samples_that_it_lacks() {
         let mut original = History::default();
         let mut copy = History::default();
         for second in 1..=5 {

@@ -7,7 +7,7 @@
 //!                                                              │
 //!                    sampler, once a second ─▶ history ◀───────┴─▶ doctor: what is wrong
 //! ```
-//! Nothing is requested from other nodes while nobody looks.
+//! Nothing is requested from other nodes while nobody is watching.
 
 mod collector;
 mod history;
@@ -32,7 +32,7 @@ pub(crate) use sampler::keep_history;
 
 /// The shortest time between two collections, however many people watch.
 const COLLECTION_INTERVAL: Duration = Duration::from_secs(1);
-/// After a longer pause nobody has watched, so old responses say nothing about the nodes.
+/// A longer pause between collections means that nobody was watching, so the old responses are stale.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// The collected reports, and this node's own history.

@@ -12,8 +12,8 @@ use super::{
     old_copy::{self, is_old_copy},
 };
 
-/// So many leading digits of a cluster's id depend on the backup that it was restored from. The rest follows from its
-/// options.
+/// The number of leading digits of a cluster id that depend on the backup from which the cluster was restored. The
+/// other digits are derived from its options.
 const BACKUP_DIGITS: usize = 8;
 
 /// Checks for lost folders, and applies `rules` unless their advice, such as to replace a node, could destroy data.
@@ -98,7 +98,8 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
         return None;
     }
     if one.status.cluster != other.status.cluster {
-        // Erased first members of a restored cluster form an empty one with another id, so they dispute no disk.
+        // Wiped first members of a restored cluster form an empty cluster with a different id, so no disk id is in
+        // conflict.
         let have_disks = known(one).count() > 0 && known(other).count() > 0;
         if !have_disks || !have_same_options(one, other) {
             return None;
@@ -125,7 +126,7 @@ fn have_same_options(one: &NodeReport, other: &NodeReport) -> bool {
     from_options.is_some() && from_options == other.status.cluster.get(BACKUP_DIGITS..)
 }
 
-/// So many voters have lost their disks, or have never had data, that the others are no majority.
+/// Reports that so many voters have lost their disks, or have never had data, that the rest are not a majority.
 fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
     let is_erased = |member: &&KnownMember| {
         let text = format!("node {} {ANOTHER_DISK}", member.id);
@@ -164,7 +165,7 @@ fn is_absent(member: &KnownMember, reference: &NodeReport) -> bool {
     founders(reference).any(|founder| founder.id == member.id && founder.disk.is_none())
 }
 
-/// Nothing in a new cluster shows whether a first member that is down has the data of an earlier one.
+/// Nothing in a new cluster shows whether a first member that is down holds the data of an earlier cluster.
 fn absent_founders(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let down = super::unresponsive_members(reports, reference).into_iter();
     let finding = |member: &KnownMember| {

@@ -29,8 +29,8 @@ pub fn check_replicated(reports: &[NodeReport], reference: &NodeReport) -> Vec<F
     findings
 }
 
-/// The report whose view of the cluster counts: the leader's with the latest term, or else the one with the longest
-/// log. In a system without a leader, it is that of a node that serves clients.
+/// The report whose view of the cluster is authoritative: the report of the leader with the latest term, or else of the
+/// node with the longest log. In a leaderless system, it is the report of a node that serves clients.
 pub fn reference<'a>(reports: impl IntoIterator<Item = &'a NodeReport>) -> Option<&'a NodeReport> {
     let responding = reports.into_iter().filter(|report| report.responded());
     responding.max_by_key(|report| {
@@ -181,7 +181,7 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
     };
     let is_cut_off =
         |member: &&KnownMember| member.active == Some(false) && !is_same_node(member, reference);
-    // The reason of a refusal is known, and reported instead.
+    // If a member's connection is refused, the known reason is reported instead.
     let is_refused = |member: &&KnownMember| {
         let from_leader = member.refusal.is_some();
         from_leader
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_only_this_machine_cannot_reach_is_no_problem() {
+    fn a_member_that_only_this_machine_cannot_reach_is_not_a_problem() {
         let leader = |is_active| node("1", "leader", Some([true, true, is_active]));
         let reports =
             |is_active| [leader(is_active), node("2", "follower", None), no_response("3")];
@@ -422,7 +422,7 @@ mod tests {
         assert_eq!(codes(&all), [("refused", Problem)]);
         assert!(findings[0].problem.contains("node3 has another disk"), "{}", findings[0].problem);
         assert!(findings[0].advice.contains("replace-disk"), "{}", findings[0].advice);
-        // Without the third voter, it is also why there is no leader.
+        // Without the third voter, the replaced disk also explains why there is no leader.
         let rest = [node("1", "pre-candidate", None), no_response("2"), wiped];
         let findings = check(&rest);
         let no_leader = findings.iter().find(|finding| finding.code == "no-leader").unwrap();
@@ -438,7 +438,7 @@ mod tests {
         joiner.status.members.clear();
         let mut all = [leader, node("2", "follower", None), joiner];
         assert_eq!(codes(&all), [("wrong-cluster", Problem)]);
-        // The advice gives up the node's folder, so it is never given for a node with data.
+        // The advice is to discard the node's folder, so it is never given for a node with data.
         all[2].status.log.last = 1;
         assert_eq!(codes(&all), [("refused", Problem), ("another-cluster", Problem)]);
     }

@@ -12,14 +12,14 @@ pub struct NodeReport {
     pub address: String,
     /// The response to `GET /status`; null if there was none.
     pub json: Value,
-    /// The same, as far as it has the fields of a replica's status.
+    /// The same response, parsed as a replica's status as far as its fields match.
     pub status: NodeStatus,
     /// How far the node's clock is ahead of ours, in milliseconds.
     pub ahead_ms: i64,
 }
 
 impl NodeReport {
-    /// A report with this status, whose clock is ours.
+    /// A report with this status and no clock offset.
     #[must_use]
     pub fn of(json: Value) -> Self {
         Self { status: api::read(&json), json, ..Self::default() }

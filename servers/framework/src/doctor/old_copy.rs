@@ -10,7 +10,7 @@ use super::{
     node_report::NodeReport,
 };
 
-/// One finding for each such node, also if it no longer runs.
+/// One finding for each node that was started from an old copy, even if it no longer runs.
 pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let members = reference.members().iter().map(|member| (&member.id, &member.name));
     let responding = reports.iter().filter(|report| report.responded());

@@ -17,7 +17,7 @@ pub(crate) fn member_json(membership: &Membership, node: NodeId) -> ListedMember
     json_with_part(node, &member, part_of(membership, node))
 }
 
-/// A member whose part in the configuration is already known.
+/// A member as JSON, for a caller that has already determined the member's role (`part`) in the configuration.
 pub(super) fn json_with_part(node: NodeId, member: &Member, part: &str) -> ListedMember {
     let Member { name, peer_address, client_address, .. } = member.clone();
     ListedMember { id: node.to_string(), name, part: part.into(), peer_address, client_address }

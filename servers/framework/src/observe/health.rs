@@ -21,7 +21,7 @@ use crate::{
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// etcd's reason for a node that knows no leader.
 const NO_LEADER: &str = "RAFT NO LEADER";
-/// The reason of a node without a leader that still reads its tables.
+/// The reason that a leaderless node reports while it is still loading its tables.
 const STARTING: &str = "STARTING";
 
 /// The process is alive and its node has not stopped. The status is 200 even without a leader, since a restart would
@@ -65,7 +65,8 @@ pub(super) fn body(server: &CommonServer, reason: &str) -> Health {
     }
 }
 
-/// The node knows a leader and can perform a linearizable read. In a system without a leader, the node has started.
+/// Readiness: the node has a leader and can perform a linearizable read. A leaderless node is ready once it has
+/// started.
 pub(crate) async fn ready(server: &CommonServer) -> Result<ApiResponse, ApiError> {
     match &server.node {
         node if node.bootstrap().is_fenced => {

@@ -98,7 +98,7 @@ fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
     page.counter("log_flushes_total", "Flushes of the log (fdatasync).", host.fsyncs);
     page.describe("log_flush_seconds", "Duration of a flush of the log.", "histogram");
     page.histogram("log_flush_seconds", &[], &host.log_flush_times);
-    // The name and unit of earlier versions.
+    // The same metric under the name and unit of earlier versions.
     page.describe(
         "log_flush_microseconds",
         "Superseded by archipel_log_flush_seconds, which measures the same duration.",

@@ -1,8 +1,8 @@
 //! [`StorageLimit`]: the limits on what a cluster stores, as the status, the metrics, the log and the doctor report
 //! them. `docs/deploy/overhead.md` lists them.
 //!
-//! They do not affect `GET /ready`. All nodes reach a limit together, and a load balancer that removed them all would
-//! also stop the reads and deletions that still work.
+//! Storage limits do not affect `GET /ready`. All nodes reach a limit together, and a load balancer that removed them
+//! all would also stop the reads and deletions that still work.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -63,7 +63,7 @@ impl StorageLimit {
         refuses: true,
         advice: "At the limit, requests above 1 MiB are refused. Send fewer of them at a time.",
     };
-    /// The store's numbers of subscribers.
+    /// The store's subscriber counts.
     pub const SUBSCRIPTIONS: Self = Self {
         name: "subscription_bytes",
         refuses: false,
@@ -77,7 +77,8 @@ impl StorageLimit {
                  run SCRIPT FLUSH.",
     };
 
-    /// The limit that was measured. A node of a later version may have others.
+    /// The limit that a measurement refers to. A node of a later version may report limits that this version does not
+    /// define.
     pub(crate) fn of(usage: &LimitUsage) -> Self {
         let all = [
             Self::IDEMPOTENCY_KEYS,
@@ -112,7 +113,7 @@ pub(crate) fn describe(usage: &LimitUsage) -> Option<String> {
         .then(|| format!("The limit {name} {state}: {used} of {max} are used."))
 }
 
-/// The use of all limits. It reads no tables, so it also works while the disk hangs.
+/// The current usage of all limits. This reads no tables, so it works even while the disk hangs.
 pub(super) fn current(server: &NodeServer) -> Vec<LimitUsage> {
     let used = server.node.session_bytes();
     let max = server.node.session_bytes_max();
@@ -152,7 +153,7 @@ pub(crate) async fn watch(server: Arc<CommonServer>) {
     }
 }
 
-/// `logged` has the limits with a warning in the log, and whether they had been reached.
+/// `logged` maps each limit for which a warning was logged to whether the limit had been reached.
 fn log_change(usage: LimitUsage, logged: &mut BTreeMap<String, bool>) {
     if let Some(sentence) = describe(&usage) {
         if logged.get(&usage.name).is_none_or(|was_reached| usage.reached && !was_reached) {

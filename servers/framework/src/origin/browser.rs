@@ -1,8 +1,8 @@
-//! Tells browsers from other programs, by the headers that a page cannot remove from its requests.
+//! Distinguishes browsers from other programs by the headers that a page cannot remove from its requests.
 //!
-//! A page can give most headers any value, also an empty one, and in Firefox that includes `User-Agent`. But it cannot
-//! remove a header that the browser adds, and it cannot add one that begins with `Sec-` (forbidden request-headers of
-//! the Fetch standard). `cli/tests/play/rebinding.rs` tries all that in Chromium and Firefox.
+//! A page can give most headers any value, even an empty one, and in Firefox that includes `User-Agent`. But it cannot
+//! remove a header that the browser adds, and it cannot add a header that begins with `Sec-` (forbidden request-headers
+//! of the Fetch standard). `cli/tests/play/rebinding.rs` tests all of this in Chromium and Firefox.
 
 use hyper::{
     HeaderMap,
@@ -11,7 +11,7 @@ use hyper::{
     },
 };
 
-/// False if the request certainly comes from another program. In doubt, it comes from a browser.
+/// False if the request certainly does not come from a browser. When in doubt, assumes a browser.
 pub(super) fn may_be_browser(headers: &HeaderMap) -> bool {
     let has = |name| headers.contains_key(name);
     if has("sec-program") {
@@ -21,7 +21,7 @@ pub(super) fn may_be_browser(headers: &HeaderMap) -> bool {
     if has("sec-fetch-site") || has("sec-fetch-mode") {
         return has("sec-fetch-site");
     }
-    // Every browser names this engine. Programs such as PowerShell copy only the `Mozilla/` before it.
+    // Every browser's user agent contains `Gecko`. Programs such as PowerShell copy only the `Mozilla/` prefix.
     let names_engine = |agent: &[u8]| agent.windows(5).any(|word| word == b"Gecko");
     // Libraries for WebSockets often send an origin.
     headers.contains_key(ACCEPT_LANGUAGE)
@@ -30,13 +30,13 @@ pub(super) fn may_be_browser(headers: &HeaderMap) -> bool {
         || headers.contains_key(ORIGIN) && !headers.contains_key(SEC_WEBSOCKET_KEY)
 }
 
-/// A Firefox without preferred languages sends no header that libraries do not send too. But a page cannot change the
-/// order of these three, and Python's libraries have other orders. The map has the order of the request.
+/// Firefox without preferred languages sends only headers that libraries also send. But a page cannot change the order
+/// of these three headers, and Python's libraries use other orders. The header map preserves the order of the request.
 fn is_shaped_like_firefox(headers: &HeaderMap) -> bool {
     let mut names = headers.keys();
     let is_in_order =
         [USER_AGENT, ACCEPT, ACCEPT_ENCODING].iter().all(|wanted| names.any(|name| name == wanted));
-    // wget has this order, but writes `Keep-Alive`.
+    // wget uses the same order, but capitalises `Keep-Alive`.
     is_in_order && headers.get(CONNECTION).is_some_and(|value| value == "keep-alive")
 }
 

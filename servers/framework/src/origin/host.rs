@@ -26,7 +26,7 @@ const RESOLVER: &str = "/etc/resolv.conf";
 static NAMESPACE: LazyLock<Option<String>> =
     LazyLock::new(|| namespace(&fs::read_to_string(RESOLVER).ok()?).map(str::to_owned));
 
-/// The host name in a request that a browser may have sent. Only browsers are open to DNS rebinding, and they use
+/// The host name in a request that a browser may have sent. Only browsers are vulnerable to DNS rebinding, and they use
 /// HTTP/2 only with TLS.
 pub(super) fn requested_host(head: &Parts) -> Option<&str> {
     let is_checked = head.version < Version::HTTP_2 && may_be_browser(&head.headers);
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_a_member_by_its_names_and_addresses() {
+    fn a_host_matches_a_member_by_name_or_address() {
         let member = Member {
             name: "db1.example.org".to_owned(),
             client_address: "db1.client.example.org:3000".to_owned(),

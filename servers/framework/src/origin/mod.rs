@@ -10,9 +10,9 @@
 //!                 ▼                             ▼
 //!              403 host                      403 origin
 //! ```
-//! The first check prevents DNS rebinding: after a page has been loaded, the owner of its domain could let the name
-//! resolve to a node's address. The browser would then treat the node as the page's own server. Other programs are
-//! not open to that, and may use any name.
+//! The first check prevents DNS rebinding: after a page has been loaded, the owner of its domain could make the name
+//! resolve to a node's address. The browser would then treat the node as the page's own server. Other programs are not
+//! vulnerable to this attack, and may use any name.
 
 mod browser;
 mod cors;
@@ -42,7 +42,7 @@ pub fn is_http_line(line: &[u8]) -> bool {
 /// The command line option for more names and origins.
 pub const ALLOW_ORIGINS_OPTION: &str = "--allow-origins";
 
-/// Tells the operator about a refusal. Any page can cause them, so only the first one of a kind is logged.
+/// Tells the operator about a refusal. Any page can cause refusals, so only the first of each kind is logged.
 fn log_first_refusal(message: &str) {
     tracing::warn!(
         "A request was refused with status 403: {message} Further refusals are not logged."
@@ -246,7 +246,7 @@ mod tests {
     use super::{AllowedOrigin, HeaderValue, Origins, is_http_line};
 
     #[test]
-    fn an_allowed_name_allows_a_host_and_an_origin_its_pages_too() {
+    fn an_allowed_name_permits_its_host_and_an_allowed_origin_also_permits_its_pages() {
         let allowed = ["Chat.example.org", "https://app.example.org:443/", "http://localhost:8000"];
         let allowed = allowed.map(|text| text.parse::<AllowedOrigin>().unwrap());
         assert_eq!(allowed[1].to_string(), "https://app.example.org");

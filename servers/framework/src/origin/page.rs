@@ -16,7 +16,7 @@ const SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// The purpose of the request.
 const MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 
-/// The origin of pages that do not reveal theirs.
+/// The origin that is sent for pages that hide their real origin.
 const NULL_ORIGIN: HeaderValue = HeaderValue::from_static("null");
 
 fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
@@ -76,8 +76,8 @@ pub(super) fn without_default_port(origin: &str) -> &str {
     origin.strip_suffix(port).unwrap_or(origin)
 }
 
-/// True if `origin` belongs to the server at `address`. Pages of one member may use another one, because they switch
-/// when their node fails.
+/// True if `origin` belongs to the server at `address`. Pages served by one member may use another member, because they
+/// fail over when their node fails.
 pub(super) fn is_same_site(address: &str, origin: &str) -> bool {
     let Some(authority) = authority(origin) else {
         return false;
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn only_navigation_is_a_link() {
+    fn only_a_get_request_in_navigate_mode_counts_as_navigation() {
         let site = ("sec-fetch-site", "cross-site");
         assert!(is_navigation(&request("GET", &[site, ("sec-fetch-mode", "navigate")])));
         assert!(!is_navigation(&request("POST", &[site, ("sec-fetch-mode", "navigate")])));
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_of_one_member_may_use_another() {
+    fn pages_served_by_one_member_may_use_another_member() {
         let members = ["127.0.0.1:3001", "node2.example.org:3000"];
         let is_of_member = |origin| members.iter().any(|member| is_same_site(member, origin));
         for member_origin in

@@ -21,8 +21,8 @@ pub struct BoundAction<S: 'static, F: 'static> {
     system: Weak<S>,
 }
 
-/// Binds routes to `system`. They last as long as the process, so they do not keep it alive. Routes that are only to be
-/// described need no system.
+/// Binds routes to `system`. The routes live as long as the process, so they hold only a weak reference to the system.
+/// Routes that are only used for documentation need no system.
 pub fn bind<S, F>(routes: &[Route<SystemServer<S, F>>], system: &Weak<S>) -> Vec<Route>
 where
     BoundAction<S, F>: Action<Arc<CommonServer>>,

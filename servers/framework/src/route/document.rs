@@ -11,12 +11,12 @@ use crate::{response::REVISION, system::HttpApi};
 const DESCRIPTION: &str = "Bodies are JSON. An error contains a human-readable message, `error`, and a \
                            machine-readable `code`. If the outcome of a write is unknown, the status is 504.";
 
-/// In addition, if the system has a leader.
+/// The text about idempotency keys that is appended for a system with a leader.
 const IDEMPOTENCY: &str = " Repeated with the same `X-Client-Id` and `X-Serial`, the write takes effect only once. \
                            Both headers together are its idempotency key: another request with the same key is \
                            refused with 422.";
 
-/// The same without a leader, where nobody can tell whether a write is repeated.
+/// The text that is appended instead for a leaderless system, which cannot detect that a write is a retry.
 const NO_IDEMPOTENCY: &str = " If too few nodes have acknowledged a change in time, the status is 503. The change may \
                               then still become visible, and a repeated change takes effect again.";
 

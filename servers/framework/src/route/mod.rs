@@ -50,7 +50,7 @@ pub struct Route<F: 'static = Arc<CommonServer>> {
     pub responses: &'static [ResponseSpec],
     /// Error statuses in addition to those that every request may get.
     pub refusals: &'static [u16],
-    /// True if the request changes nothing. It may then be repeated, and `HEAD` is supported.
+    /// True if the request changes nothing. It may then be retried, and `HEAD` is supported.
     pub is_read_only: bool,
 }
 
@@ -74,7 +74,7 @@ pub struct ResponseSpec {
     pub status: u16,
     /// The body.
     pub body: BodySpec,
-    /// True if it has a header with the pair's revision.
+    /// True if the response includes a header with the pair's revision.
     pub has_revision: bool,
 }
 
@@ -121,7 +121,7 @@ pub trait Action<F = NodeServer>: Debug + Sync {
         false
     }
 
-    /// True if only replicas of a log have this route. Systems without a leader do not.
+    /// True if this route exists only on replicas of a log, and not in leaderless systems.
     fn needs_leader(&self) -> bool {
         false
     }
@@ -132,13 +132,13 @@ pub trait Action<F = NodeServer>: Debug + Sync {
         true
     }
 
-    /// True if an idempotency key makes it safe to repeat this action.
+    /// True if an idempotency key makes it safe to retry this action.
     fn has_session(&self) -> bool {
         true
     }
 }
 
-/// The routes of an action that needs a [`NodeServer`] do not exist on a node without a leader.
+/// The routes of an action that needs a [`NodeServer`] do not exist on a leaderless node.
 impl<A: Action<NodeServer>> Action<Arc<CommonServer>> for A {
     fn respond<'a>(
         &'static self,
@@ -245,7 +245,7 @@ impl<F> Route<F> {
         Self { refusals, ..self }
     }
 
-    /// True if an idempotency key makes it safe to repeat the request.
+    /// True if an idempotency key makes it safe to retry the request.
     pub fn has_session(&self) -> bool {
         !self.is_read_only && self.action.has_session()
     }

@@ -20,7 +20,7 @@ use api::node::{
 };
 use serde_json::{Map, Value};
 
-/// The actions of both kinds of nodes.
+/// The actions that both replicas and leaderless nodes support.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Action {
     Index,

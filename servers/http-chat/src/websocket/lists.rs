@@ -1,4 +1,4 @@
-//! Handles requests that read: the history of a room, its messages with a text, the rooms, and the conversations.
+//! Handles read requests: the history of a room, text search in its messages, and the lists of rooms and conversations.
 
 use api::chat::{
     Bans, Conversation, Found, History, ListRooms, Partners, ReadHistory, RoomMessage, Rooms,
@@ -17,7 +17,7 @@ use system_access::chat::{epoch_id, room_name_for, text};
 
 use crate::json::{message_json, room_summary};
 
-/// The most messages that one search returns.
+/// The maximum number of messages that one search returns.
 const FOUND_MAX: u64 = 100;
 
 impl Client {
@@ -56,7 +56,7 @@ impl Client {
         messages.iter().map(to_json).collect()
     }
 
-    /// Finds messages with a text. The newest come first. `before` in the response continues the search.
+    /// Searches for messages that contain a text, newest first. `before` in the response continues the search.
     pub(super) async fn search(&mut self, message: &Value) -> RequestResult {
         let room = self.room_field(message)?;
         let Search { text, before, limit } = read(message)?;

@@ -98,11 +98,12 @@ type FieldFilter = Vec<(Bytes, Bytes)>;
 struct Client {
     chat: ChatClient,
     socket: WebSocket,
-    /// The secret by which the client gets its nickname again.
+    /// The secret with which the client reclaims its nickname.
     client_secret: String,
     /// The session to which the client's serials belong.
     client_session: String,
-    /// The keys of its serials, until it names a session. No other connection could repeat them.
+    /// The idempotency keys for the client's serials, until it names a session. No other connection could retry with
+    /// these keys.
     connection_sessions: Option<ConnectionSessions>,
     filters: BTreeMap<Bytes, FieldFilter>,
     typing: BTreeMap<Bytes, Instant>,
@@ -215,8 +216,8 @@ impl Client {
         self.send(Utf8Bytes::from_static(r#"{"type":"heartbeat"}"#)).await
     }
 
-    /// Sends the client to another node. Each client gets another random delay, so that a node's clients do not all
-    /// reconnect at once.
+    /// Redirects the client to another node. Each client gets a different random delay, so that a node's clients do not
+    /// all reconnect at once.
     async fn redirect(&mut self, why: &str) {
         let wait_ms = host_io::random_u64() % RECONNECT_DELAY_MS_MAX;
         let _ = self.send_json("elsewhere", Elsewhere { message: why.into(), wait_ms }).await;
@@ -237,7 +238,7 @@ impl Client {
         self.send_json("error", data).await
     }
 
-    /// Sends events to the client, and all others that are queued by then.
+    /// Sends this event to the client, followed by all other events that are queued by then.
     async fn forward_events(&mut self, event: SubscriptionEvent) -> Result<(), Disconnected> {
         let mut next = Some(event);
         while let Some(event) = next {
@@ -322,7 +323,7 @@ impl Client {
                 let data = UserTyping { room, user: text(user), is_typing: *is_typing };
                 self.send_json("typing", data).await
             }
-            // Browsers learn from the other events what they display of it.
+            // Browsers do not need these events: they get what they display from other events.
             RoomEvent::Typing { .. } | RoomEvent::Action { .. } => Ok(()),
             RoomEvent::SettingsChanged { .. } => self.refresh_room(room).await,
         }
@@ -402,7 +403,7 @@ impl Client {
         Ok(())
     }
 
-    /// Sends the room's new settings, or tells the client that it may not be there any more.
+    /// Sends the room's new settings, or tells the client that it is no longer allowed in the room.
     async fn refresh_room(&mut self, room: &Bytes) -> Result<(), Disconnected> {
         match self.chat.local_room_details(room).await {
             Ok(details) => {

@@ -33,13 +33,13 @@ const DEFAULT_ROOM: &str = "general";
 /// How long a chosen nickname stays reserved after its client disconnects, in milliseconds: a day.
 const NICK_HOLD_MS: u64 = 86_400_000;
 
-/// How often a typing notification is passed on at most.
+/// The minimum time between two forwarded typing notifications.
 const TYPING_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The type and the data of the response, if there is one.
 pub(super) type RequestResult = Result<Option<(&'static str, Value)>, ApiError>;
 
-/// A field of a message, beside its type or in its data; nothing if it is null.
+/// A field of a message, either at the top level or inside its data; `None` if the field is null.
 pub(super) fn field<'a>(message: &'a Value, name: &str) -> Option<&'a Value> {
     let value = message.get(name).or_else(|| message.get("data")?.get(name));
     value.filter(|value| !value.is_null())
@@ -49,7 +49,7 @@ pub(super) fn field_error(name: &str, what: &str) -> ApiError {
     ApiError::bad_request("bad_field", format!("The field {name:?} must be {what}."))
 }
 
-/// Reads the fields of a message that `T` has.
+/// Reads the message's fields that `T` declares.
 pub(super) fn read<T: Input>(message: &Value) -> Result<T, ApiError> {
     let present = |Field { name, .. }: &Field| Some((name.clone(), field(message, name)?.clone()));
     let object = T::fields().iter().filter_map(present).collect();
@@ -77,8 +77,8 @@ fn text_pairs(object: Option<Map<String, Value>>) -> Vec<(Bytes, Bytes)> {
     object.into_iter().flatten().map(pair).collect()
 }
 
-/// The fingerprint of a message, by which a repeated serial is compared. It uses the room's name as the client wrote
-/// it, because the internal name of a direct conversation changes with the users' nicknames.
+/// The fingerprint with which messages that carry the same serial are compared. It uses the room's name as the client
+/// wrote it, because the internal name of a direct conversation changes with the users' nicknames.
 fn fingerprint(room: &str, draft: &Draft) -> u64 {
     let Draft { kind, text: content, reply_to, fields } = draft;
     let kind = match kind {
@@ -92,7 +92,7 @@ fn fingerprint(room: &str, draft: &Draft) -> u64 {
     fingerprint_of(&parts, b"")
 }
 
-/// The text of a message. Its lines end as on Unix.
+/// The text of a message, with Unix line endings.
 fn message_text(text: &str) -> Bytes {
     Bytes::from(text.replace("\r\n", "\n"))
 }
@@ -301,7 +301,7 @@ impl Client {
             .iter()
             .map(|presence| user_json(&presence.user, Some(presence.status), presence.since_ms))
             .collect();
-        // The client's own presence is reported a moment later.
+        // Add the client itself, because its own presence is only reported a moment later.
         let own_nick = &self.chat.user;
         if !people.iter().any(|presence| presence.user.eq_ignore_ascii_case(own_nick)) {
             users.push(user_json(
@@ -363,7 +363,7 @@ impl Client {
         Ok(())
     }
 
-    /// The key by which a repeated message is recognised, if the message has a serial.
+    /// The idempotency key that identifies a retried message, if the message has a serial.
     fn idempotency_key(
         &mut self,
         message: &Value,
@@ -376,12 +376,13 @@ impl Client {
         let InSession { session } = read(message)?;
         let named_session = session.as_ref().filter(|name| !name.is_empty());
         let session = named_session.unwrap_or(&self.client_session);
-        // Nodes of earlier versions only know long sessions, and must get the same key for a repeated message.
+        // Nodes of earlier versions support only long session names, and must derive the same key for a retried
+        // message.
         let name = if self.chat.require_edits().is_err() && session.len() >= 16 {
             format!("says {session}")
         } else {
             let user = text(&casefold(&self.chat.user));
-            // The lengths keep different parts apart.
+            // The length prefixes make the concatenation unambiguous.
             let user_bytes = user.len();
             let client_bytes = self.client_secret.len();
             format!("{user_bytes} {client_bytes} {user}{}{session}", self.client_secret)

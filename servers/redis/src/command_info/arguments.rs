@@ -7,7 +7,7 @@ use store::Reply;
 pub(super) struct Argument {
     name: String,
     kind: ArgumentKind,
-    /// A word that is written before it.
+    /// A keyword that precedes the argument.
     token: Option<String>,
     is_optional: bool,
     is_repeated: bool,
@@ -19,7 +19,7 @@ enum ArgumentKind {
     Value(&'static str),
     /// Only the token.
     Token,
-    /// One of these.
+    /// A choice between these arguments.
     Choice(Vec<Argument>),
     /// All of these.
     Block(Vec<Argument>),
@@ -161,7 +161,7 @@ fn pure_token(token: &str) -> Argument {
     Argument { token: Some(token.to_owned()), ..argument }
 }
 
-/// Reads the alternatives in brackets whose first bracket was read.
+/// Parses the alternatives in brackets, after the opening bracket has been consumed.
 fn parse_group(words: &mut &[&str]) -> Argument {
     let mut alternatives = vec![Argument::block(parse_sequence(words))];
     while let Some((word, rest)) = words.split_first() {

@@ -1,8 +1,8 @@
 //! [`CommandDetails`]: what `COMMAND INFO` and `ACL CAT` say of each command and subcommand of Redis, and of those
 //! that only this store has.
 //!
-//! `details.txt` has an entry for each. Categories that follow from the flags are left out, and lines that begin with a
-//! space continue the one before.
+//! `details.txt` contains an entry for each command. Categories that follow from the flags are left out, and a line
+//! that begins with a space continues the previous line.
 //!
 //! ```text
 //! name arity | flags | categories | tips | first last step | how a key is used, and where; ...
@@ -70,7 +70,7 @@ pub(crate) const ACL_CATEGORIES: [&str; 21] = [
 pub(crate) struct CommandDetails {
     /// Its name in lower case; a subcommand is `command|subcommand`.
     pub(crate) name: &'static str,
-    /// The number of arguments with the name, or the least number if negative.
+    /// The number of arguments, including the command name. A negative value gives the minimum number.
     pub(crate) arity: i32,
     flags: Vec<&'static str>,
     categories: Vec<&'static str>,
@@ -80,7 +80,7 @@ pub(crate) struct CommandDetails {
     key_specs: Vec<KeySpec>,
 }
 
-/// Some keys among the arguments of a command.
+/// A key specification, which locates a group of keys among a command's arguments.
 #[derive(Debug)]
 struct KeySpec {
     flags: Vec<&'static str>,
@@ -88,11 +88,11 @@ struct KeySpec {
     range: KeyRange,
 }
 
-/// Where the first key is, or the number of keys.
+/// The position of the first key, or of the argument that gives the number of keys.
 #[derive(Debug)]
 enum FirstKey {
     Index(i32),
-    /// Behind a keyword, which is sought from an argument on.
+    /// After a keyword, which is searched for starting at the given argument index.
     Keyword(&'static str, i32),
     Unknown,
 }
@@ -100,10 +100,10 @@ enum FirstKey {
 /// Where the other keys are.
 #[derive(Debug)]
 enum KeyRange {
-    /// The last key as seen from the first one, or from the end if negative; the step between keys; and which part of
-    /// the arguments are keys.
+    /// The offset of the last key from the first key, or from the end if negative; the step between keys; and a divisor
+    /// that limits the keys to a fraction of the remaining arguments.
     Until([i32; 3]),
-    /// The position of their number, that of the first key, and the step between keys.
+    /// The position of the key count, the position of the first key, and the step between keys.
     Counted([i32; 3]),
 }
 
@@ -303,7 +303,7 @@ impl CommandDetails {
         self.key_specs.iter().any(|spec| !spec.flags.contains(&"not_key"))
     }
 
-    /// True if the command can have no keys, although it can have some.
+    /// True if the command's keys are optional.
     pub(super) fn may_lack_keys(&self) -> bool {
         self.flags.contains(&"no_mandatory_keys")
     }
@@ -352,7 +352,7 @@ pub(crate) fn short_name(details: &CommandDetails) -> &'static str {
     details.name.split_once('|').map_or(details.name, |(_, name)| name)
 }
 
-/// The subcommand in a request; nothing if the command has none, or if it is unknown.
+/// The subcommand in a request; `None` if the command has no subcommands, or if the subcommand is unknown.
 pub(crate) fn subcommand_in(spec: &CommandSpec, args: &[Bytes]) -> Option<&'static CommandDetails> {
     let arg = args.get(1)?;
     subcommands_of(spec.name)
@@ -361,7 +361,7 @@ pub(crate) fn subcommand_in(spec: &CommandSpec, args: &[Bytes]) -> Option<&'stat
 
 /// The error for an unknown subcommand or a wrong number of arguments; nothing if the request is valid.
 pub(crate) fn subcommand_error(spec: &CommandSpec, args: &[Bytes]) -> Option<Vec<u8>> {
-    // Each request of a transaction comes here, and most commands have no subcommands.
+    // This check runs for every request of a transaction, and most commands have no subcommands.
     static CONTAINERS: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let names = COMMAND_TABLE.iter().map(|spec| spec.name);
         names.filter(|name| subcommands_of(name).next().is_some()).collect()
@@ -393,7 +393,7 @@ mod tests {
     use super::{DETAILS, details_of, entries, subcommands_of};
 
     #[test]
-    fn the_table_has_every_command_and_no_other() {
+    fn the_table_lists_exactly_the_known_commands() {
         assert_eq!(entries().count(), DETAILS.len());
         for spec in COMMAND_TABLE {
             let details = details_of(spec.name).unwrap_or_else(|| panic!("{}", spec.name));
@@ -420,7 +420,7 @@ mod tests {
 
     /// The commands whose flag differs from that of Redis on purpose, for at least one subcommand.
     const DIFFERENCES: [(&str, &str); 11] = [
-        // They need a log entry, or have subcommands that do.
+        // These commands need a log entry, or have subcommands that do.
         (
             "write",
             "eval eval_ro evalsha evalsha_ro fcall fcall_ro function publish script spublish",
@@ -434,11 +434,11 @@ mod tests {
         ("denyoom", "psubscribe ssubscribe subscribe"),
         // The server checks the permission for each subcommand.
         ("admin", "acl client"),
-        // The server executes them, and a script runs on every replica.
+        // The server executes these commands, whereas a script runs on every replica.
         ("noscript", "cluster migrate restore-asking slowlog wait waitaof"),
-        // Only formats that follow Redis 7.0 apply the flag to these.
+        // Only formats that follow Redis 7.0 apply the flag to these commands.
         ("noscript", "blmove blpop brpop brpoplpush bzpopmax bzpopmin"),
-        // They wait for no key.
+        // These commands do not block on a key.
         ("blocking", "wait waitaof"),
         // `MEMORY USAGE` reads a key, and the other subcommands change nothing either.
         ("readonly", "memory"),
@@ -446,7 +446,7 @@ mod tests {
 
     /// `every_command_is_described_as_in_redis` checks that the details are those of a real Redis' `COMMAND`.
     #[test]
-    fn every_command_is_executed_by_the_flags_that_it_has_in_redis() {
+    fn every_command_is_executed_according_to_its_flags_in_redis() {
         let mut found = BTreeSet::new();
         for details in
             DETAILS.values().filter(|details| subcommands_of(details.name).next().is_none())
@@ -456,7 +456,7 @@ mod tests {
             for (flag, bit) in FLAGS {
                 let is_set = match flag {
                     "denyoom" => spec.needs_memory(&args, FormatVersion::LATEST),
-                    // `HELP` has the flags of its command.
+                    // `HELP` inherits the flags of its parent command.
                     _ if details.name.ends_with("|help") => continue,
                     _ => spec.has(bit),
                 };

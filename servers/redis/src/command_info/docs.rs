@@ -11,8 +11,8 @@ pub(super) struct CommandDocs {
     /// The version of Redis that introduced it.
     pub(super) since: &'static str,
     pub(super) summary: &'static str,
-    /// Its arguments: words in capitals are written as they are, `[ ]` is optional, `< | >` is a choice, and `...`
-    /// means that the one before can be repeated.
+    /// The syntax of the arguments: words in capitals are literal, `[ ]` is optional, `< | >` is a choice, and `...`
+    /// means that the preceding argument can be repeated.
     pub(super) syntax: &'static str,
 }
 

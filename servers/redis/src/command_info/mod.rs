@@ -131,7 +131,7 @@ fn write_docs(
     let group =
         if group.is_empty() { docs_of(command).map_or("", |docs| docs.group) } else { group };
     let subcommands: Vec<&CommandDocs> = subcommand_docs_of(name).collect();
-    // The syntax of a command with subcommands only says that it has some.
+    // The syntax of a command with subcommands only says that subcommands exist.
     let syntax = if subcommands.is_empty() { syntax } else { "" };
     let arguments = arguments::parse(syntax);
     reply.bulk(name.as_bytes());
@@ -181,7 +181,7 @@ fn command_keys(reply: &mut Reply, args: &[Bytes], has_flags: bool) {
     }
 }
 
-/// The keys of a request whose options decide how they are used.
+/// The keys of a request whose options determine how the keys are accessed.
 fn keys_by_access<'a>(
     spec: &CommandSpec,
     args: &'a [Bytes],

@@ -18,10 +18,10 @@ use super::{
 pub(super) use sections::ExpiryCount;
 use sections::{DEFAULT_SECTIONS, Section};
 
-/// The timeout of a `WAIT` without one.
+/// The timeout that is used for a `WAIT` without a time limit.
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
-/// True if the server executes a command although the store has it: with this subcommand it is about the node.
+/// True if the server executes a command that normally belongs to the store, because this subcommand is about the node.
 pub(super) fn is_about_node(spec: &CommandSpec, args: &[Bytes]) -> bool {
     let is_usage = |arg: &Bytes| equals_ignoring_case(arg, "usage") && args.len() > 2;
     spec.name == "memory" && !args.get(1).is_some_and(is_usage)

@@ -1,4 +1,4 @@
-//! The figures of this process for `INFO`, which has a number for each: 0 if the system does not report it.
+//! The statistics of this process for `INFO`, which needs a number for each field: 0 if the OS does not report it.
 
 use framework::process_usage;
 
@@ -6,9 +6,9 @@ use framework::process_usage;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Memory {
     pub(super) resident_bytes: u64,
-    /// The most that was resident.
+    /// The peak resident memory.
     pub(super) peak_bytes: u64,
-    /// That of the machine.
+    /// The total memory of the machine.
     pub(super) total_bytes: u64,
 }
 

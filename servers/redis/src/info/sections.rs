@@ -44,7 +44,7 @@ pub(super) const DEFAULT_SECTIONS: [&str; 10] = [
     "keyspace",
 ];
 
-/// Expiring keys are counted again after this many times the time that it takes.
+/// The pause before expiring keys are counted again, as a multiple of the time that counting takes.
 const COUNTING_PAUSE: u32 = 20;
 
 /// A section: its name and its fields.
@@ -78,13 +78,13 @@ impl Section {
         self
     }
 
-    /// Adds a size in bytes, also for people.
+    /// Adds a size both in bytes and in human-readable form.
     fn with_size(self, name: &str, bytes: u64) -> Self {
         self.with(name, bytes).with(&format!("{name}_human"), human(bytes))
     }
 }
 
-/// A size as `INFO` shows it to people.
+/// A size in the human-readable format of `INFO`.
 fn human(bytes: u64) -> String {
     const UNITS: [&str; 5] = ["B", "K", "M", "G", "T"];
     let unit = (0..UNITS.len() - 1).take_while(|unit| bytes >> (10 * (unit + 1)) > 0).count();

@@ -22,8 +22,8 @@ const CONFUSABLE_LETTERS: [(&str, &[&str]); 3] =
     [("l", &["l", "i", "1", "|"]), ("O", &["o", "0"]), ("rn", &["m", "rn"])];
 
 impl ChatClient {
-    /// Refuses a nickname that looks like another one which has a password. The present owner keeps a nickname in any
-    /// case: either its password proves the owner, or it still belongs to this `client`.
+    /// Refuses a nickname that looks like another, password-protected nickname. The current owner of a nickname is
+    /// never refused: either the password proves ownership, or the nickname still belongs to this `client`.
     pub(crate) async fn check_confusable(
         &self,
         name: &Bytes,
@@ -78,7 +78,7 @@ fn confusable_names(name: &str) -> Vec<String> {
         let found =
             CONFUSABLE_LETTERS.iter().find(|(letter_prototype, _)| *letter_prototype == prototype);
         let letters = found.map_or(&unchanged[..], |(_, letters)| letters);
-        // Above the maximum only the most likely letters are tried.
+        // If there would be too many candidates, only the most likely letters are tried.
         let used_letters = (CANDIDATES_MAX / names.len()).clamp(1, letters.len());
         names = names
             .iter()

@@ -1,4 +1,4 @@
-//! HTTP errors for what the chat refuses.
+//! HTTP errors for requests that the chat refuses.
 
 use chat::{Failure, Invalid, Response};
 use chat_service::{ChatError, ROOMS_MAX};

@@ -5,8 +5,8 @@ use chat::names::other_user;
 use kernel::ClusterId;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The public id of a room's epoch, to which message numbers belong. It depends on the cluster as well, so that a
-/// client does not take the messages of a copied cluster for those that it knows.
+/// The public id of a room's epoch, which scopes message numbers. The id also depends on the cluster, so that a client
+/// does not mistake the messages of a copied cluster for messages it has already seen.
 #[must_use]
 pub fn epoch_id(cluster: ClusterId, epoch: u64) -> String {
     format!("{:016x}", xxh3_64(&[&cluster.0.to_le_bytes()[..], &epoch.to_le_bytes()].concat()))

@@ -1,4 +1,4 @@
-//! Packed fields: how a message stores the tags of an IRC client that exceed the limits of its fields.
+//! Packed fields: how a message stores IRC tags that exceed the limits on message fields.
 //!
 //! IRCv3 allows 4,094 bytes of tags, in any number and of any length. A message has at most 16 fields, whose names and
 //! values have 256 bytes each. All replicas must apply the same limits, so the tags are made to fit them: they are
@@ -54,7 +54,7 @@ pub fn unpack_fields(fields: &[Field]) -> Cow<'_, [Field]> {
     }
     let (packed, plain) = fields.split_at(count);
     let pieces = packed.iter().flat_map(|(name, value)| [&name[MARK.len()..], value]);
-    // A program may have chosen such a name for a field of its own.
+    // Decoding can fail: a client may have given an ordinary field a name that starts with the mark.
     decode(&text(&pieces.collect::<Vec<_>>().concat()))
         .map_or_else(|| fields.into(), |tags| [&tags[..], plain].concat().into())
 }

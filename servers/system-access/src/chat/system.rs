@@ -14,12 +14,12 @@ use service::{LocalNode, SessionPool};
 
 use super::{ChatHandle, errors::chat_error};
 
-/// The chat's part in the server.
+/// The chat-specific part of the server.
 #[derive(Debug)]
 pub struct Chat {
     /// Rooms, subscriptions and presence on this node.
     pub service: ChatHandle,
-    /// The idempotency keys of requests that no other connection can repeat.
+    /// Idempotency keys for requests that cannot be retried on another connection.
     pub sessions: SessionPool,
 }
 
@@ -64,7 +64,7 @@ impl SystemService for Chat {
                 address: None,
             });
             self.service.check_and_write(&claim, None).await.map_err(chat_error)?;
-            // If another node or a visitor has the nickname, it gets the password all the same.
+            // The password is set even if another node or a visitor holds the nickname.
             let owner = self.service.query(&Query::NickOwner { name: name.clone() }).await?;
             if let Response::NickOwner { client, .. } = owner {
                 let old_password_hash = Bytes::new();
@@ -78,7 +78,7 @@ impl SystemService for Chat {
     }
 }
 
-/// The nicknames, as a read view has them.
+/// The nicknames in a read view.
 struct Names(ReadView);
 
 impl Names {

@@ -7,10 +7,10 @@ use framework::NodeHandle;
 use kernel::{FormatVersion, ReadView};
 use kv::{COMPACT_PAST_FORMAT, Command, events};
 
-/// With at least so many bytes of room on the disk, tombstones stay as they do in etcd.
+/// With at least this many bytes of free disk space, tombstones are kept, as in etcd.
 const AMPLE_ROOM_BYTES: u64 = 128 << 20;
 
-/// So many bytes of tombstones stay on any disk.
+/// Up to this many bytes of tombstones are kept, however full the disk is.
 const TOMBSTONE_BYTES_MAX: usize = 256 << 10;
 
 /// The command that compacts up to `revision`, and also removes its tombstones if the disk needs their space.

@@ -17,10 +17,10 @@ use kernel::{FatalError, ReadView, Wire};
 use kv::{AuthFailure, Caller, Failure, LeaseId, Query, Response, auth};
 use kv_service::WatchHub;
 
-/// How often a command is repeated because users or roles changed before it was applied.
+/// How many times a command is retried because users or roles changed before it was applied.
 pub const AUTH_RETRIES_MAX: usize = 3;
 
-/// The key/value store's part in the server.
+/// The part of the server that is specific to the key/value store.
 #[derive(Debug)]
 pub struct KeyValueStore {
     node: NodeHandle,
@@ -31,7 +31,7 @@ pub struct KeyValueStore {
 pub type KvServer = framework::SystemServer<KeyValueStore>;
 
 impl KeyValueStore {
-    /// The store whose tables `node` has.
+    /// Creates the store on top of the tables of `node`.
     #[must_use]
     pub const fn new(node: NodeHandle) -> Self {
         Self { node, watch_hub: OnceLock::new() }

@@ -1,5 +1,5 @@
-//! The quota of the tables. Above it a node raises an alarm, and writes that need space are refused until an operator
-//! has made some and disarms the alarm.
+//! The storage quota. When the tables exceed it, the node raises an alarm, and writes that need space are refused until
+//! an operator frees space and disarms the alarm.
 
 use kernel::{FatalError, ReadView, Wire};
 use kv::{Alarm, AlarmKind, Command};
@@ -7,8 +7,8 @@ use raft::Request;
 
 use framework::{LimitUsage, NodeServer, StorageLimit, consistency::local_view};
 
-/// True if this node's tables are above their quota and the command would need more space. The alarm that it raises
-/// tells all members.
+/// True if this node's tables exceed their quota and the command would need more space. In that case it raises an
+/// alarm, which informs all members.
 pub async fn is_exceeded(server: &NodeServer, command: &Command) -> bool {
     let Some(bytes_max) = server.limits.tables_bytes_max else {
         return false;

@@ -31,16 +31,16 @@ pub struct Consumer {
     pub filter: Arc<TakeFilter>,
 }
 
-/// What a consumer has done at this node since it is listed.
+/// A consumer's activity at this node since it was added to the list.
 #[derive(Clone, Copy, Debug)]
 pub struct Activity {
-    /// Its requests for a task that are in progress.
+    /// The number of the consumer's task requests that are in progress.
     pub waiting: u64,
-    /// The tasks that it got.
+    /// The number of tasks delivered to the consumer.
     pub delivered: u64,
     /// When its last request began or ended.
     pub seen_at: Instant,
-    /// How long it stays listed after that.
+    /// How long the consumer stays listed after `seen_at`.
     listed_for: Duration,
 }
 

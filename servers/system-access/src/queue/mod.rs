@@ -14,7 +14,7 @@ use service::LocalNode;
 
 pub use consumers::{Activity, Consumer, ConsumerRequest, Consumers};
 
-/// The queue's part in the server.
+/// The queue-specific part of the server.
 #[derive(Debug)]
 pub struct WorkQueue {
     /// Waiting consumers and access to the node.

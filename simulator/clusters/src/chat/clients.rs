@@ -37,7 +37,7 @@ pub(super) fn room_name(number: u64) -> Vec<u8> {
 /// A client: a user who reads rooms, and a node that reports users.
 #[derive(Clone, Debug, Default)]
 struct Client {
-    /// Its position in each room.
+    /// The client's read position in each room.
     readers: BTreeMap<Vec<u8>, RoomReader>,
     incarnation: u64,
 }
@@ -53,7 +53,7 @@ pub enum ChatFinalCall {
     Report(u64),
     /// A report of the former incarnation of that node arrives late.
     Late(u64),
-    /// Read who is present, and repeat this so many times.
+    /// Read who is present, and repeat the read the given number of times.
     People(Vec<u8>, u64),
 }
 
@@ -126,7 +126,7 @@ impl ChatClients {
         ChatInput::PostMessage { room, text, reply_to }
     }
 
-    /// Edits one of the last messages of a room. Sometimes another user than the author tries it.
+    /// Edits one of the latest messages of a room. Sometimes a user other than the author attempts the edit.
     fn edit(&mut self, room: &[u8], rng: &mut Rng) -> Option<ChatInput> {
         let last = *self.last_posted.as_ref()?.get(room)?;
         if !rng.ratio(1, 4) {
@@ -227,7 +227,7 @@ impl Workload for ChatClients {
                 };
                 members.iter().flat_map(node_calls).collect()
             }
-            // The last call is made first.
+            // The calls are made in reverse order.
             FinalPhase::Drain => {
                 let Some(node) = members.first() else {
                     return Vec::new();
@@ -321,7 +321,7 @@ impl Workload for ChatClients {
         if let ChatInput::ReportPresence { .. } = call {
             self.last_report_ns = invoker.now_ns;
         }
-        // The numbers of a room that is created again begin anew.
+        // Message numbers restart when a room is recreated.
         if let (
             ChatInput::PostMessage { room, .. },
             CallResult::Answered(ChatOutput::Posted { number, .. }),

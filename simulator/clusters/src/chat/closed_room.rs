@@ -37,13 +37,13 @@ type Messages = BTreeMap<u64, ChatMessage>;
 /// Chooses the commands for the room, and checks who can read it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ClosedRoom {
-    /// How far the last node had applied the log. Nodes that are behind it are ignored.
+    /// The applied index of the last node that was read. Nodes behind this index are ignored.
     applied: Index,
     /// The commands that lead to the next stage.
     commands: Vec<Command>,
     /// The messages that strangers could read after the room was given up.
     public: Messages,
-    /// The messages that were posted while it was closed.
+    /// The messages that were posted while the room was closed.
     secret: Messages,
 }
 
@@ -133,7 +133,7 @@ impl ClosedRoom {
     }
 }
 
-/// The commands by which the owner leaves the room to the member.
+/// The commands with which the owner hands the room over to the member.
 fn prepare(
     view: &ReadView,
     room: &RoomDetails,

@@ -18,17 +18,17 @@ use super::{
 const EVENTS_AT_ONCE: u64 = 50;
 const MESSAGES_AT_ONCE: u32 = 7;
 
-/// For how many views a reader is disconnected at most.
+/// The maximum number of views for which a reader stays disconnected.
 const VIEWS_AWAY_MAX: u64 = 20;
 
 /// Follows the feed. It is disconnected at times, and continues on another node.
 #[derive(Clone, Debug)]
 pub(super) struct FeedReader {
-    /// How far the last node had applied the log. Nodes that are behind it are ignored.
+    /// The applied index of the last node that was read. Nodes behind this index are ignored.
     applied: Index,
     /// The next event. `None` while disconnected.
     next_event: Option<u64>,
-    /// For how many more views it is disconnected.
+    /// The remaining number of views for which the reader stays disconnected.
     views_away: u64,
     /// The last message that the feed announced in each room since the reader came back.
     last_announced: BTreeMap<Bytes, u64>,

@@ -1,4 +1,4 @@
-//! Formats commands of the chat for people.
+//! Formats chat commands as human-readable text.
 
 use chat::{Command, EditMessage, PostMessage, PresenceReport};
 use kernel::{Bytes, Wire};

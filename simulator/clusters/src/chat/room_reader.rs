@@ -14,7 +14,7 @@ pub(super) struct RoomReader {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct HistoryPage<'a> {
     pub(super) epoch: u64,
-    /// The first and the last message that the room has.
+    /// The numbers of the first and the last message stored in the room.
     pub(super) range: (u64, u64),
     pub(super) numbers: &'a [u64],
 }
@@ -33,7 +33,7 @@ impl RoomReader {
         self.cursor.next - 1
     }
 
-    /// The reader comes back. The room now has this epoch and begins with message `first`.
+    /// Reconnects the reader. The room is now in `epoch` and starts at message `first`.
     pub(super) fn rejoin(&mut self, epoch: u64, first: u64) {
         let (cursor, is_complete) = self.cursor.resume(epoch, first);
         self.cursor = cursor;

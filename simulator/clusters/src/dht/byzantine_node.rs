@@ -40,7 +40,7 @@ impl ByzantineNode {
         }
     }
 
-    /// How often a node has accepted an expired token from it.
+    /// How many times other nodes accepted an expired token from this node.
     pub(super) const fn stale_tokens_accepted(&self) -> u64 {
         self.token_attack.successes()
     }

@@ -79,7 +79,7 @@ impl Trial {
         Err(Finding::liveness(what))
     }
 
-    /// At least three quarters of the honest nodes nearest to a value have it.
+    /// Checks that at least three quarters of the honest nodes nearest to a value store it.
     fn check_copies(&mut self, index: usize) -> Result<(), Finding> {
         let target = self.expected.values()[index].target;
         let nearest = self.population.nearest(target, K);

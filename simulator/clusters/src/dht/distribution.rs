@@ -1,6 +1,6 @@
 //! [`Distribution`]: many measured numbers of one kind.
 
-/// Many numbers of one kind.
+/// A set of samples of one measurement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Distribution {
     /// Sorted.
@@ -8,14 +8,15 @@ pub struct Distribution {
 }
 
 impl Distribution {
-    /// The mean in hundredths, or 0 without numbers.
+    /// The mean in hundredths, or 0 if there are no samples.
     #[must_use]
     pub fn mean_hundredths(&self) -> u64 {
         let sum: u64 = self.numbers.iter().sum();
         (sum * 100).checked_div(self.numbers.len() as u64).unwrap_or_default()
     }
 
-    /// The smallest number that at least `percent` of all numbers do not exceed, or 0 without numbers.
+    /// The smallest sample that is greater than or equal to at least `percent` percent of all samples, or 0 if there
+    /// are no samples.
     #[must_use]
     pub fn percentile(&self, percent: usize) -> u64 {
         let index = (self.numbers.len() * percent).div_ceil(100).saturating_sub(1);

@@ -1,4 +1,5 @@
-//! The values that the hash table must have. Each key has numbered values, and a publisher republishes the last one.
+//! The values that the DHT must store. Each key has a sequence of numbered values, and a publisher republishes the
+//! latest value.
 
 use dht::{Id, Item, bencode, contact::Contact, item::mutable_target};
 use kernel::Bytes;

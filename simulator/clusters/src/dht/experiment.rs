@@ -19,7 +19,7 @@ const MILLISECOND: u64 = 1_000_000;
 const MINUTE: u64 = 60_000 * MILLISECOND;
 
 const STARTUP_NS: u64 = 10 * MINUTE;
-/// By then each node has refreshed every bucket once.
+/// The time by which each node has refreshed every bucket once.
 const SETTLED_NS: u64 = 30 * MINUTE;
 const VALUES: u64 = 200;
 /// Longer than any get takes.
@@ -49,11 +49,11 @@ pub struct Experiment {
 /// The results of an experiment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExperimentResult {
-    /// Gets whose node stayed until their end.
+    /// The number of gets whose node stayed online until they finished.
     pub gets: u64,
     /// Gets that found the value.
     pub found: u64,
-    /// The length of the shortest path to a node with the value. It is 0 if the node that looks it up has it.
+    /// The length of the shortest path to a node that stores the value; 0 if the querying node stores the value itself.
     pub hops: Distribution,
     /// Datagrams sent and received for a get.
     pub datagrams: Distribution,
@@ -80,7 +80,8 @@ impl Experiment {
         self.nodes * self.hostile_percent / 100
     }
 
-    /// The internet between homes: a delay of at least 10 ms, 50 ms on average, and sometimes much longer.
+    /// Links like residential internet connections: a delay of at least 10 ms, 50 ms on average, and sometimes much
+    /// longer.
     const fn links(&self) -> NetworkSettings {
         NetworkSettings {
             delay_minimum_ns: 10 * MILLISECOND,

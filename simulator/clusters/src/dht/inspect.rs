@@ -1,4 +1,4 @@
-//! Access to the state of a trial for people who watch it step by step. Nothing here changes the run.
+//! Read-only access to the state of a trial, for stepping through it interactively. Nothing here changes the run.
 
 use dht::{Dht, Id};
 use kernel::{Endpoint, NodeId};
@@ -17,7 +17,7 @@ impl Trial {
         self.reporter.take_inputs()
     }
 
-    /// The node with this number, if it is online. For a hostile node, this is what it pretends to be.
+    /// The node with this number, if it is online. For a hostile node, this is the state that it pretends to have.
     #[must_use]
     pub fn node(&self, number: NodeId) -> Option<&Dht> {
         let endpoint = self.reporter.endpoint_of(number)?;

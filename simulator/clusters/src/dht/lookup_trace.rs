@@ -29,7 +29,7 @@ impl LookupTrace {
         Self { target, hops, queried, datagrams: 0, hops_to_value: None }
     }
 
-    /// The node has sent a datagram, which may belong to something else.
+    /// Handles a datagram that the node sent. It may be unrelated to this lookup.
     pub(super) fn sent(&mut self, to: Endpoint, datagram: &Datagram) {
         let Some(message) = krpc::decode(&datagram.0) else {
             return;
@@ -43,7 +43,7 @@ impl LookupTrace {
         }
     }
 
-    /// The node has received a datagram, which may belong to something else.
+    /// Handles a datagram that the node received. It may be unrelated to this lookup.
     pub(super) fn received(&mut self, from: Endpoint, datagram: &Datagram) {
         if let Some(message) = krpc::decode(&datagram.0)
             && let Body::Reply(reply) = &message.body

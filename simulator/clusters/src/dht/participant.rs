@@ -26,7 +26,7 @@ impl Participant {
         Self::Honest(HonestNode { dht, lookup_traces: BTreeMap::new() })
     }
 
-    /// The node. For a hostile one, this is what it pretends to be.
+    /// The node's DHT state. For a hostile node, this is the state that it pretends to have.
     pub(super) const fn dht(&self) -> &Dht {
         match self {
             Self::Honest(node) => &node.dht,
@@ -34,7 +34,7 @@ impl Participant {
         }
     }
 
-    /// How often a node has accepted an expired token from this one.
+    /// How many times other nodes accepted an expired token from this node.
     pub(super) const fn stale_tokens_accepted(&self) -> u64 {
         match self {
             Self::Honest(_) => 0,

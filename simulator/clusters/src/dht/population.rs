@@ -23,7 +23,7 @@ use super::{
 /// How many addresses a new node knows. A real node also stores the nodes that it knew when it was stopped.
 const BOOTSTRAP_NODES: usize = 3;
 
-/// The nodes that have not joined yet at the beginning, and their schedule.
+/// The initial nodes that have yet to join, and their schedule.
 #[derive(Debug)]
 pub(super) struct PendingArrivals {
     byzantine_nodes: Vec<Contact>,
@@ -43,9 +43,9 @@ pub(super) struct Population {
     honest_nodes: Vec<Contact>,
     upcoming_nodes: VecDeque<Contact>,
     byzantine_nodes: ByzantineNodes,
-    /// Contacts under whose address a query was sent, although no node is there.
+    /// Contacts that were used as the spoofed sender of a query. No node exists at their addresses.
     spoofed_contacts: BTreeSet<Contact>,
-    /// Networks of 256 addresses that have or had a node. A routing table takes only one node of each.
+    /// The /24 subnets that contain or once contained a node. A routing table accepts only one node per subnet.
     used_networks: BTreeSet<[u8; 3]>,
 }
 
@@ -68,7 +68,8 @@ impl Population {
         population
     }
 
-    /// Adds this many honest nodes and all hostile ones in random order, evenly over a time in nanoseconds.
+    /// Adds `honest_nodes` honest nodes and all hostile nodes in random order, spread evenly over `within_ns`
+    /// nanoseconds.
     pub(super) fn add_all(&mut self, honest_nodes: usize, within_ns: u64) {
         let mut arrivals = self.plan_arrivals(honest_nodes, within_ns);
         while let Some((_, until_ns)) = self.add_next(&mut arrivals) {
@@ -76,7 +77,7 @@ impl Population {
         }
     }
 
-    /// Plans the same arrivals, for a caller that adds the nodes one by one.
+    /// Plans the same arrivals as `add_all`, for a caller that adds the nodes one by one.
     pub(super) fn plan_arrivals(&self, honest_nodes: usize, within_ns: u64) -> PendingArrivals {
         let byzantine_nodes = self.byzantine_nodes.to_vec();
         let start_ns = self.network.now_ns();
@@ -233,7 +234,7 @@ impl Population {
         self.network.node_mut(at)?.take_lookup_trace(target)
     }
 
-    /// Advances the time to `end_ns` or to the next end of a request.
+    /// Advances the time to `end_ns`, or until the next request finishes.
     pub(super) fn run_until(&mut self, end_ns: u64) -> Option<RequestEnd> {
         self.network.run_until(end_ns)
     }

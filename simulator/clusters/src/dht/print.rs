@@ -1,4 +1,4 @@
-//! Formats requests, responses and datagrams for people.
+//! Formats requests, responses and datagrams as human-readable text.
 
 use dht::{
     Id, Item, Outcome,
@@ -23,7 +23,7 @@ pub(super) fn key_value(index: usize, item: &Item) -> String {
     format!("{}={}", key_name(index), value_number(item))
 }
 
-/// The number of a value of its key.
+/// The position of a value in its key's sequence of values.
 fn value_number(item: &Item) -> String {
     item.signature.as_ref().map_or_else(|| "?".to_owned(), |seal| seal.sequence.to_string())
 }

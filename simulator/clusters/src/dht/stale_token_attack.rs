@@ -11,7 +11,7 @@ use kernel::{Bytes, Datagram, Endpoint, Instant};
 /// A token is valid for at most ten minutes (BEP 5).
 const TOKEN_EXPIRED_NS: u64 = 601_000_000_000;
 
-/// The value that is stored with it.
+/// The value that the attacker tries to store with the expired token.
 const VALUE: &[u8] = b"4:loot";
 
 const GET_TRANSACTION: &[u8] = b"ask";

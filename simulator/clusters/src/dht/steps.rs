@@ -32,7 +32,7 @@ pub(super) enum TrialStep {
 }
 
 impl Trial {
-    /// When all faults end, in nanoseconds. Until then there are steps.
+    /// When all faults end, in nanoseconds. Steps are scheduled only until then.
     #[must_use]
     pub const fn end_ns(&self) -> u64 {
         settings::startup_ns(&self.settings, self.is_fault_free) + self.settings.chaos_ns
@@ -113,7 +113,7 @@ impl Trial {
 
     fn send_random_request(&mut self) {
         let client = self.free_client();
-        // A run without random faults never has more clients.
+        // A run without random faults never exceeds the configured number of clients.
         if self.is_fault_free && client as u64 >= self.settings.clients.count
             || self.population.honest_nodes().is_empty()
         {
@@ -145,7 +145,7 @@ impl Trial {
         let node = self.population.any_honest_node();
         if rng.ratio(1, 4) {
             self.begin_leave(node);
-            // A process is not given more time to stop.
+            // This is the longest that a process is given to shut down.
             return (self.now_ns() + 8 * SECOND, TrialStep::StopNode(node, rng));
         }
         self.stop_node(node, rng)

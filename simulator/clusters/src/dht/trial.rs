@@ -24,7 +24,7 @@ use crate::Scenario;
 
 const SECOND: u64 = 1_000_000_000;
 
-/// By then every value has been republished, and silent nodes have been removed from the tables.
+/// The time by which every value has been republished, and silent nodes have been removed from the routing tables.
 const HEALING_NS: u64 = 65 * 60 * SECOND;
 
 /// A simulated hash table.
@@ -43,7 +43,7 @@ pub struct Trial {
     pub(super) next: Option<(u64, TrialStep)>,
     pub(super) next_request_ns: u64,
     pub(super) next_fault_ns: u64,
-    /// The scripted actions, the last one first.
+    /// The scripted actions, in reverse order.
     pub(super) actions: Vec<ScheduledAction>,
     pub(super) faults_drawn: u64,
     pub(super) faults_injected: u64,
@@ -70,7 +70,7 @@ pub(super) struct PendingRequest {
 }
 
 impl Trial {
-    /// The beginning of a scenario, without any nodes.
+    /// Creates the initial state of a scenario, without any nodes.
     #[must_use]
     pub fn new(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> Self {
         let settings = scenario.settings();
@@ -137,7 +137,7 @@ impl Trial {
     fn restart_all(&mut self) -> Result<(), Finding> {
         for node in self.population.honest_nodes().to_vec() {
             self.begin_leave(node);
-            // A process is not given more time to stop.
+            // This is the longest that a process is given to shut down.
             self.run_until(self.now_ns() + 8 * SECOND)?;
             self.population.remove_node(node.endpoint);
             self.run_until(self.now_ns() + SECOND)?;
@@ -154,7 +154,7 @@ impl Trial {
         self.population.send_request(node.endpoint, Request::Leave);
     }
 
-    /// Gives the values of a publisher that is gone to another one.
+    /// Reassigns the values of a departed publisher to another publisher.
     pub(super) fn reassign_values(&mut self, old_publisher: Contact) {
         for index in 0..self.expected.values().len() {
             if self.expected.values()[index].publisher == Some(old_publisher) {
@@ -283,7 +283,7 @@ impl Trial {
         self.population.network().hash()
     }
 
-    /// What happened how often.
+    /// The event counters.
     #[must_use]
     pub const fn counters(&self) -> Counters {
         let of_network = self.population.network().counters();

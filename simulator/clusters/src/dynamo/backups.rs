@@ -11,10 +11,11 @@ use kernel::{Node, NodeId, Rng};
 
 use super::{SECOND, trial::Trial};
 
-/// One in so many runs with faults restores disks.
+/// One in this many runs with faults restores disks from backups.
 const RESTORE_ONE_IN: u64 = 4;
 
-/// How long restored nodes run among themselves, and then among all, before the operator looks at them.
+/// How long restored nodes run partitioned from the rest, and then again after healing, before the operator inspects
+/// them.
 const RESTORED_NS: u64 = 4 * SECOND;
 
 /// The copies of disks in a run.
@@ -43,7 +44,7 @@ impl Backups {
 }
 
 impl Trial {
-    /// Copies some disks if it is time. They are fewer than N, so each key keeps a replica that is up to date.
+    /// Copies some disks when the copy is due. Fewer than N disks are copied, so each key keeps an up-to-date replica.
     pub(super) fn copy_disks(&mut self) {
         let now_ns = self.network.now_ns();
         if self.backups.copy_ns.take_if(|at_ns| *at_ns <= now_ns).is_none() {
@@ -58,14 +59,15 @@ impl Trial {
         }
     }
 
-    /// Asserts that no crash is taken for an old copy.
+    /// Asserts that a node that merely crashed does not report its disk as an old copy.
     pub(super) fn check_no_false_alarm(&self, status: &Status) {
         let node = status.me.node;
         let is_restored = self.backups.restored.contains(&node);
         assert!(!status.is_old_copy || is_restored, "node {node} takes its disk for an old copy");
     }
 
-    /// Starts nodes from the copies of their disks, and replaces those that report it. True if there were any copies.
+    /// Restarts nodes from the copies of their disks, and replaces the nodes that report an old copy. True if there
+    /// were any copies.
     pub(super) fn restore_disks(&mut self) -> Result<bool, Finding> {
         for (node, copy) in std::mem::take(&mut self.backups.copies) {
             if self.nodes.contains(&node) {

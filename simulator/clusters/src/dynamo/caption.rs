@@ -7,12 +7,12 @@ use dynamo::{Change, Request};
 use super::{clients, history::ChangeId};
 use crate::Caption;
 
-/// What a client does or gets.
+/// The caption of a client's request or response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClientCaption {
-    /// The request that it is about to send.
+    /// The request that the client is about to send.
     Call(Caption),
-    /// The response that it is about to get.
+    /// The response that the client is about to receive.
     Response(Caption),
 }
 

@@ -20,8 +20,8 @@ use super::{
 /// After this time, a client gives up a request: its node may have crashed.
 const TIMEOUT_NS: u64 = 8 * SECOND;
 
-/// How many writes to one key are sent at the same time now and then, and the length of their values: far more than an
-/// object may have.
+/// The number of concurrent writes in an occasional burst to one key, and the length of each value. Together they far
+/// exceed the size limit of an object.
 const BURST: usize = 24;
 const BURST_VALUE_BYTES: usize = 60_000;
 
@@ -46,7 +46,7 @@ pub(super) struct Clients {
     clients: Vec<Client>,
     /// The probes that have no response yet.
     pub(super) probes: Vec<Pending>,
-    /// True in a run that people watch: requests are those that most programs send.
+    /// True in a run meant for viewing, in which clients send only typical requests.
     is_fault_free: bool,
     /// True if clients only do what scripted actions say.
     are_idle: bool,
@@ -54,7 +54,7 @@ pub(super) struct Clients {
     pub(super) history: History,
     pub(super) keys: Vec<Key>,
     think_ns: u64,
-    /// The length of written values, in bytes. Some runs have so large ones that a few fill a message.
+    /// The length of written values, in bytes. In some runs, values are so large that a few of them fill a message.
     value_bytes: usize,
     /// W for strict changes and R for strict reads, so that R + W > N.
     strict: (u8, u8),
@@ -71,7 +71,7 @@ pub(super) struct Clients {
 /// A client, which does one thing at a time.
 #[derive(Debug, Default)]
 struct Client {
-    /// For each key, what the client has seen: the updates, and the changes that they stand for.
+    /// What the client has seen of each key: the context, and the changes that the context stands for.
     seen: BTreeMap<Key, (Context, BTreeSet<ChangeId>)>,
     pending: Option<Pending>,
     next_ns: u64,
@@ -163,7 +163,7 @@ impl Clients {
             Kind::Set | Kind::Map => seen.into_iter().flatten().take(2).collect(),
             Kind::Counter => BTreeSet::new(),
         };
-        // Without having seen anything, there is nothing to remove.
+        // A client that has seen nothing has nothing to remove.
         let adds = replaced.is_empty() || self.is_fault_free || self.rng.ratio(3, 4);
         if adds && key.kind != Kind::Register {
             replaced.clear();
@@ -243,8 +243,8 @@ impl Trial {
         }
     }
 
-    /// Sends many writes to one key at the same time, by clients that have not seen each other's. Nobody waits for the
-    /// responses. The key must stop growing before no message can contain it.
+    /// Sends many concurrent writes to one key, without waiting for the responses. The key must stop growing before it
+    /// becomes too large for a message.
     fn send_burst(&mut self, key: &Key, sent_ns: u64) {
         if key.kind != Kind::Register || keeps_last_write(key) {
             return;
@@ -262,7 +262,8 @@ impl Trial {
         }
     }
 
-    /// Deletes keys while a node is away that may have their values. When it returns, these must stay deleted.
+    /// Deletes keys during the absence of a node that may store their values. The keys must stay deleted when the node
+    /// returns.
     pub(super) fn delete_keys(&mut self) -> Result<(), Finding> {
         let is_deletable = |key: &&Key| key.kind != Kind::Counter && !keeps_last_write(key);
         let keys = self.clients.keys.iter().filter(is_deletable).take(DELETED_KEYS_MAX);
@@ -399,7 +400,7 @@ pub(super) fn addition(kind: Kind, id: ChangeId, value_bytes: usize) -> Change {
     }
 }
 
-/// The change that removes what these changes have added. Of a register, that is all that its client has seen.
+/// The change that removes what these changes added. For a register, it removes everything that the client has seen.
 fn removal(kind: Kind, ids: &BTreeSet<ChangeId>) -> Change {
     let of_field = |id: &ChangeId| (field(*id), Change::Remove(vec![element(*id)]));
     match kind {
@@ -418,13 +419,13 @@ fn field(id: ChangeId) -> Field {
     Field { name: element(id % 3), kind: Kind::Set }
 }
 
-/// Keys for a run that people watch.
+/// The keys for a fault-free run meant for viewing.
 fn fault_free_keys(count: u64) -> Vec<Key> {
     let key = |number| Key { kind: Kind::Register, name: Bytes::from(format!("key{number}")) };
     (0..count).map(key).collect()
 }
 
-/// `count` keys of each kind, all of them in one partition if there is one.
+/// `count` keys of each kind. If `partition` is given, all keys are in that partition.
 fn keys(count: u64, partition: Option<Partition>) -> Vec<Key> {
     let kinds = [Kind::Register, Kind::Register, Kind::Set, Kind::Counter, Kind::Map];
     let mut keys = Vec::new();
@@ -443,7 +444,7 @@ pub(super) fn keeps_last_write(key: &Key) -> bool {
     key.bucket() == LAST_WRITE_WINS.as_bytes()
 }
 
-/// The name of a key for people.
+/// The display name of a key.
 pub(super) fn name(key: &Key) -> String {
     String::from_utf8_lossy(&key.name).into_owned()
 }

@@ -37,18 +37,19 @@ pub(super) struct Faults {
     pub(super) rng: Rng,
     pub(super) drawn: u64,
     pub(super) injected: u64,
-    /// When the next one is drawn, in nanoseconds.
+    /// When the next fault is drawn, in nanoseconds.
     pub(super) next_ns: u64,
-    /// The scripted actions, the last one first.
+    /// The scripted actions, in reverse order.
     pub(super) actions: Vec<ScheduledAction>,
     /// The links between the two sides of a partition.
     cut: Vec<(NodeId, NodeId)>,
     /// A link that stays cut while partitions come and go, and a node whose disk is full.
     cut_link: Vec<(NodeId, NodeId)>,
     full: Option<NodeId>,
-    /// When a node ends that returns long after all other faults, in nanoseconds. Some runs have one.
+    /// In some runs, one node stops and returns only long after all other faults have ended. This is when it stops, in
+    /// nanoseconds.
     absence_ns: Option<u64>,
-    /// That node.
+    /// The node that stays away until long after the other faults.
     pub(super) absent: Option<NodeId>,
 }
 
@@ -69,7 +70,7 @@ impl Faults {
         Self { rng, drawn, injected, next_ns, actions, cut, cut_link, full, absence_ns, absent }
     }
 
-    /// When something must happen next.
+    /// When the next fault or action is due.
     pub(super) fn next_at_ns(&self) -> u64 {
         let action_ns = self.actions.last().map(|action| action.at_ns);
         [action_ns, self.absence_ns].into_iter().flatten().fold(self.next_ns, u64::min)

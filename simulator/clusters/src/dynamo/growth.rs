@@ -4,8 +4,8 @@
 //!   all links are cut ─▶ each node accepts two large values ─▶ links heal, stand-ins hand them over ─▶ again
 //!   then: one value is deleted ─▶ a read shows all others ─▶ a change with its context replaces them
 //! ```
-//! A replica refuses values when the key is full. A node that stands in does not have the key, so it accepts more in
-//! each round, until the key is overgrown.
+//! A replica refuses values when the key is full. A fallback node does not store the key, so it accepts more values in
+//! each round, until the key is oversized.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use kernel::{Bytes, NodeId, StateMachine, Wire};
 
 use super::{SECOND, clients, history::History};
 
-/// So many bytes do not fit into an entry of the log.
+/// A size that does not fit into a log entry.
 pub(super) const BEYOND_AN_ENTRY_BYTES: usize = 4_500_000;
 
 const VALUE_BYTES: usize = 250_000;
@@ -37,8 +37,9 @@ pub(super) struct HealthyCluster<'a> {
 }
 
 impl HealthyCluster<'_> {
-    /// Lets a key grow to so many bytes, or until all nodes refuse more. Checks that it can be read, and that `repair`
-    /// replaces all its values. Returns how many bytes it had. There must be more nodes than replicas.
+    /// Grows a key to `bytes` bytes, or until all nodes refuse further writes. Checks that the key can be read, and
+    /// that `repair` replaces all its values. Returns the size that the key reached. There must be more nodes than
+    /// replicas.
     pub(super) fn check_growth(&mut self, bytes: usize, repair: Change) -> Result<usize, Finding> {
         let mut written = BTreeSet::new();
         let mut ids = 1..;
@@ -146,7 +147,7 @@ fn expect_values(object: &Object, expected: &BTreeSet<u64>) -> Result<(), Findin
     Err(Finding::safety(format!("a key that has grown by merging has {shown:?}, not {expected:?}")))
 }
 
-/// A write that replaces all values by one with the number 0.
+/// A write that replaces all values with a single value numbered 0.
 pub(super) fn small_write() -> Change {
     clients::addition(KEY.kind, 0, size_of::<u64>())
 }

@@ -17,9 +17,9 @@ pub(super) type ChangeId = u64;
 #[derive(Clone, Debug)]
 pub(super) struct SentChange {
     pub(super) key: Key,
-    /// The changes that it replaces or removes, because its client has seen them.
+    /// The changes that this change replaces or removes, because its client has seen them.
     pub(super) replaced: BTreeSet<ChangeId>,
-    /// True if it adds a value, and does not only remove others.
+    /// True if the change adds a value, rather than only removing values.
     pub(super) adds: bool,
     /// When it was sent, in nanoseconds.
     pub(super) sent_ns: u64,
@@ -31,9 +31,9 @@ pub(super) struct SentChange {
 pub(super) struct Acknowledgement {
     /// When the response came, in nanoseconds.
     pub(super) at_ns: u64,
-    /// True if a strict quorum with R + W > N has the change.
+    /// True if a strict quorum with R + W > N stored the change.
     pub(super) is_strict: bool,
-    /// W: the change may be lost if so many of `nodes` lose their disks.
+    /// W: the change may be lost if this many of `nodes` lose their disks.
     pub(super) needed: usize,
     /// The nodes that had the change on their disks.
     pub(super) nodes: Vec<NodeId>,
@@ -68,7 +68,7 @@ impl History {
         id
     }
 
-    /// Records a change with a number that [`History::send`] does not reach.
+    /// Records a change under an explicit id, outside the range that [`History::send`] assigns.
     pub(super) fn send_as(&mut self, id: ChangeId, change: SentChange) {
         self.replaced.extend(&change.replaced);
         self.changes.insert(id, change);
@@ -109,8 +109,8 @@ impl History {
         }
     }
 
-    /// Checks a read by a strict quorum that began at `began_ns`: it shows each change that a strict quorum had
-    /// acknowledged before, or one that replaces it.
+    /// Checks a strict-quorum read that began at `began_ns`. For each change that a strict quorum had acknowledged
+    /// earlier, the read must show that change or a change that replaces it.
     pub(super) fn check_strict_read(
         &self,
         key: &Key,
@@ -132,8 +132,8 @@ impl History {
         Ok(())
     }
 
-    /// Checks a key in whose bucket the last write wins. Returns how many acknowledged writes are missing because they
-    /// were discarded.
+    /// Checks a key in a last-write-wins bucket. Returns how many acknowledged writes are missing because they were
+    /// discarded.
     pub(super) fn check_last_write(
         &self,
         key: &Key,
@@ -141,12 +141,13 @@ impl History {
         lost: &BTreeSet<NodeId>,
         has_absurd_clocks: bool,
     ) -> Result<u64, Finding> {
-        // Clients never see more than one. The others remain until the next read or write, and are counted then.
+        // Clients never see more than one value. The losing writes remain until the next read or write, and are counted
+        // then.
         let mut object = object.cloned();
         let hidden = object.as_mut().map_or(0, |object| object.keep_last_write());
         let shown = object.as_ref().map(Self::seen).unwrap_or_default();
         let won = shown.first().and_then(|id| self.changes[id].acknowledged.as_ref());
-        // A write that was discarded stays away when the winner is deleted, and an earlier one can then still arrive.
+        // A discarded write does not come back when the winner is deleted, and an earlier write can then still arrive.
         let has_deletion = self.changes.values().any(|change| change.key == *key && !change.adds);
         let mut discarded = 0;
         for (id, change) in self.changes.iter().filter(|(_, change)| change.key == *key) {
@@ -167,8 +168,8 @@ impl History {
         Ok(u64::saturating_sub(discarded, hidden))
     }
 
-    /// Checks a session, whose logout is later than its login and has not seen it. If the logout has failed or has
-    /// overtaken the login, the session may be either.
+    /// Checks a session whose logout was sent after the login, but without the login's context. If the logout failed or
+    /// overtook the login, the session may or may not exist.
     pub(super) fn check_session(
         &self,
         key: &Key,
@@ -182,8 +183,8 @@ impl History {
         self.check_end(key, object.as_ref(), lost)
     }
 
-    /// True if the login was still on its way when the logout was sent, and was made after it. A change gets a later
-    /// time than all that its replica has, so the login is then the last write.
+    /// True if the login was still in flight when the logout was sent, and was applied after the logout. A change gets
+    /// a later timestamp than everything on its replica, so the login is then the last write.
     fn is_login_overtaken(&self, key: &Key, object: &Object) -> bool {
         let mut changes = self.changes.values().filter(|change| change.key == *key);
         let (Some(login), Some(logout), Value::Register(writes)) =
@@ -193,11 +194,11 @@ impl History {
         };
         let is_concurrent =
             login.acknowledged.as_ref().is_none_or(|ack| ack.at_ns > logout.sent_ns);
-        // The time of the object is that at which the later request, the logout, was received.
+        // The object's timestamp is the time when the later request, the logout, was received.
         is_concurrent && writes.keys().any(|write| write.counter > object.changed_ms)
     }
 
-    /// Checks what is there in the end.
+    /// Checks the final state.
     pub(super) fn check_end(
         &self,
         key: &Key,
@@ -291,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_login_survives_its_logout_only_if_it_was_still_on_its_way() {
+    fn a_login_survives_its_logout_only_if_it_was_still_in_flight() {
         let rules = Rules { is_last_write_wins: true, is_format_10: true };
         assert!(is_accepted(None, [LOGOUT, LOGIN], rules));
         assert!(is_accepted(Some(4 * SECOND), [LOGOUT, LOGIN], rules));
@@ -302,7 +303,7 @@ mod tests {
     fn a_login_that_was_made_first_must_lose_even_without_an_acknowledgement() {
         let rules = Rules { is_last_write_wins: true, is_format_10: true };
         assert!(is_accepted(None, [LOGIN, LOGOUT], rules));
-        // Before format 10, a deletion keeps no time.
+        // Before format 10, a deletion stores no timestamp.
         assert!(!is_accepted(None, [LOGIN, LOGOUT], Rules { is_format_10: false, ..rules }));
     }
 }

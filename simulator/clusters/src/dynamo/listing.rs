@@ -1,4 +1,5 @@
-//! Checks listings: during faults a page must show what a strict read must, and in the end all pages show all keys.
+//! Checks listings. During faults, a page must meet the guarantees of a strict read. At the end, the pages together
+//! must show all keys.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +30,7 @@ impl Trial {
         }
     }
 
-    /// Checks a page, if the ticket is that of one.
+    /// Checks a page, if the ticket belongs to a listing request.
     pub(super) fn check_page(
         &mut self,
         ticket: Ticket,
@@ -68,7 +69,7 @@ impl Trial {
         if let Some(key) = listed.keys().find(is_deleted) {
             return Err(Finding::safety(format!("{key:?} is listed, but does not exist")));
         }
-        // In a bucket in which the last write wins, a listing hides the others, as a read does.
+        // In a last-write-wins bucket, a listing hides the losing writes, as a read does.
         let is_listed = |key: &Key, object: &Object| match listed.get(key) {
             Some(listed) => listed == object || clients::keeps_last_write(key),
             // The last write may be a deletion.

@@ -49,21 +49,22 @@ const SECOND: u64 = 1_000 * MILLISECOND;
 /// The time between two faults in a run without any.
 const NEVER_NS: u64 = u64::MAX / 4;
 
-/// One in so many runs has no faults, so that every request must succeed while nodes join and leave.
+/// One in this many runs has no faults, so that every request must succeed while nodes join and leave.
 const STEADY_ONE_IN: u64 = 6;
 
-/// As many runs have only one fault in this time, so that most changes of the ring end while there are faults.
+/// Another one in `STEADY_ONE_IN` runs injects only one fault per this interval, so that most ring changes finish
+/// during the fault phase.
 const RARE_FAULTS_NS: u64 = 4 * SECOND;
 
 /// N in most runs: how many nodes store each key.
 const USUAL_REPLICAS: u8 = 3;
 
-/// One in so many runs has another N.
+/// One in this many runs uses a different N.
 const UNUSUAL_REPLICAS_ONE_IN: u64 = 4;
 
 /// N in a run. It is at most the number of nodes, so that every quorum is possible.
 pub(crate) fn replicas(settings: &Settings, is_fault_free: bool) -> u8 {
-    // The remainder of this division decides about the faults.
+    // Use the quotient, because the remainder already selects the faults.
     let number = settings.seed / STEADY_ONE_IN;
     let replicas = match number / UNUSUAL_REPLICAS_ONE_IN % 5 {
         _ if is_fault_free || number % UNUSUAL_REPLICAS_ONE_IN != 2 => USUAL_REPLICAS,

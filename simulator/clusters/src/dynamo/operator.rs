@@ -11,10 +11,11 @@ use super::{SECOND, trial::Trial};
 /// The bucket in which the last write wins.
 pub(super) const LAST_WRITE_WINS: &str = "latest";
 
-/// How often a decision is repeated that some nodes have not received yet: the node that was asked may have crashed.
+/// The interval at which a decision is resent until all nodes have received it, because the node that was asked may
+/// have crashed.
 const REPEAT_NS: u64 = SECOND;
 
-/// Decides about the nodes of the cluster.
+/// The simulated operator, who decides on membership changes.
 #[derive(Debug)]
 pub(super) struct Operator {
     rng: Rng,
@@ -29,7 +30,7 @@ pub(super) struct Operator {
     /// When the next decision follows, in nanoseconds.
     next_ns: u64,
     every_ns: u64,
-    /// When unknown decisions are repeated.
+    /// When to resend the decisions that some nodes have not received.
     repeat_ns: u64,
     joined: u64,
     left: u64,
@@ -64,7 +65,7 @@ impl Operator {
         vec![("nodes joined", *joined), ("nodes left", *left), ("nodes replaced", *replaced)]
     }
 
-    /// When something must happen next, in nanoseconds.
+    /// When the operator acts next, in nanoseconds.
     pub(super) fn next_at_ns(&self) -> u64 {
         self.next_ns.min(self.repeat_ns)
     }
@@ -81,7 +82,7 @@ impl Operator {
 }
 
 impl Trial {
-    /// Decides something if it is time, and repeats what some nodes have not received.
+    /// Makes the next decision if one is due, and resends decisions that some nodes have not received.
     pub(super) fn run_operator(&mut self) {
         let now_ns = self.network.now_ns();
         if self.operator.next_ns <= now_ns {
@@ -101,7 +102,7 @@ impl Trial {
 
     fn decide(&mut self) {
         let mut active = self.wanted_nodes();
-        // A node can only go when all others know that it has come.
+        // A node can leave only after all other nodes have learned that it joined.
         active.retain(|node| !self.operator.decisions.iter().any(|decision| adds(decision, *node)));
         // No key moves while a node is away, so a decision would only wait for it.
         if active.is_empty() || self.faults.absent.is_some() {
@@ -133,7 +134,7 @@ impl Trial {
         }
     }
 
-    /// Ends a node for ever, and replaces it.
+    /// Stops a node permanently, and replaces it.
     pub(super) fn lose(&mut self, node: NodeId) {
         self.stop(node);
         self.nodes.retain(|other| *other != node);
@@ -202,8 +203,8 @@ impl Trial {
         }
     }
 
-    /// Starts the nodes that were removed and still have their disks. They must not bring back what was deleted
-    /// meanwhile. Returns those that it has started.
+    /// Starts the removed nodes that still have their disks, and returns them. They must not resurrect data that was
+    /// deleted meanwhile.
     pub(super) fn start_removed_nodes(&mut self) -> Vec<NodeId> {
         let mut nodes = self.operator.returning.clone();
         nodes.retain(|node| self.operator.decisions.is_empty() && !self.network.is_running(*node));
@@ -233,7 +234,7 @@ fn adds(decision: &AdminRequest, node: NodeId) -> bool {
     matches!(decision, AdminRequest::Join { node: new, .. } | AdminRequest::Replace { by: new, .. } if *new == node)
 }
 
-/// The row of a node among the members.
+/// A node's entry in the member list.
 pub(super) fn member(node: &NodeId) -> (NodeId, Member) {
     (*node, Member { name: format!("node{node}"), ..Member::default() })
 }

@@ -23,7 +23,7 @@ const RESPONSE_NS: u64 = 8 * SECOND;
 /// How many keys are read and written at each node.
 const KEYS: usize = 6;
 
-/// Faults that last.
+/// A set of faults that stay in effect throughout a check.
 #[derive(Debug, Default)]
 pub(super) struct Outage {
     /// Links that lose all messages, each in one direction.
@@ -98,7 +98,8 @@ impl Trial {
         self.check_removals(outage)
     }
 
-    /// Every node that reaches a replica finds a key that all replicas have, whatever stands in for the others.
+    /// Checks that a key stored on all replicas is found by every node that reaches a replica, whichever fallback nodes
+    /// replace the other replicas.
     fn check_reads(&mut self, outage: &Outage, keys: &[Key]) -> Result<(), Finding> {
         let reads =
             self.at_each_node(keys, |key, quorum| Request::Read { key: key.clone(), quorum });
@@ -122,7 +123,7 @@ impl Trial {
         self.exchange(outage, &writes).map(drop)
     }
 
-    /// A removal without a context removes what a majority has acknowledged before, at whichever node it is made.
+    /// Checks that a removal without a context, sent to any node, removes what a majority has acknowledged earlier.
     fn check_removals(&mut self, outage: &Outage) -> Result<(), Finding> {
         let majority = Quorum { nodes: self.replicas / 2 + 1, is_strict: true };
         // Across a cut link, the remover has not received the write.
@@ -166,8 +167,8 @@ impl Trial {
         pairs.map(draw).collect()
     }
 
-    /// Sends all requests at once, and checks that those succeed which can. Returns for each one whether its key has a
-    /// value, or nothing if it has failed.
+    /// Sends all requests at once, and checks that every request that can succeed does. For each request, returns
+    /// whether its key has a value, or `None` if the request failed.
     fn exchange(
         &mut self,
         outage: &Outage,
@@ -283,12 +284,12 @@ mod tests {
     }
 
     #[test]
-    fn a_stand_in_does_not_hide_a_key_that_a_replica_has() {
+    fn a_fallback_node_does_not_hide_a_key_that_a_replica_stores() {
         check(5, &[], &[], &[2]);
         check(5, &[], &[], &[2, 3]);
     }
 
-    /// How many writes of new keys 32 clients of the first four nodes make in a second.
+    /// The writes of new keys per second that 32 clients achieve on the first four nodes.
     fn write_rate(trial: &mut Trial) -> u64 {
         let end_ns = trial.now_ns() + SECOND;
         let mut written = 0;
@@ -327,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_at_the_other_nodes_hardly_notice_a_slow_one() {
+    fn a_slow_node_barely_slows_down_writes_at_other_nodes() {
         assert!(slow_node_percent(|_| {}) >= 80);
     }
 

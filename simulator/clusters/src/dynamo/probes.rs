@@ -1,7 +1,8 @@
 //! Probes: requests that belong to no client, and are sent at the moments at which a mistake would show.
 //!
-//! A client waits for each response, so during a fault most clients wait for a timeout and test nothing. Probes wait
-//! for nobody. Their changes have no context, and each one that a strict quorum acknowledges is read at all nodes.
+//! A client waits for each response, so during a fault most clients wait for a timeout and test nothing. Probes do not
+//! wait for responses. Their changes have no context, and each change that a strict quorum acknowledges is then read at
+//! all nodes.
 
 use std::collections::BTreeSet;
 
@@ -65,7 +66,7 @@ impl Trial {
         }
     }
 
-    /// Checks the response to a probe, if the ticket is that of one.
+    /// Checks a response, if the ticket belongs to a probe.
     pub(super) fn take_probe_response(
         &mut self,
         ticket: Ticket,

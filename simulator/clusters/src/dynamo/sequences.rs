@@ -17,7 +17,7 @@ use super::{MILLISECOND, SECOND, operator::LAST_WRITE_WINS, trial::Trial};
 /// The time between the steps of a sequence: enough for a request to end.
 const STEP_NS: u64 = 100 * MILLISECOND;
 
-/// How long some nodes do not receive a step of the ring.
+/// How long a step of a ring change is withheld from some nodes.
 const ISOLATION_NS: u64 = SECOND;
 
 /// The time between two writes of [`timed_key`]. It is so long that the later one must win.
@@ -60,7 +60,7 @@ impl Sequences {
     }
 }
 
-/// A key in which the last write wins. Clients delete the other ones, and then any write may remain.
+/// A last-write-wins key that is never deleted. Clients delete the other such keys, after which any write may remain.
 pub(super) fn timed_key() -> Key {
     Key { kind: Kind::Register, name: Bytes::from(format!("{LAST_WRITE_WINS}/timed")) }
 }
@@ -89,7 +89,8 @@ impl Trial {
                 self.probe_changes(other, &keys, self.clients.strict_quorum(false));
                 self.plan(STEP_NS, Step::Restart(node, keys));
             }
-            // The node has lost changes that others have, and makes the next ones before a repair returns those.
+            // The node has lost changes that other nodes store, and makes new changes before a repair restores the lost
+            // ones.
             Step::Restart(node, keys) => {
                 self.stop(node);
                 self.start(node);
@@ -120,8 +121,8 @@ impl Trial {
         }
     }
 
-    /// Looks for a node that has just taken a step of the ring, and sometimes keeps the step from some others: by a
-    /// partition, or by the loss of their gossip. True if it does.
+    /// Looks for a node that has just advanced a ring change by one step, and sometimes hides that step from some other
+    /// nodes, with a partition or by dropping their gossip. True if it injected such a fault.
     pub(super) fn isolate_ring_step(&mut self) -> bool {
         let version = self.sequences.layout_version;
         let mut layouts =
@@ -150,7 +151,7 @@ impl Trial {
         true
     }
 
-    /// Lets removed nodes that have just started send what they have, before they receive that they were removed.
+    /// Lets removed nodes that have just restarted send their data before they learn of their removal.
     pub(super) fn keep_uninformed(&mut self, removed: Vec<NodeId>) -> Result<(), Finding> {
         if removed.is_empty() || self.faults.rng.ratio(1, 3) {
             return Ok(());

@@ -25,10 +25,10 @@ pub(super) const CART: Key = Key { kind: Kind::Map, name: Bytes::from_static(b"c
 /// How many additions a counter gets: one for each bit of a positive number.
 const ADDITIONS_PER_COUNTER: u64 = 63;
 
-/// The number of the first addition. The changes of other clients have lower ones.
+/// The change id of the first addition. The changes of other clients have lower ids.
 const FIRST_ADDITION: ChangeId = ADDITIONS_PER_COUNTER << 32;
 
-/// The time between two steps, and the most additions in one.
+/// The time between two steps, and the maximum number of additions per step.
 const STEP_NS: u64 = 500 * MILLISECOND;
 const ADDITIONS_MAX: u64 = 12;
 
@@ -84,7 +84,7 @@ pub(super) fn additions_in(field: &Field, sum: i64) -> impl Iterator<Item = Chan
     (0..=ADDITIONS_PER_COUNTER).filter(move |bit| sum >> bit & 1 == 1).map(move |bit| first + bit)
 }
 
-/// The counter that has this addition. Its name is the number of its first one.
+/// The counter that contains this addition. A counter is named after the id of its first addition.
 fn counter_of(id: ChangeId) -> Field {
     let first = id - id % ADDITIONS_PER_COUNTER;
     Field { name: Bytes::copy_from_slice(&first.to_le_bytes()), kind: Kind::Counter }

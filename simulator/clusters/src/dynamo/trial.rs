@@ -38,14 +38,14 @@ const CONVERGENCE_NS: u64 = 300 * SECOND;
 /// How long some nodes stay away after the other faults: tombstones that do not wait for them are removed by then.
 const ABSENCE_NS: u64 = 80 * SECOND;
 
-/// In one of so many runs, a key grows by merging after the faults.
+/// In one of this many runs, a key grows by merging after the faults.
 const GROWTH_ONE_IN: u64 = 13;
 
 /// A cluster with its clients and faults.
 #[derive(Debug)]
 pub struct Trial {
     pub(super) network: LeaderlessNetwork<Dynamo, DynamoMachine>,
-    /// The nodes that run, or should.
+    /// The nodes that are running or should be running.
     pub(super) nodes: Vec<NodeId>,
     pub(super) settings: Settings,
     /// N: how many nodes store each key.
@@ -65,7 +65,7 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// The beginning of a scenario.
+    /// Creates the initial state of a scenario.
     #[must_use]
     pub fn new(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> Self {
         let settings = scenario.settings();
@@ -137,7 +137,7 @@ impl Trial {
         Ok(())
     }
 
-    /// Runs it to its end.
+    /// Runs the trial to its end.
     ///
     /// # Errors
     /// The first finding.
@@ -229,7 +229,7 @@ impl Trial {
         }
         for node in self.operator.returned() {
             let status = self.network.node(*node).map(Node::status);
-            // If all nodes that it knows have gone too, nobody can tell it that it was removed.
+            // If all members in the node's list have left too, nobody can tell the node that it was removed.
             let is_present = |member: &MemberStatus| self.nodes.contains(&member.node);
             if status.is_none_or(|status| status.is_ready && status.members.iter().any(is_present))
             {
@@ -297,18 +297,19 @@ impl Trial {
         &self.clients.keys
     }
 
-    /// A node that runs.
+    /// The node, if it is running.
     #[must_use]
     pub fn node(&self, node: NodeId) -> Option<&Dynamo> {
         self.network.node(node)
     }
 
-    /// The tables of a node that runs.
+    /// The tables of the node, if it is running.
     pub fn read_view(&mut self, node: NodeId) -> Option<ReadView> {
         self.network.read_view(node)
     }
 
-    /// Records the inputs of all nodes, and calls `on_caption` with what clients do and get, before it is reported.
+    /// Records the inputs of all nodes, and calls `on_caption` for each client request and response before it is
+    /// reported.
     pub fn record_details(&mut self, on_caption: Box<dyn Fn(ClientCaption)>) {
         self.network.record_inputs();
         self.clients.on_caption = Some(CaptionListener(on_caption));
@@ -319,7 +320,7 @@ impl Trial {
         self.network.take_handled_inputs()
     }
 
-    /// What has happened so far.
+    /// The event counters so far.
     #[must_use]
     pub const fn counters(&self) -> Counters {
         let mut counters = Counters { faults: self.faults.injected, ..self.network.counters() };
@@ -333,7 +334,7 @@ impl Trial {
         self.network.report(|| TraceEvent::FindingReported { finding, violated_at_ns });
     }
 
-    /// Checks that the replicas of each partition are equal, and that nobody else has it.
+    /// Checks that the replicas of each partition are equal, and that no other node stores the partition.
     fn check_replicas(&mut self) -> Result<(), String> {
         let ring = self.ring();
         let hashes: BTreeMap<NodeId, BTreeMap<u8, u128>> =
@@ -380,7 +381,7 @@ impl Trial {
             let object = self.object(ring.replicas(key.partition(), 1)[0], &key);
             self.clients.history.check_session(&key, object, &self.operator.lost)?;
         }
-        // A crash may lose the count of what other nodes have discarded too.
+        // A crash may lose the count of discarded writes, even of writes that other nodes have discarded too.
         let counted = self.discarded();
         let crashes = self.network.counters().crashes;
         if crashes == 0 && counted < missing {
@@ -448,7 +449,7 @@ fn boot_with<const REPLICAS: u8>(boot: LeaderlessBoot) -> Dynamo {
     let replicas = usize::from(REPLICAS);
     let mut node =
         Dynamo::new(Boot { me, seed, now, membership, base, entries, applied, replicas });
-    // Every other process begins as if it had run for days, just before its counts exceed 32 bits.
+    // Half of the processes start as if they had run for days, with counters that are about to exceed 32 bits.
     if seed % 2 == 1 {
         node.skip_numbers(u64::from(u32::MAX) - (seed >> 1) % 100);
     }

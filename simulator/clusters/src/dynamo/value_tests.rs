@@ -90,7 +90,7 @@ fn an_addition_does_not_wait_for_its_context() {
 }
 
 #[test]
-fn a_version_vector_is_pruned_once_all_members_are_there() {
+fn a_version_vector_is_pruned_only_when_no_member_is_down() {
     const RESTARTS: usize = 30;
     let key = Key { kind: Kind::Register, name: "milk".into() };
     let replicas = Ring::new(NODES).replicas(key.partition(), 3).to_vec();

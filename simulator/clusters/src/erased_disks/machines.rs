@@ -20,7 +20,7 @@ pub(super) struct Machines {
     pub(super) rng: Rng,
     pub(super) founders: u64,
     pub(super) waits_for_all: bool,
-    /// The value of the last write. Each write has a higher one.
+    /// The value of the last write. Values increase with each write.
     pub(super) last_value: u64,
     count: u64,
     config: Config,
@@ -73,7 +73,7 @@ impl Machines {
         }
     }
 
-    /// Starts a machine that is down. On an empty folder, a founder has its first options unless it `joins`.
+    /// Starts a machine that is down. With an empty folder, a founder starts as a founder again, unless `joins` is set.
     pub(super) fn start(&mut self, machine: NodeId, joins: bool) {
         if self.network.node(machine).is_some() {
             return;
@@ -91,7 +91,7 @@ impl Machines {
         self.report(&TraceEvent::Started { node });
     }
 
-    /// False if the machine was down.
+    /// Kills a machine. Returns false if it was already down.
     pub(super) fn kill(&mut self, machine: NodeId) -> bool {
         let Some(process) = self.network.remove(machine) else { return false };
         self.stopped.insert(machine, process.folder);
@@ -99,7 +99,7 @@ impl Machines {
         true
     }
 
-    /// False if the folder was empty.
+    /// Erases a machine's folder. Returns false if it was already empty.
     pub(super) fn erase(&mut self, machine: NodeId) -> bool {
         self.kill(machine);
         let had_folder = self.stopped.remove(&machine).is_some();
@@ -112,7 +112,7 @@ impl Machines {
         had_folder
     }
 
-    /// Sends a write to each leader, of whichever cluster, and the next request of a node that wants to join.
+    /// Sends a write to the leader of every cluster, along with the next request of a node that wants to join.
     pub(super) fn send_requests(&mut self) {
         for machine in self.all() {
             let leader =
@@ -155,7 +155,8 @@ fn member(machine: NodeId) -> Member {
     }
 }
 
-/// A node that joins becomes a learner, and then a voter, each in place of the one with its name.
+/// The next membership change for a joining node. The node becomes a learner and then a voter, each time replacing the
+/// member of the same name.
 fn next_change(
     membership: &Membership,
     machine: NodeId,

@@ -201,7 +201,7 @@ impl Trial {
                 if machines.erase(machine) {
                     counters.lost_disks += 1;
                     self.oracle.note_erasure(machines);
-                    // Then no earlier member can reach it in time.
+                    // Sometimes kill all machines, so that no earlier member can reach the erased node in time.
                     if machines.rng.ratio(1, 2) {
                         counters.crashes +=
                             all.iter().filter(|machine| machines.kill(**machine)).count() as u64;
@@ -261,7 +261,8 @@ impl Trial {
         Ok(before)
     }
 
-    /// A single founder that has begun a second cluster must have given way to its earlier members.
+    /// Checks that a lone founder that started a second cluster does not keep serving alongside the members of its
+    /// earlier cluster.
     fn check_single_founder(&self, committing: &BTreeSet<NodeId>) -> Result<(), Finding> {
         for (machine, process) in self.machines.network.nodes() {
             let is_alone =

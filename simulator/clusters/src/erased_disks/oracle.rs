@@ -16,7 +16,7 @@ pub(super) struct Oracle {
     pub(super) may_lose_data: bool,
     pub(super) has_second_history: bool,
     pub(super) fenced: BTreeSet<DiskId>,
-    /// For each committed value, the one before it and the first one after it. 0 stands for the start of a log.
+    /// For each committed value, its predecessor and its first successor. 0 stands for the start of a log.
     previous: BTreeMap<u64, u64>,
     next: BTreeMap<u64, u64>,
     /// How many values of each disk have been checked.
@@ -29,8 +29,9 @@ impl Oracle {
         self.previous.len() as u64
     }
 
-    /// Data is safe while most founders have it. If links can fail, these must also have heard of all founders: a node
-    /// that is cut off cannot tell the first start of a founder from the one after an erasure.
+    /// Data is safe while a majority of the founders store it. If links can fail, those founders must also have heard
+    /// from all founders, because a partitioned node cannot tell a founder's first start from a restart after an
+    /// erasure.
     pub(super) fn note_erasure(&mut self, machines: &Machines) {
         let holders = machines.folders().filter(|folder| {
             let has_met_all = folder.known.founders.len() as u64 == machines.founders;
@@ -87,7 +88,7 @@ impl Oracle {
     }
 }
 
-/// The running nodes for which `founder` is a member with another disk.
+/// The running nodes that list `founder` as a member, but with a different disk id.
 pub(super) fn earlier_members<'a>(
     machines: &'a Machines,
     founder: &Process,

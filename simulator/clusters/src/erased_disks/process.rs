@@ -13,7 +13,7 @@ use kernel::{
 };
 use raft::{Boot, Config, Message, Raft, Request};
 
-/// A process calls its members after so many ticks, like a host that cannot connect.
+/// The number of ticks between a process's calls to its members, like the retries of a host that cannot connect.
 const CALL_TICKS: u64 = 5;
 
 /// A data folder.
@@ -194,7 +194,7 @@ impl Process {
         }
     }
 
-    /// Executes an effect of Raft, and returns the input that reports its end.
+    /// Executes a Raft effect, and returns the input that reports its completion.
     fn execute(
         &mut self,
         effect: Effect<Message>,

@@ -12,13 +12,13 @@ use raft::Request;
 
 use super::leases::UNREVOKED;
 
-/// One in so many requests is followed by an unrecorded one.
+/// One in this many requests is followed by an unrecorded request.
 const UNRECORDED_ONE_IN: u64 = 8;
 
 /// The number of leases. One of them is never revoked.
 const LEASES: u64 = 4;
 
-/// How many revisions a compaction keeps at least, and after how many more it happens.
+/// The minimum number of revisions that a compaction keeps, and how many more revisions trigger a compaction.
 const REVISIONS_KEPT: u64 = 50;
 const COMPACT_AFTER_REVISIONS: u64 = 200;
 
@@ -60,7 +60,7 @@ pub(super) fn request_for(
 /// Decodes the response to `call`.
 ///
 /// # Errors
-/// What is wrong with the response, if `call` cannot get it.
+/// A description of the problem, if the response is not valid for `call`.
 pub(super) fn decode_response(
     call: &OpInput,
     response: Response,

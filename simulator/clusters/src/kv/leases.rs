@@ -12,11 +12,11 @@ use kv::{
 /// A lease that is never revoked.
 pub(super) const UNREVOKED: LeaseId = LeaseId(4);
 
-/// Checks that this lease does not expire early.
+/// Checks that the lease `UNREVOKED` does not expire early.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LeaseCheck {
     applied: Index,
-    /// The earliest time at which it may expire. `None` if it did not exist.
+    /// The earliest time at which the lease may expire. `None` if the lease did not exist.
     expiry: Option<ClusterTime>,
 }
 

@@ -21,10 +21,10 @@ use watchers::Watchers;
 /// Prints Raft's messages, with the commands of the store as text.
 pub const KV_PRINTER: Printer = Printer { command: print::describe_command };
 
-/// In one of so many runs, clients use the API of etcd.
+/// In one of this many runs, clients use the etcd API.
 const ETCD_API_ONE_IN: u64 = 3;
 
-/// In one of so many of those runs, users have different permissions.
+/// In one of this many runs with the etcd API, users have different permissions.
 const PERMISSIONS_ONE_IN: u64 = 4;
 
 /// The key/value store.

@@ -26,7 +26,7 @@ const RECORDED_PREFIX: &[u8] = b"key";
 /// A key that nobody may write while authentication is enabled.
 const FORBIDDEN: &[u8] = b"forbidden";
 
-/// One in so many unrecorded requests concerns permissions.
+/// One in this many unrecorded requests concerns permissions.
 const AUTH_REQUESTS_ONE_IN: u64 = 4;
 
 /// What is known of users and authentication.
@@ -134,7 +134,8 @@ fn next_change(view: &ReadView) -> Result<AuthChange, FatalError> {
     Ok(AuthChange::Enable { key: Bytes::from_static(b"a key for tokens") })
 }
 
-/// The change that is needed before `user` has `role`. A role gets its permissions before anybody has it.
+/// The next change that is needed to grant `role` to `user`. A role gets its permissions before it is granted to
+/// anybody.
 fn next_grant_change(user: &str, role: &str, view: &ReadView) -> Result<AuthChange, FatalError> {
     let role = role.to_owned();
     if role != ROOT {

@@ -22,10 +22,10 @@ use kv::{
 /// About how many changes each watcher reads at once.
 const PAGE_CHANGES: [usize; 3] = [3, 200, 200];
 
-/// The last watcher reads only every so many views, so that revisions are compacted in the meantime.
+/// The last watcher reads only one in this many views, so that revisions are compacted in the meantime.
 const RARE_VIEW_INTERVAL: u64 = 32;
 
-/// An event, and the item before it.
+/// An event, with the key's previous item.
 type SeenEvent = (Event, Option<Item>);
 
 /// What all watchers have seen, and their positions.
@@ -117,7 +117,7 @@ impl Watchers {
         Ok(Ok(()))
     }
 
-    /// Stores the events of a revision that is new, and compares the others with what was stored.
+    /// Stores the events of each new revision, and compares the events of known revisions with the stored events.
     fn compare_revisions(
         &mut self,
         new_events: Vec<Event>,

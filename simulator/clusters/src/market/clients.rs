@@ -34,7 +34,7 @@ pub enum Call {
     Shop(Command),
     /// A command for the bank, about an order.
     Bank(OrderId, bank::Command),
-    /// Reads everything that both have stored.
+    /// Reads the complete state of the shop and the bank.
     ReadBooks,
 }
 

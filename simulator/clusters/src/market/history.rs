@@ -15,7 +15,7 @@ pub enum Response {
     Shop(shop::Response),
     /// Of the bank.
     Bank(bank::Response),
-    /// Everything that both have stored.
+    /// The complete state of the shop and the bank.
     Books(MarketState),
 }
 
@@ -38,7 +38,7 @@ impl fmt::Display for Response {
 pub struct MarketHistory {
     /// The history as text: a line for each event.
     pub(super) events: Vec<String>,
-    /// The ends of orders that responses reported.
+    /// The final order states that responses reported.
     pub(super) reported_ends: Vec<(u64, OrderStatus)>,
     /// The orders, payments and cards that were read last.
     pub(super) books: accounting::AccountRecords,
@@ -70,7 +70,7 @@ pub(super) const fn order_end(state: OrderState) -> OrderStatus {
     }
 }
 
-/// Everything that both have stored, for the check.
+/// Converts the state of the shop and the bank into records for the checker.
 pub(super) fn books_of(MarketState { shop, bank }: &MarketState) -> accounting::AccountRecords {
     let order = |(number, order): &(shop::OrderId, shop::Order)| accounting::Order {
         number: number.0,

@@ -1,4 +1,4 @@
-//! Formats commands and responses of the shop and the bank for people.
+//! Formats commands and responses of the shop and the bank as human-readable text.
 
 use bank::CardToken;
 use kernel::{Bytes, Wire};

@@ -10,7 +10,7 @@ use kernel::{NodeId, Role, Term};
 
 use crate::trace::{Lane, TraceFormatter, TraceLine};
 
-/// The most bytes of trace on a page. Of a longer run, the page shows the end.
+/// The maximum size of the trace on a page, in bytes. For a longer run, the page shows only the end.
 const TRACE_BYTES_MAX: usize = 3_000_000;
 
 /// The approximate size of an event or a message on the page, without its text.
@@ -79,9 +79,9 @@ pub(super) struct ClientOperation {
     pub(super) client: usize,
     pub(super) begin_ns: u64,
     pub(super) text: String,
-    /// When it was sent, and to which node.
+    /// When each request of the operation was sent, and to which node.
     pub(super) requests: Vec<(u64, Option<NodeId>)>,
-    /// When it ended, with which result and response.
+    /// When the operation ended, with its result and response.
     pub(super) end: Option<(u64, OperationResult, String)>,
 }
 
@@ -116,7 +116,7 @@ pub(super) struct SentMessage {
     pub(super) kind: &'static str,
     pub(super) fate: SendOutcome,
     pub(super) text: String,
-    /// The event whose effect it was. `None` if it was held back until a write was persisted.
+    /// The event that sent the message. `None` if the message was held back until a write was persisted.
     pub(super) sent_in: Option<usize>,
     pub(super) arrival: Option<Arrival>,
 }
@@ -164,8 +164,8 @@ impl PageRecorder {
         self.role_changes.values().flatten().filter(is_leader).map(|change| change.at_ns).max()
     }
 
-    /// Renders the page. `finding` describes the finding. Without it, the page shows the finding of the run itself,
-    /// which does not know of a panic. `command` runs the scenario again.
+    /// Renders the page. `finding` describes the finding. If it is `None`, the page shows the finding that the run
+    /// itself recorded, which never covers a panic. `command` is the command that reruns the scenario.
     #[must_use]
     pub fn render(&self, title: &str, finding: Option<&str>, command: &str) -> String {
         let text = finding.or_else(|| self.finding.as_ref().map(|(_, what)| what.as_str()));
@@ -265,13 +265,14 @@ impl PageRecorder {
         let TraceEvent::MessageSent { message, from, to, kind, text, fate, .. } = event else {
             return;
         };
-        // The effect has just got its line, unless the message was held back until a write was persisted.
+        // The trace line for the send effect was just added, unless the message was held back until a write was
+        // persisted.
         let sent_line = format!("→ {to} {text}");
         let has_line = |trace_event: &&RecordedEvent| {
             trace_event.at_ns == at_ns && trace_event.text.contains(&sent_line)
         };
         let sent_in = self.events.back().filter(has_line).and_then(|_| self.last_event_number());
-        // The line of its arrival contains the text.
+        // For a message in flight, the trace line of its arrival contains the text.
         let text = if *fate == SendOutcome::InFlight { String::new() } else { text.clone() };
         self.trace_bytes += ITEM_BYTES + text.len();
         self.messages.push_back(SentMessage {

@@ -32,7 +32,7 @@ pub(super) struct WorkloadProfile {
     keyed_percent: u64,
     /// The percentage of deliveries that are completed.
     completed_percent: u64,
-    /// One in so many calls is a rare one.
+    /// One in this many calls is a rare kind of call.
     rare_one_in: u64,
 }
 
@@ -159,7 +159,7 @@ impl Workers {
             }
         };
         let priority = rng.ratio(1, 3).then_some(PRIORITY_HIGH);
-        // If a task was taken by a connection, both the connection and the token prove the right to it.
+        // If a connection took the task, either the connection or the token proves ownership of it.
         let names_holder = held_delivery.holder.is_some() && rng.ratio(1, 2);
         let holder = if names_holder { held_delivery.holder } else { None };
         let task = held_delivery.task;

@@ -7,8 +7,8 @@ use kernel::{
 use mutants::{Mutant, queue::QueueMachine as MutatedMachine};
 use queue::QueueMachine;
 
-/// The state machine of production, or its copy with a mutant. A query has no machine that could name the mutant, so
-/// the code of production answers it.
+/// The production state machine, or a copy of it with a mutant. Queries run without a machine instance that could
+/// select the mutant, so the production code answers them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MutableQueueMachine {
     correct: QueueMachine,

@@ -1,4 +1,4 @@
-//! Formats commands of the queue for people.
+//! Formats queue commands as human-readable text.
 
 use kernel::{Bytes, Wire};
 use queue::{Command, ConnectionId, LeaseOwner, Put, Take, TaskId};

@@ -10,7 +10,7 @@ use queue::{Counts, Failure, Response, State};
 /// Decodes the response to `input`.
 ///
 /// # Errors
-/// What is wrong with the response, if `input` cannot get it.
+/// A description of the problem, if the response is not valid for `input`.
 pub(super) fn decode_response(input: &QueueInput, response: Bytes) -> Result<QueueOutput, String> {
     let response = Response::from_bytes(response).map_err(|malformed| malformed.to_string())?;
     let output = match response {

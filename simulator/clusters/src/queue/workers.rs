@@ -73,7 +73,8 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    /// The node to which this client is connected. No other client uses it, so both have the same incarnation.
+    /// The node to which this client is connected. No other client uses that node, so the client and the node have the
+    /// same incarnation.
     pub(super) const fn node(&self, client: usize) -> u64 {
         1 + client as u64
     }
@@ -400,7 +401,7 @@ impl Workload for Workers {
         call: &QueueCall,
         result: CallResult<QueueOutput>,
     ) -> Result<(), HistoryError> {
-        // A request to end a delivery gives it up, even if its outcome is unknown.
+        // The worker drops a delivery once it has asked to end it, even if the outcome of the request is unknown.
         let keeps_delivery = matches!(
             result,
             CallResult::Answered(QueueOutput::Extended { .. }) | CallResult::Refused

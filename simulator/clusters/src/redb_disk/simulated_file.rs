@@ -4,8 +4,8 @@
 //!   bytes             the current content
 //!   flushed_sectors   the flushed content of each sector that was written since the last flush
 //! ```
-//! A handle belongs to one incarnation of the process. After its end all operations of the handle fail, so the engine
-//! cannot write anything when it is dropped.
+//! A handle belongs to one incarnation of the process. Once that process has ended, all operations on the handle fail,
+//! so the engine cannot write anything when it is dropped.
 
 use std::{
     collections::BTreeMap,
@@ -19,7 +19,7 @@ use storage::{DatabaseFile, StorageBackend};
 
 const SECTOR_BYTES: usize = 512;
 
-/// What the files of one disk share.
+/// The state that all files on one disk share.
 #[derive(Debug, Default)]
 pub(super) struct Device {
     /// The current incarnation of the process.
@@ -164,7 +164,7 @@ pub(super) struct Handle {
 }
 
 impl Handle {
-    /// The content, if the operation succeeds.
+    /// Begins an operation: returns the file's content, or an error if the operation fails.
     fn begin(&self, kind: Operation) -> Result<MutexGuard<'_, Content>, Error> {
         let mut device = lock(&self.file.device);
         let content = lock(&self.file.content);
@@ -316,7 +316,8 @@ mod tests {
     use super::{Content, SECTOR_BYTES};
     use kernel::Rng;
 
-    /// Two flushed sectors of ones, then a third sector was added and all were overwritten with twos.
+    /// A file with two flushed sectors of ones. A third sector was then appended, and all three were overwritten with
+    /// twos.
     fn written() -> Content {
         let mut content = Content::default();
         content.write(0, &[1; 2 * SECTOR_BYTES]);

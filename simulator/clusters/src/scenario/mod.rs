@@ -32,13 +32,13 @@ pub struct Scenario {
     pub seed: u64,
     /// The seed of the random events, if it is not `seed`. The settings stay the same.
     pub event_seed: Option<u64>,
-    /// Numbers in the settings, by the names in [`OVERRIDES`].
+    /// Overrides of numeric settings, keyed by the names in [`OVERRIDES`].
     pub overrides: BTreeMap<&'static str, u64>,
     /// How often each kind of fault is drawn.
     pub fault_weights: BTreeMap<Fault, u64>,
     /// Faults that are drawn but not injected.
     pub skipped_faults: SkippedFaults,
-    /// A cluster for a run that people watch: without random faults, and slow enough.
+    /// True for a run meant for viewing: it has no random faults, and is slow enough to follow.
     pub is_fault_free: bool,
     /// Actions at fixed times, in any order.
     pub actions: Vec<ScheduledAction>,
@@ -57,7 +57,7 @@ impl Scenario {
         Self { seed, ..self.clone() }
     }
 
-    /// The same scenario with another value for one number.
+    /// A copy of the scenario with one numeric setting overridden.
     ///
     /// # Panics
     /// If there is no override of that name.
@@ -68,7 +68,7 @@ impl Scenario {
         scenario
     }
 
-    /// The value of a number, whether overridden or drawn.
+    /// The value of a numeric setting, whether overridden or drawn.
     ///
     /// # Panics
     /// If there is no override of that name.
@@ -77,7 +77,7 @@ impl Scenario {
         (find_override(name).get)(&self.settings())
     }
 
-    /// The smallest valid value of a number.
+    /// The smallest valid value of a numeric setting.
     ///
     /// # Panics
     /// If there is no override of that name.
@@ -89,7 +89,7 @@ impl Scenario {
     /// Checks whether the settings and actions are valid for the system.
     ///
     /// # Errors
-    /// The first invalid one, and what would be valid.
+    /// Names the first invalid setting or action, and what would be valid.
     pub fn check(&self) -> Result<(), ScenarioError> {
         let settings = self.settings();
         if settings.heartbeat_ns >= settings.election_ns_min {
@@ -132,8 +132,8 @@ impl Scenario {
             .map_or(Ok(()), |message| Err(ScenarioError::new(message)))
     }
 
-    /// Checks that the actions name only nodes that exist. The seed may decide how many there are, so this is no part
-    /// of [`Self::check`], which also holds for a search over many seeds.
+    /// Checks that the actions name only nodes that exist. The seed may determine the number of nodes, so this is not
+    /// part of [`Self::check`], which also applies to a search over many seeds.
     ///
     /// # Errors
     /// The first action on a node that does not exist.
@@ -177,7 +177,7 @@ impl Scenario {
         self.overrides.get("services").is_some_and(|value| *value > 0)
     }
 
-    /// True if any disks are erased, so that there may be several clusters.
+    /// True if the run erases arbitrary disks, so that several clusters may form.
     #[must_use]
     pub fn erases_disks(&self) -> bool {
         self.overrides.get("erase-disks").is_some_and(|value| *value > 0)
@@ -193,7 +193,7 @@ impl Scenario {
             RaftCluster::draw(self.seed)
                 .with_distance(Duration::from_nanos(settings.network.far_ns))
         };
-        // Services keep read views, which must not fail when a disk is made to.
+        // Services hold read views, which must keep working when a disk failure is injected.
         let cluster = if self.uses_services() { cluster.with_map_tables() } else { cluster };
         let timers = [settings.heartbeat_ns, settings.election_ns_min].map(Duration::from_nanos);
         cluster.with_timers(timers).with_mutant(self.mutant)

@@ -1,7 +1,7 @@
 //! The names of faults and actions as users read and write them. `docs/faults.md` has the table for all commands.
 //!
-//! The engine's own names are those of traces and of old links, so they cannot change. Where they differ from the names
-//! that the other commands use, this module translates. Both are accepted, and only the current one is written.
+//! The engine's own names appear in traces and old links, so they cannot change. Where they differ from the names that
+//! the other commands use, this module translates. Both names are accepted, but only the current name is written.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub fn fault_name(fault: Fault) -> &'static str {
     renamed.map_or_else(|| fault.name(), |(_, name)| name)
 }
 
-/// Parses a kind of random fault, or names the nearest one.
+/// Parses a kind of random fault. The error suggests the closest valid name.
 pub(super) fn parse_fault(name: &str) -> Result<Fault, ScenarioError> {
     let renamed = RENAMED_FAULTS.iter().find(|(_, current)| *current == name);
     if let Some(fault) = renamed.map(|(fault, _)| *fault).or_else(|| name.parse().ok()) {
@@ -72,7 +72,7 @@ pub fn format_action(scheduled: &ScheduledAction) -> String {
 /// Parses one item of `--actions`. A partition becomes one action for each link between its sides.
 ///
 /// # Errors
-/// If the text is no action.
+/// If the text is not a valid action.
 pub fn parse_actions(text: &str) -> Result<Vec<ScheduledAction>, ScenarioError> {
     let engine_texts = in_words_of_engine(text).ok_or_else(|| unknown_action(text))?;
     engine_texts.iter().map(|action| action.parse().map_err(|_| unknown_action(text))).collect()
@@ -125,7 +125,7 @@ mod tests {
     use super::{fault_name, format_action, parse_actions, parse_fault};
 
     #[test]
-    fn each_fault_is_parsed_from_its_name_and_from_that_of_the_engine() {
+    fn each_fault_is_parsed_from_its_current_name_and_its_engine_name() {
         for fault in Fault::ALL {
             assert_eq!(parse_fault(fault_name(fault)), Ok(fault));
             assert_eq!(parse_fault(fault.name()), Ok(fault));
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_the_network_needs_a_target_of_its_shape() {
+    fn a_network_fault_with_the_wrong_kind_of_target_is_refused() {
         for text in [
             "5:isolate:1-2",
             "5:one-way:1-2",

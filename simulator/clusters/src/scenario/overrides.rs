@@ -4,16 +4,16 @@ use engine::Settings;
 
 use super::ValueKind::{self, Count, Microseconds, Milliseconds, Rate, Switch};
 
-/// A number in the settings that an option can override.
+/// A numeric setting that an option can override.
 #[derive(Clone, Copy, Debug)]
 pub struct Override {
     /// The name of the option, without the dashes.
     pub name: &'static str,
-    /// Its name in earlier versions, with which the value is a plain number.
+    /// The option's name in earlier versions. Under that name, the value is a plain number.
     pub former_name: Option<&'static str>,
     /// How its value is written, and the unit of the number.
     pub kind: ValueKind,
-    /// A sentence that explains it.
+    /// The option's help text.
     pub help: &'static str,
     /// The smallest valid value.
     pub least: u64,
@@ -29,7 +29,7 @@ macro_rules! overrides {
     (@former) => { None };
     (@former $former:literal) => { Some($former) };
     ($($name:literal $(| $former:literal)?: $kind:ident >= $least:literal, $($path:ident).+, $help:literal;)*) => {
-        /// All numbers that can be overridden.
+        /// All numeric settings that can be overridden.
         pub const OVERRIDES: &[Override] = &[$(Override {
             name: $name,
             former_name: overrides!(@former $($former)?),

@@ -13,11 +13,11 @@ use super::{
 pub struct OptionSpec {
     /// Its name, without the dashes.
     pub name: &'static str,
-    /// Its name in earlier versions, with which it always has a value.
+    /// The option's name in earlier versions. Under that name, it always takes a value.
     pub former_name: Option<&'static str>,
     /// The placeholder for its value. A switch has none.
     pub placeholder: Option<&'static str>,
-    /// A sentence that explains it.
+    /// The option's help text.
     pub help: &'static str,
 }
 
@@ -229,7 +229,7 @@ impl Scenario {
         Ok(())
     }
 
-    /// Sets a number, whose option was given as `name`.
+    /// Sets a numeric setting. `name` is the option name that the user gave.
     fn set_number(
         &mut self,
         option: &Override,
@@ -245,7 +245,7 @@ impl Scenario {
         Ok(())
     }
 
-    /// Sets the opposite of a switch, such as `no-fifo`.
+    /// Handles a negated switch, such as `no-fifo`.
     fn turn_off(&mut self, name: &str, value: &str) -> Result<(), ScenarioError> {
         let is_opposite = |option: &&Override| {
             option.kind == ValueKind::Switch && name.strip_prefix("no-") == Some(option.name)

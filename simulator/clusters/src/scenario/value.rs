@@ -33,7 +33,7 @@ pub enum ValueKind {
 }
 
 impl ValueKind {
-    /// The factor between the number and its field of the settings, which has nanoseconds if it is a duration.
+    /// The factor that converts the option's number to its settings field, which stores durations in nanoseconds.
     pub(super) const fn factor(self) -> u64 {
         match self {
             Self::Milliseconds => 1_000_000,
@@ -67,7 +67,7 @@ impl ValueKind {
         }
     }
 
-    /// Parses the value of an option under its former name, which is the stored number itself.
+    /// Parses the value of an option given under its former name. Such a value is the raw stored number.
     pub(super) fn parse_former(self, text: &str) -> Result<u64, ScenarioError> {
         match self {
             Self::Rate => parse_number(text).map(|thousandths| thousandths.min(ALWAYS)),

@@ -1,21 +1,22 @@
 //! [`BusyLoopCheck`]: finds tasks that take local views again and again although nothing changes.
 //!
-//! A service that catches up takes a view for each page, and a simulated page may have a single item. Such a view is
-//! not counted if the service's position has advanced since the one before. That cannot hide a loop, because a position
-//! ends at what was applied, and the views that were counted stay counted.
+//! A service that is catching up takes a view for each page, and a simulated page may hold a single item. Such a view
+//! is not counted if the service's position has advanced since the previous view. This cannot hide a loop, because the
+//! position cannot advance beyond the applied state, and progress does not reset the count.
 
 use super::MILLISECOND;
 
-/// The most local views that tasks may take in an interval in which nothing is applied. More are a busy loop.
+/// The most local views that tasks may take during an interval in which nothing is applied. More views indicate a busy
+/// loop.
 const VIEWS_MAX: u32 = 100;
 const INTERVAL_NS: u64 = 100 * MILLISECOND;
 
 /// Counts the local views of one process.
 #[derive(Debug, Default)]
 pub(super) struct BusyLoopCheck {
-    /// The interval and the applied entry of the last view.
+    /// The time interval and the applied index of the last view.
     moment: (u64, u64),
-    /// How many views were counted at that moment.
+    /// The number of views counted during `moment`.
     views: u32,
     /// The position of the service at the last view.
     position: Option<u64>,
@@ -41,7 +42,7 @@ impl BusyLoopCheck {
 mod tests {
     use super::BusyLoopCheck;
 
-    /// The number of the first of a thousand views at one moment that is reported.
+    /// Takes a thousand views at one moment, and returns the number of the first view that is reported as a busy loop.
     fn first_reported(position: impl Fn(u64) -> Option<u64>) -> Option<u64> {
         let mut check = BusyLoopCheck::default();
         (0..1000).find(|view| check.count_view(0, 7, position(*view)))

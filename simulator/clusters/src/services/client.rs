@@ -23,7 +23,7 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What all clients of a run share.
 pub(super) struct Shared {
-    /// False while clients begin nothing new.
+    /// False while clients must not start new operations.
     pub(super) is_busy: watch::Sender<bool>,
     /// True once the faults are over and the cluster has recovered.
     pub(super) is_stable: watch::Sender<bool>,
@@ -74,7 +74,7 @@ impl Client {
         Self { node: LocalNode(runtime.clone()), runtime, shared }
     }
 
-    /// Runs `connection` again and again. It returns `None` if it has ended with an error.
+    /// Runs `connection` in a loop. `connection` returns `None` if it ends with an error.
     pub(super) fn repeat<
         T: Send + Sync + 'static,
         F: Future<Output = Option<()>> + Send + 'static,
@@ -106,7 +106,7 @@ impl Client {
         lock(&self.shared.state).rng.pick(&items.collect::<Vec<_>>()).cloned()
     }
 
-    /// A number that is higher than all before it, at any node.
+    /// The next value of a counter that all nodes share.
     pub(super) fn next_number(&self) -> u64 {
         let mut state = lock(&self.shared.state);
         state.last_number += 1;
@@ -123,14 +123,14 @@ impl Client {
         let _ = self.shared.is_busy.subscribe().wait_for(|is_busy| *is_busy).await;
     }
 
-    /// Sometimes pauses, as a client does that reads slowly.
+    /// Sometimes pauses, to simulate a slow reader.
     pub(super) async fn read_slowly(&self) {
         if self.one_in(3) && *self.shared.is_busy.borrow() {
             self.pause().await;
         }
     }
 
-    /// Waits for a future, unless the client thinks of something else first.
+    /// Waits for a future, but gives up if the client's think time ends first.
     pub(super) async fn wait_for<T>(&self, future: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased;
@@ -147,12 +147,13 @@ impl Client {
         *self.shared.is_stable.borrow()
     }
 
-    /// True if no barrier that began after `start` can have run out of time. The clocks of nodes drift apart.
+    /// True if no barrier that began after `start` can have timed out, allowing for clock drift between nodes.
     pub(super) fn have_barriers_held(&self, start: Instant) -> bool {
         self.node.since(start) < BARRIER_TIMEOUT / 2 && lock(&self.shared.state).is_undisturbed
     }
 
-    /// Declares how far the service has read, so that a view for each of its pages is not taken for a busy loop.
+    /// Registers a function that reports how far the service has read, so that taking one view per page is not mistaken
+    /// for a busy loop.
     pub(super) fn track_position(&self, position: impl Fn() -> Option<u64> + Send + 'static) {
         self.runtime.emit(TaskEffect::TrackPosition(Box::new(position)));
     }

@@ -11,13 +11,13 @@ use store::Reply;
 
 use super::{client::Client, store::batch};
 
-/// What is lost by rounding clocks to milliseconds.
+/// The tolerance for rounding clocks to milliseconds.
 const ROUNDING: Duration = Duration::from_millis(3);
 
 /// The longest delay or time to live, in milliseconds.
 const LENGTH_MS_MAX: u64 = 1500;
 
-/// A delayed task is not ready early, except by the errors of clocks.
+/// Checks that a delayed task does not become ready early, allowing for clock error.
 pub(super) async fn check_delay(client: Arc<Client>) -> Option<()> {
     require_format(&client).await?;
     let start_ms = client.true_time().now_ms;
@@ -56,7 +56,7 @@ pub(super) async fn check_delay(client: Arc<Client>) -> Option<()> {
     Some(())
 }
 
-/// Neither a read nor a write finds a key after its date of expiry.
+/// Checks that neither a read nor a write finds a key after its expiry time.
 pub(super) async fn check_expiry(client: Arc<Client>) -> Option<()> {
     require_format(&client).await?;
     let key = format!("token{}", client.next_number());

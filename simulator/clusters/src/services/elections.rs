@@ -1,5 +1,5 @@
-//! Clients of the key/value store that take turns at a lock, or observe who holds it. A client
-//! may give up a call and repeat it with the same lease at any node, while the first call still runs.
+//! Clients of the key/value store that compete for a lock, or observe who holds it. A client may abandon a call and
+//! retry it with the same lease at any node, while the first call is still running.
 
 use std::{
     collections::VecDeque,
@@ -19,7 +19,7 @@ use super::{
     lock,
 };
 
-/// Its keys are among those that other clients watch.
+/// The name of the lock. Its keys are among the keys that other clients watch.
 const NAME: &[u8] = b"key-lock";
 
 const LEASE_SECONDS: u64 = 3;
@@ -28,7 +28,7 @@ const RENEWAL_INTERVAL: Duration = Duration::from_millis(700);
 #[derive(Default)]
 pub(super) struct Clients {
     candidates: Connections<LeaseId>,
-    /// The leases of the calls that were given up and are to be repeated.
+    /// The leases of abandoned calls that will be retried.
     to_repeat: Mutex<VecDeque<LeaseId>>,
     /// The last holder that each observer has seen.
     observers: Connections<Option<Item>>,
@@ -94,7 +94,7 @@ impl AtNode {
         }
     }
 
-    /// The lease of a call that is to be repeated, or a new one.
+    /// The lease of a call that must be retried, or else a new lease.
     async fn lease_to_use(&self, caller: &Caller) -> Option<LeaseId> {
         let repeated = lock(&self.all.to_repeat).pop_front();
         if let Some(lease) = repeated {
@@ -174,11 +174,12 @@ struct Caller {
     renewals: Arc<Mutex<Renewals>>,
 }
 
-/// The renewals of one call. Faults can delay one for any time, so it is only missing if none is in flight.
+/// The lease renewals of one call. Faults can delay a renewal indefinitely, so a renewal counts as missing only if none
+/// is in flight.
 #[derive(Default)]
 struct Renewals {
     in_flight: u32,
-    /// When the last one has ended, or the call has begun to wait.
+    /// When the last renewal finished, or when the call began to wait.
     last_at: Option<Instant>,
 }
 

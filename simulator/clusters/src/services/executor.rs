@@ -25,7 +25,7 @@ impl Wake for TaskWaker {
     }
 }
 
-/// The tasks and timers of one process. Dropping it is a crash.
+/// The tasks and timers of one process. Dropping the executor simulates a crash.
 pub(super) struct Executor {
     tasks: BTreeMap<u64, (BoxFuture<'static, ()>, Waker)>,
     spawned: u64,

@@ -16,10 +16,11 @@ use super::{
     elections,
 };
 
-/// The revision that each watch of a stream must get next. Every revision has one change, and every watch wants all.
+/// The revision that each watch of a stream must receive next. Every revision contains one change, and every watch
+/// matches all changes.
 type NextRevisions = BTreeMap<i64, u64>;
 
-/// Stands for the next revision of a watch that a compaction has ended.
+/// The sentinel value for the next revision of a watch that was ended by a compaction.
 const COMPACTED: u64 = u64::MAX;
 
 pub(super) struct Clients {
@@ -88,7 +89,7 @@ impl AtNode {
         self.execute(&command).await
     }
 
-    /// Renews a lease together with one that does not exist. Each must get its own result.
+    /// Renews an existing and a nonexistent lease together. Each renewal must get its own result.
     async fn renew(self: Arc<Self>) -> Option<()> {
         // Another check requires that one of the first ids is never revoked.
         let number = 100 + self.client.next_number();
@@ -160,7 +161,8 @@ impl AtNode {
                 stream.cancel(id).await.ok()?;
             }
             if !watcher.watches.update(|watches| watches.contains_key(&id)) {
-                // A client that comes from a node with a later revision starts in this node's future.
+                // A client that fails over from a node with a later revision starts at a revision that this node has
+                // not reached yet.
                 let lead = if client.one_in(8) { 16 } else { 0 };
                 let from = self.recent_revision().await? + lead;
                 watcher.watches.update(|watches| watches.insert(id, from));

@@ -5,9 +5,9 @@
 //!   clients ─▶ service ─▶ SimulatedRuntime ─▶ Process ─▶ Simulation: Raft, disks, network, faults
 //!      └─▶ what they have seen, and what they wait for
 //! ```
-//! Clients check the order of what they receive at once. What must arrive sooner or later is checked after the faults
-//! have ended, in rounds: clients are busy for a moment, and then begin nothing new. If one of them still waits for
-//! something that is there while the cluster is idle, a wake-up was lost.
+//! Clients check ordering as soon as they receive something. Eventual delivery is checked after the faults have ended,
+//! in rounds: clients are busy for a moment, and then start nothing new. If the cluster is idle and a client still
+//! waits for something that is available, a wake-up was lost.
 
 mod busy_loop;
 mod chat;
@@ -56,7 +56,7 @@ trait ServiceClients {
     /// Lets the service of a node listen to its state machine, which may be a new one.
     fn listen(&self, _node: NodeId, _machine: &dyn Any) {}
 
-    /// The limits that each node has instead of those of its disk.
+    /// Limits that replace each node's actual disk limits.
     fn disk_limits(&self) -> Option<DiskLimits> {
         None
     }
@@ -108,7 +108,8 @@ impl Services {
         })
     }
 
-    /// The simulation's counters with the requests of the services as operations, and what the clients did how often.
+    /// Returns the simulation's counters, with service requests counted as operations, and a tally of the clients'
+    /// actions.
     pub(crate) fn counters(&self, of_simulation: Counters) -> (Counters, Tally) {
         let state = lock(&self.shared.state);
         let Counters { reads, writes, refused, unknown, .. } = state.operations;

@@ -174,7 +174,7 @@ impl Process {
             ) => {}
             ExternalResult::Failed(_) => lock(&self.shared.state).is_undisturbed = false,
         }
-        // The task may wait no longer.
+        // The task may have stopped waiting.
         let _ = sender.send(result);
     }
 }

@@ -1,7 +1,8 @@
 //! Clients of the queue's service: producers, and consumers that wait, give up or disconnect.
 //!
-//! Producers have keys of their node's pool, as in beanstalkd. Each consumer has a new key of its own, so the stored
-//! keys soon reach their limit. That must stop neither of them, and no put may be executed twice.
+//! Producers use idempotency keys from their node's pool, as in the beanstalkd server. Each consumer uses a new key of
+//! its own, so the stored keys soon reach their limit. Reaching the limit must not stop producers or consumers, and no
+//! put may be executed twice.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,14 +23,14 @@ use super::{
     lock,
 };
 
-/// The queues that are used during the faults and after them. After a crash, a task stays leased to nobody, so only the
-/// tasks of the second one must all arrive.
+/// The queue used during the faults, and the queue used after them. A crash can leave a task with an orphaned lease, so
+/// only the tasks of the second queue must all be delivered.
 const QUEUES: [&str; 2] = ["early", "late"];
 
 /// The queue whose tasks belong to connections, as in beanstalkd. They are delivered again after a crash.
 const TUBE: &str = "tube";
 
-/// No lease expires during a run, which would hide that its task was taken for nobody.
+/// No lease expires during a run, because an expiry would hide that a task was taken but never delivered.
 const LEASE: LeaseOptions = LeaseOptions { lease_ms: Some(3_600_000), holder: None };
 
 /// Room for a few keys.
@@ -40,7 +41,7 @@ const PRODUCERS: usize = 2;
 
 #[derive(Default)]
 pub(super) struct Clients {
-    /// The tasks that were put into the second queue, and the tasks that were delivered from any.
+    /// The tasks that were put into the second queue, and the tasks that were delivered from any queue.
     put: Mutex<BTreeSet<TaskId>>,
     delivered: Mutex<BTreeSet<TaskId>>,
     /// The task of each put, by its unique payload.
@@ -153,7 +154,7 @@ impl AtNode {
         result.ok()
     }
 
-    /// Checks that each put has one task, and each task one put.
+    /// Checks that puts and tasks correspond one to one.
     fn check_task(&self, payload: &Bytes, task: TaskId) {
         let mut tasks = lock(&self.all.tasks);
         let is_unique = tasks.iter().all(|(put, other)| (put == payload) == (*other == task));

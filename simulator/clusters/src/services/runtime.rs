@@ -26,7 +26,7 @@ pub(super) enum TaskEffect {
     ReadLocal(oneshot::Sender<ExternalResult>),
     Spawn(BoxFuture<'static, ()>),
     WakeAt(kernel::Instant, Waker),
-    /// Tells the search for busy loops where it finds the progress of the service.
+    /// Tells the busy-loop check how to read the service's progress.
     TrackPosition(ReadPosition),
     /// A line for the trace.
     Trace(String),
@@ -159,7 +159,7 @@ impl Runtime for SimulatedRuntime {
         })
     }
 
-    /// A linearizable read satisfies every freshness. The usual clients of the store test the weaker ones.
+    /// A linearizable read satisfies every freshness level. The store's regular clients test the weaker levels.
     fn read(&self, _: Freshness) -> BoxFuture<'_, Result<ReadView, RequestError>> {
         self.request_view(|sender| TaskEffect::Submit(Request::Read, sender))
     }
@@ -180,7 +180,7 @@ impl Runtime for SimulatedRuntime {
         self.sleep_until(self.now() + Duration::from_nanos(1))
     }
 
-    /// The nodes differ, so that a run has every way in which a batch can start.
+    /// The result differs between nodes, so that a run covers every way in which a batch can start.
     fn local_loop(&self) -> Option<service::LocalLoop> {
         let clients = [None, Some(2), Some(4)][(self.me().node.0 % 3) as usize]?;
         Some(service::LocalLoop { number: 0, clients })

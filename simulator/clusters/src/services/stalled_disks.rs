@@ -47,13 +47,14 @@ struct Holders {
 /// The last response to a holder.
 #[derive(Clone, Copy)]
 struct Promise {
-    /// Tables with this entry contain the grant.
+    /// Tables that have applied this index contain the lease grant.
     granted: Index,
     /// The lease lasts until this real time.
     until_ms: u64,
 }
 
-/// True for the runs that end with a stall. A slow network can depose the leader, and stalled disks elect no other.
+/// True for runs that end with a stall. A slow network is unsuitable: it can depose the leader, and no new leader can
+/// be elected while disks are stalled.
 pub(super) const fn suits(settings: &Settings) -> bool {
     let network = &settings.network;
     settings.seed.is_multiple_of(3)

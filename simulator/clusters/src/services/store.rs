@@ -23,15 +23,15 @@ use super::{
     lock,
 };
 
-/// The lists that are used during the faults and after them. A crash may lose an item that was popped, so only the
-/// items of the second one must all arrive.
+/// The list used during the faults, and the list used after them. A crash may lose a popped item, so only the items of
+/// the second list must all be delivered.
 const LISTS: [&str; 2] = ["early", "late"];
 
 #[derive(Default)]
 pub(super) struct Clients {
     services: Mutex<BTreeMap<NodeId, Arc<StoreService>>>,
     waiters: Mutex<BTreeMap<NodeId, Arc<Waiters>>>,
-    /// The items that were pushed to the second list, and the items that were popped from any.
+    /// The items that were pushed to the second list, and the items that were popped from any list.
     pushed: Mutex<BTreeSet<u64>>,
     popped: Mutex<BTreeSet<u64>>,
     /// The list on which each consumer is blocked.

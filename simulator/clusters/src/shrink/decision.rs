@@ -7,15 +7,15 @@ use crate::Scenario;
 /// An override of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Decision {
-    /// A number in the settings.
+    /// A numeric setting.
     Number(&'static str),
     /// A kind of fault is skipped.
     SkipKind(Fault),
-    /// Faults are skipped although they come after the last one.
+    /// Some of the skipped faults come after the last injected fault.
     SkipsAfterLast,
     /// One fault is skipped.
     SkipFault(u64),
-    /// There is a last fault.
+    /// No faults are injected after a certain fault.
     LastFault,
 }
 
@@ -33,7 +33,7 @@ impl Decision {
             .collect()
     }
 
-    /// The scenario without this override. `None` if it does not have it.
+    /// The scenario without this override. `None` if the scenario does not contain the override.
     pub(super) fn undone_in(self, scenario: &Scenario) -> Option<Scenario> {
         let mut other = scenario.clone();
         let skipped = &mut other.skipped_faults;

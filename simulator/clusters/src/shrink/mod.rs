@@ -21,7 +21,7 @@ use crate::{FoundBug, RunOutcome, Scenario, search::RUN_TIMEOUT, stopwatch::Stop
 use decision::Decision;
 use step::Step;
 
-/// The number of events that stand for a millisecond of effort. An optimized build simulates about so many.
+/// The number of events that count as one millisecond of effort. This is roughly the speed of an optimized build.
 const EVENTS_PER_MS: u128 = 100;
 
 /// How many seeds for the random events are tried with each step.
@@ -36,7 +36,7 @@ pub struct ShrinkResult {
     pub outcome: RunOutcome,
     /// The number of scenarios that were run.
     pub tries: u64,
-    /// True if no step makes it smaller, false if the search ended before it had tried all.
+    /// True if no step makes the scenario smaller; false if the search ended before it had tried all steps.
     pub is_minimal: bool,
 }
 
@@ -49,7 +49,8 @@ pub struct RunSize {
     pub clients: u64,
     /// Faults that were injected.
     pub faults: u64,
-    /// Operations that clients began. Of a run that keeps no history, those that ended.
+    /// The number of operations that clients began. For a run that keeps no history, the number of operations that
+    /// finished.
     pub operations: u64,
     /// Events.
     pub events: u64,
@@ -144,7 +145,8 @@ impl Shrinker<'_> {
         is_smaller
     }
 
-    /// Tries each step, and no step, with other random events. Returns true if one made the scenario smaller.
+    /// Tries each step, and also the unchanged scenario, with different event seeds. Returns true if the scenario
+    /// became smaller.
     fn try_steps_with_other_seeds(&mut self) -> bool {
         let mut is_smaller = false;
         for step in Step::all(&self.smallest.1).into_iter().chain([Step::None]) {

@@ -13,7 +13,7 @@ pub(super) enum Step {
     None,
     /// Faults end when the bug is found.
     CutTimeLimit,
-    /// Reduces a number to this percentage.
+    /// Reduces a numeric setting to this percentage.
     Scale(&'static str, u64),
     /// Sets a number.
     Set(&'static str, u64),
@@ -25,7 +25,7 @@ pub(super) enum Step {
     Skip(RangeInclusive<u64>),
 }
 
-/// Numbers of a simple scenario, the most important ones first. Values that are already lower are kept.
+/// The numeric settings of a simple scenario, most important first. Values that are already lower are kept.
 const SIMPLE: &[(&str, u64)] = &[
     ("spares", 0),
     ("nodes", 1),
@@ -123,17 +123,17 @@ impl Step {
     }
 }
 
-/// Counts the numbers that are larger than in a simple scenario.
+/// Counts the numeric settings that are larger than in a simple scenario.
 pub(super) fn count_complications(scenario: &Scenario) -> u64 {
     let is_complicated = |(name, value): &&(&str, u64)| scenario.override_value(name) > *value;
     SIMPLE.iter().filter(is_complicated).count() as u64
 }
 
-/// The scenario with a smaller value for a number. `None` if the value is not smaller or not valid.
+/// The scenario with a smaller value for a numeric setting. `None` if the value is not smaller or not valid.
 fn with_smaller(scenario: &Scenario, name: &'static str, value: u64) -> Option<Scenario> {
     let least = match (scenario.system, name) {
-        // With fewer nodes than N, the store has other quorums. A finding there may have the words of the bug, and
-        // another cause.
+        // With fewer than N nodes, the store uses different quorums. A finding there may have the same message as the
+        // bug but a different cause.
         (SystemKind::Dynamo, "nodes") => {
             dynamo::replicas(&scenario.settings(), scenario.is_fault_free).into()
         }

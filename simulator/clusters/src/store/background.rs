@@ -54,7 +54,7 @@ pub(super) fn draw_overhead(rng: &mut Rng) -> Command {
             let classes = PubSubMessage::parse_event_classes(b"KEA").expect("these classes exist");
             Command::Configure(Setting::Events(classes))
         }
-        // The reports of members belong to their services.
+        // Reports for actual members are sent only by those members' services.
         3 => Command::Report(NodeReport {
             node: NodeId(u64::MAX),
             incarnation: Incarnation(rng.below(3)),

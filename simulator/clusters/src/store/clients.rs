@@ -14,10 +14,10 @@ use history_checker::{
 use kernel::{ClusterTime, Index, NodeId, Rng};
 use replica::Freshness;
 
-/// One in so many calls is a read that may be stale.
+/// One in this many calls is a read that may be stale.
 const STALE_READS_ONE_IN: u64 = 4;
 
-/// How much time may pass while the clock of a node counts 100, with some margin.
+/// The most time that may really pass, as a percentage of the time that a node's clock measures, with some margin.
 const CLOCK_DRIFT_PERCENT: u32 = 107;
 
 /// An operation of a client.
@@ -27,8 +27,8 @@ pub struct StoreCall {
     pub register: RegisterCall,
     /// How fresh the response to a read must be.
     pub freshness: Freshness,
-    /// For a compare-and-set: the entry that had last written the key when it was read. The client then watches the
-    /// key. Without it, a script compares the values.
+    /// For a compare-and-set: the entry that had last written the key when it was read. If set, the client watches the
+    /// key. If `None`, a script compares the values.
     pub watched: Option<u64>,
 }
 
@@ -64,7 +64,7 @@ pub struct StoreClients {
 }
 
 impl StoreClients {
-    /// Clients without operations so far. Registers in hash fields have no stale reads.
+    /// Creates clients with an empty history. Stale reads are not used for registers in hash fields.
     pub(super) fn new(settings: &Settings, has_stale_reads: bool) -> Self {
         Self {
             registers: Registers::new(settings),

@@ -30,7 +30,8 @@ pub struct Store {
     uses_hash_fields: bool,
     /// True if other clients let fields of hashes expire.
     expires_fields: bool,
-    /// True if other clients cause what is no data: messages, scripts, chunks, subscriptions and invalidations.
+    /// True if other clients generate overhead that is not data: messages, scripts, chunks, subscriptions and
+    /// invalidations.
     causes_overhead: bool,
 }
 

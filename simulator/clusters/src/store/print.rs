@@ -1,4 +1,4 @@
-//! Formats commands of the store for people.
+//! Formats store commands as human-readable text.
 
 use kernel::{Bytes, Wire};
 use raft::print;

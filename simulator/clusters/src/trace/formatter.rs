@@ -12,7 +12,7 @@ pub enum Lane {
     Node(NodeId),
     /// Of a client.
     Client(usize),
-    /// Of the whole run.
+    /// The timeline of the run as a whole.
     Environment,
 }
 
@@ -21,7 +21,7 @@ pub enum Lane {
 pub struct TraceLine {
     /// When it happened, in nanoseconds of virtual time.
     pub at_ns: u64,
-    /// True if it is a detail of the last line that is none.
+    /// True if this line is a detail of the preceding non-detail line.
     pub is_detail: bool,
     /// The timeline to which it belongs.
     pub lane: Lane,

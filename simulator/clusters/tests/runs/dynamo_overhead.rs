@@ -1,4 +1,4 @@
-//! What the leaderless store keeps besides its objects stays bounded under a steady load, and goes afterwards.
+//! The leaderless store's overhead beyond its objects stays bounded under a steady load, and is removed afterwards.
 
 #![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
@@ -16,7 +16,8 @@ const CLUSTER: TableId = TableId(98);
 const TOMBSTONES: TableId = TableId(99);
 const TABLES: RangeInclusive<u8> = 96..=109;
 
-/// The longest name, of which one purge takes only 64. Short names would need a far higher rate for the same effect.
+/// The maximum name length, at which one purge covers only 64 keys. Short names would need a far higher rate for the
+/// same effect.
 const NAME_BYTES: usize = 4 << 10;
 
 const MAJORITY: Quorum = Quorum { nodes: 2, is_strict: false };
@@ -123,8 +124,8 @@ fn tombstones_are_removed_as_fast_as_a_steady_load_makes_them() {
     cluster.assert_empty();
 }
 
-/// Deletes keys while a member that has them is away. Members then restart or are cut off while the backlog is purged,
-/// and some keys are written again.
+/// Deletes keys while a member that stores them is down. Members then restart or are cut off while the backlog is
+/// purged, and some keys are written again.
 fn purge_a_backlog(seed: u64) {
     const KEYS: u64 = 600;
     let mut cluster = Cluster::start(4, seed);
@@ -163,7 +164,7 @@ fn purge_a_backlog(seed: u64) {
 }
 
 #[test]
-fn overlapping_purges_bring_back_no_value_and_remove_no_new_one() {
+fn overlapping_purges_neither_resurrect_old_values_nor_remove_new_values() {
     purge_a_backlog(0);
 }
 
@@ -174,7 +175,7 @@ fn overlapping_purges_are_safe_with_more_seeds() {
 }
 
 #[test]
-fn at_the_limit_of_bucket_settings_others_can_be_changed_and_keys_written_and_deleted() {
+fn reaching_the_bucket_settings_limit_does_not_block_updates_writes_or_deletes() {
     let mut cluster = Cluster::start(3, 1);
     let mut set = |number: u32, is_last_write_wins| {
         let bucket = format!("bucket{number}").into();

@@ -1,4 +1,4 @@
-//! Runs in which any disks are erased, and their nodes start again with the same options.
+//! Runs in which arbitrary disks are erased, and their nodes restart with the same options.
 
 use archipel_clusters::{Scenario, SearchTotals};
 

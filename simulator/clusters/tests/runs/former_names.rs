@@ -77,7 +77,7 @@ fn each_former_option_is_in_a_scenario() {
 }
 
 #[test]
-fn a_file_of_a_bug_with_former_names_is_read() {
+fn a_bug_file_with_former_names_is_parsed() {
     let text = "A bug.\n\nrun: archipel sim --seed 1 --chaos-ms 900\nkind: safety\nwords: two lead\n\
                 found in: 39900a8\nmended: yes\nneeds: mishaps, messages held\n";
     let bug = Bug::parse(text).expect("it is a bug");

@@ -1,4 +1,5 @@
-//! Disks that the nodes' own files fill, while nodes are killed. After deletions, a full cluster accepts writes again.
+//! Nodes fill their disks with their own files, and are killed meanwhile. After deletions, a full cluster accepts
+//! writes again.
 
 #![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
@@ -134,7 +135,8 @@ const KV: Commands = Commands {
             kv::Delete { keys: kv::KeyRange::with_prefix("key".into()), return_previous: false };
         let success = vec![kv::Operation::Delete(all)];
         let delete = kv::Command::Txn(kv::Transaction { success, ..kv::Transaction::default() });
-        // Writes with an unknown outcome leave the revision unknown, and one that is too high has no effect.
+        // After writes with an unknown outcome, the current revision is unknown. Compacting at too high a revision has
+        // no effect.
         let compact = |revision| kv::Command::Compact { revision }.to_bytes();
         [delete.to_bytes()].into_iter().chain((added * 3 / 4..added + 10).map(compact)).collect()
     },

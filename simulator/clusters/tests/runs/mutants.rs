@@ -11,8 +11,9 @@ use mutants::MUTANTS;
 /// The most seeds that it may take to find a mutant.
 const SEEDS_MAX: u64 = 20;
 
-/// The mutants of Raft, each with what it breaks in which scenario. After a change of the simulator or of Raft,
-/// `archipel sim --mutant NAME --seeds 4000` finds another one, and much sooner with the other options of its row.
+/// The Raft mutants, each with the kind of bug that it causes and a scenario that shows it. After a change to the
+/// simulator or to Raft, `archipel sim --mutant NAME --seeds 4000` finds a new scenario, much faster if the other
+/// options in the mutant's row are added.
 #[rustfmt::skip]
 const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b01", Liveness, "--seed 64"),
@@ -127,7 +128,7 @@ fn each_mutant_of_raft_breaks_a_guarantee_with_its_seed() {
             wrong.push(format!("{name} is not found"));
             continue;
         };
-        // A failed assertion has a text, and names the file that readers know.
+        // A failed assertion has a message, and names the original source file rather than the generated copy.
         let is_in_copy = found.description.contains("/out/");
         if found.kind != *expected || found.summary().is_empty() || is_in_copy {
             wrong.push(format!("{name}: {}: {}", found.kind, found.description));

@@ -18,7 +18,7 @@ fn run_json(page: &str) -> Value {
     serde_json::from_str(json).expect("what the page carries is JSON")
 }
 
-/// Settings with a short time of faults.
+/// Settings with a short fault phase.
 fn short_settings(seed: u64) -> Settings {
     Settings { chaos_ns: 500_000_000, has_minority_trial: false, ..Settings::draw(seed) }
 }
@@ -149,7 +149,7 @@ fn a_finding_is_shown_first_and_is_escaped() {
 }
 
 #[test]
-fn a_long_run_keeps_its_end() {
+fn the_page_of_a_long_run_shows_the_end_of_the_run() {
     let mut recorder = PageRecorder::new();
     begin(&mut recorder);
     let from = PeerId { node: NodeId(1), incarnation: kernel::Incarnation(1) };

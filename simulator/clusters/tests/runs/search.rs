@@ -24,7 +24,7 @@ fn every_seed_is_run_once_and_counted() {
     assert!(totals.counters.committed > 0 && totals.counters.virtual_ms > 16_000);
 }
 
-/// The round trip to node 3 takes 240 ms, and it repeats its request to the leader after 150 ms.
+/// The round trip to node 3 takes 240 ms, and the node retries its request to the leader after 150 ms.
 #[test]
 fn a_read_on_a_follower_behind_a_slow_link_ends() {
     let scenario = "--no-faults --seed 7 --nodes 3 --spares 0 --clients 2 --scripted-clients --sessions-percent 0 \

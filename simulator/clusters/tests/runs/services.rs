@@ -1,10 +1,10 @@
-//! The services of the nodes keep their promises, and their runs can be repeated.
+//! The services of the nodes keep their guarantees, and their runs are reproducible.
 
 use std::collections::BTreeSet;
 
 use archipel_clusters::Scenario;
 
-/// Runs seeds, and checks that the clients have done all of `counters`.
+/// Runs seeds, and checks that the clients performed every action named in `counters`.
 fn check(system: &str, seeds: u64, counters: &[&str]) {
     let mut done = BTreeSet::new();
     for seed in 0..seeds {
@@ -43,7 +43,7 @@ fn watches_have_no_gaps_and_a_lock_has_one_holder() {
 }
 
 #[test]
-fn consumers_are_woken_and_no_task_is_kept_for_one_that_has_left() {
+fn consumers_are_woken_and_no_task_is_held_for_a_consumer_that_has_left() {
     check(
         "queue",
         6,
@@ -82,7 +82,7 @@ fn readers_get_each_message_of_a_room_until_they_are_banned() {
 }
 
 #[test]
-fn dates_and_delays_keep_the_time_of_day_while_all_disks_stall() {
+fn expiry_times_and_delays_follow_the_wall_clock_while_all_disks_stall() {
     let actions = "1000:stall-disk:1,1000:stall-disk:2,1000:stall-disk:3,\
                    3500:repair-disk:1,3500:repair-disk:2,3500:repair-disk:3";
     for system in ["queue", "store"] {

@@ -63,7 +63,7 @@ fn an_observer_does_not_change_a_run() {
 }
 
 #[test]
-fn lines_that_wait_are_written_when_a_panic_ends_the_run() {
+fn pending_lines_are_written_when_a_panic_ends_the_run() {
     let written = SharedText::default();
     let mut text = TraceWriter::new(Box::new(written.clone()));
     let node = PeerId { node: NodeId(2), incarnation: Incarnation(1) };

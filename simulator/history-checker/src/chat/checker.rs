@@ -41,7 +41,7 @@ type RoomProgress<'a> = BTreeMap<&'a [u8], Vec<(usize, u64, u64, usize)>>;
 struct ClientKnowledge<'a> {
     /// The text of each message, and the first operation that reported it.
     messages: BTreeMap<MessageId<'a>, (&'a [u8], usize)>,
-    /// The message that has each text.
+    /// The message in which each text appeared.
     texts: BTreeMap<&'a [u8], (MessageId<'a>, usize)>,
     /// When somebody first tried to post each text.
     posted: BTreeMap<&'a [u8], usize>,
@@ -148,7 +148,8 @@ impl<'a> ClientKnowledge<'a> {
         invoked: usize,
         index: usize,
     ) -> Found {
-        // A room returns to the right time after a message from a clock that was more than a day ahead.
+        // A room's timestamps may go back to the correct time after a message from a clock that was more than a day
+        // ahead.
         let goes_back = |pair: &[ShownMessage]| {
             pair[0]
                 .time_ms
@@ -188,7 +189,7 @@ impl<'a> ClientKnowledge<'a> {
         })
     }
 
-    /// Remembers the first text of a message. Messages that record an edit have none.
+    /// Records the original text of a message. Messages that record an edit have no text of their own.
     fn note_number(&mut self, id: MessageId<'a>, text: &'a [u8], index: usize) -> Found {
         let (known_text, first_seen_by) = *self.messages.entry(id).or_insert((text, index));
         (known_text != text).then(|| (Rule::DuplicateNumber, vec![first_seen_by, index]))
@@ -198,8 +199,9 @@ impl<'a> ClientKnowledge<'a> {
         self.deleted.get(room).is_some_and(|since| *since < at)
     }
 
-    /// An operation that is invoked after a response reported a message sees a room that has this message. Another room
-    /// of the same name is possible only after somebody deleted the first one, and has a later epoch.
+    /// Once a response has reported a message, any operation invoked later must see that message in the room. A
+    /// different room with the same name is possible only after the first room was deleted, and must have a later
+    /// epoch.
     fn find_lost_message(
         &self,
         operation: &'a Operation,

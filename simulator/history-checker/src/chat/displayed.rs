@@ -7,7 +7,7 @@ use core::fmt;
 pub struct DisplayedMessages {
     /// The last message: the epoch of the room, and the number.
     last_shown: (u64, u64),
-    /// The user knows that messages after it are missing.
+    /// True if the user was told that messages after `last_shown` are missing.
     is_gap_known: bool,
 }
 
@@ -16,14 +16,14 @@ pub struct DisplayedMessages {
 pub enum DisplayError {
     /// A message was shown again, or belongs to a deleted room.
     Repeated,
-    /// A message was skipped, and the user does not know it.
+    /// A message was skipped without telling the user.
     Skipped,
     /// The user gets no further messages although there are some.
     Withheld,
 }
 
 impl DisplayedMessages {
-    /// Starts after a message; 0 for before the first one.
+    /// Starts after message `number`; 0 starts before the first message.
     #[must_use]
     pub const fn after(epoch: u64, number: u64) -> Self {
         Self { last_shown: (epoch, number), is_gap_known: false }
@@ -49,7 +49,7 @@ impl DisplayedMessages {
         Ok(())
     }
 
-    /// The user is shown nothing more of a room that now has the messages from `first` to `last`.
+    /// Checks that the user has been shown everything in a room that now contains the messages from `first` to `last`.
     ///
     /// # Errors
     /// [`DisplayError::Withheld`] if messages are missing.

@@ -71,7 +71,8 @@ impl<'a> Edits<'a> {
         {
             return Some((Rule::TwoNumbers, vec![edit.index, index]));
         }
-        // The first text is older than every edit. The text of an edit is older than the edits that began after it.
+        // The original text is older than every edit. The text of an edit is older than the edits that began after that
+        // edit.
         let is_older = |edit: &Edit<'_>| match shown {
             None => true,
             Some(shown) => shown.answered.is_some_and(|answered| answered < edit.invoked),

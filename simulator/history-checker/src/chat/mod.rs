@@ -4,9 +4,9 @@
 //!   clients ─▶ ChatHistory ─▶ ClientKnowledge ─▶ RuleViolation   the messages of all rooms, as responses report them
 //!   user ─▶ DisplayedMessages ─▶ DisplayError                    the messages of one room, as one user sees them
 //! ```
-//! Each message has a text that is used once. A client that reads a room names the last message that it knows and gets
-//! the ones after it. An edit gives a message another such text. Only what cannot be explained is a violation.
-//! [`Rule`] lists the rules.
+//! Each message has a unique text. A client that reads a room names the last message that it has seen, and gets the
+//! messages after it. An edit gives a message a new unique text. Only behaviour that cannot be explained counts as a
+//! violation. [`Rule`] lists the rules.
 
 mod checker;
 mod displayed;

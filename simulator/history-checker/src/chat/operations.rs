@@ -5,13 +5,13 @@ use core::fmt;
 
 use crate::operation::OperationInput;
 
-/// The most messages of a page that are shown in a text, besides the last one.
+/// The most messages of a page that are printed, not counting the last message.
 const SHOWN_MAX: usize = 20;
 
 /// An operation on a chat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChatInput {
-    /// Posts a message with a text that is used once.
+    /// Posts a message with a unique text.
     PostMessage {
         /// The room.
         room: Vec<u8>,
@@ -20,7 +20,7 @@ pub enum ChatInput {
         /// The number of the message that it replies to. 0 for none.
         reply_to: u64,
     },
-    /// Edits a message. The new text is used once.
+    /// Edits a message. The new text is unique.
     EditMessage {
         /// The room.
         room: Vec<u8>,
@@ -28,7 +28,7 @@ pub enum ChatInput {
         number: u64,
         /// The new text.
         text: Vec<u8>,
-        /// False if another user than the author tries it.
+        /// False if a user other than the author attempts the edit.
         is_author: bool,
     },
     /// Reads the messages after a given one.
@@ -46,7 +46,7 @@ pub enum ChatInput {
         incarnation: u64,
         /// Rooms and users, with true for those who joined and false for those who left.
         users: Vec<(Vec<u8>, Vec<u8>, bool)>,
-        /// True if it is the node's first report in its last incarnation, and the only one: it lists everybody who is
+        /// True if this is the first and only report of the node's last incarnation, so that it lists everybody who is
         /// present.
         is_last: bool,
     },
@@ -65,7 +65,8 @@ pub struct ShownMessage {
     pub text: Vec<u8>,
     /// The number of the message that it replies to. 0 for none.
     pub reply_to: u64,
-    /// The number of the message that it edits. The text is the present one of that message. 0 for none.
+    /// The number of the message that this message edits, or 0 for none. For an edit, the text is the current text of
+    /// the edited message.
     pub edits: u64,
     /// When it was posted.
     pub time_ms: u64,
@@ -87,16 +88,16 @@ pub enum ChatOutput {
         epoch: u64,
         /// The number of the first message in the room.
         first: u64,
-        /// The number of the last one.
+        /// The number of the last message in the room.
         last: u64,
         /// The messages.
         lines: Vec<ShownMessage>,
     },
     /// The users who are present.
     Users(Vec<Vec<u8>>),
-    /// It was done.
+    /// The operation succeeded.
     Done,
-    /// It was not done: there is no such room or no such message to reply to, or the caller may not do it.
+    /// The operation was refused: the room or the message to reply to does not exist, or the caller lacks permission.
     Refused,
 }
 

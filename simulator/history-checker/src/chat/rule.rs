@@ -52,7 +52,7 @@ impl Rule {
 pub struct RuleViolation {
     /// The rule.
     pub rule: Rule,
-    /// The indexes of the operations that show it, ascending.
+    /// The indexes of the operations that show the violation, ascending.
     pub operations: Vec<usize>,
 }
 

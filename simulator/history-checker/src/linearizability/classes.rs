@@ -1,5 +1,5 @@
-//! Operations of unknown outcome, grouped into classes of equal ones. It makes no difference which one of a class is
-//! done, so it is always the one that was invoked first.
+//! Operations of unknown outcome, grouped into classes of identical operations. The operations of a class are
+//! interchangeable, so the search always uses the earliest invoked one.
 
 use alloc::{collections::BTreeMap, collections::BTreeSet, vec, vec::Vec};
 
@@ -31,12 +31,12 @@ pub(super) struct Choices {
     pub(super) inspected_count: u64,
 }
 
-/// The values for which operations wait that cannot be done now.
+/// The values that currently blocked operations are waiting for.
 #[derive(Default)]
 pub(crate) struct WantedValues {
-    /// Some wait for one of these values.
+    /// The specific values that some operations wait for.
     pub(crate) values: BTreeSet<Value>,
-    /// Some wait for any value other than the current one.
+    /// True if some operation waits for any value other than the current value.
     pub(crate) any_other: bool,
 }
 
@@ -118,8 +118,8 @@ impl Classes {
         choices
     }
 
-    /// True if operations of unknown outcome can write `value` before `horizon`, starting from `current`. If they could
-    /// only with fewer operations used, adds the classes that ran out to `exhausted`.
+    /// True if operations of unknown outcome can write `value` before `horizon`, starting from `current`. If this fails
+    /// only because too many operations are already used, adds the classes that ran out to `exhausted`.
     pub(super) fn can_write(
         &self,
         register: &Register,
@@ -190,7 +190,7 @@ pub(super) struct Goal<'a> {
     pub(super) wanted: &'a WantedValues,
     /// Only operations that were invoked before this position may be done.
     pub(super) horizon: usize,
-    /// True if several of them in a row may lead to the value.
+    /// True if a chain of several operations may lead to the value.
     pub(super) allows_chains: bool,
 }
 

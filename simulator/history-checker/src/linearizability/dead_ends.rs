@@ -7,19 +7,20 @@ use crate::register::Value;
 /// The approximate size of a configuration without its bits and conditions.
 const OVERHEAD_BYTES: u64 = 112;
 
-/// The number of a class of operations of unknown outcome, and how many of them were used.
+/// The index of a class of operations of unknown outcome, and how many of its operations were used.
 pub(super) type ClassUses = (usize, usize);
 
-/// A hash of the operations done, the set of them, and the value. The set is stored as the rank of the first operation
-/// that is not done and the bits after it. It is short, since operations are done nearly in order.
+/// A hash of the set of done operations, the set itself, and the value. The set is stored as the rank of the first
+/// operation that is not done, followed by a bitmap of the later operations. The bitmap is short, since operations are
+/// done nearly in order.
 pub(super) type Configuration = (u64, Box<[u64]>, Value);
 
 /// The operations that are done now, and every configuration that led nowhere.
 pub(super) struct DeadEnds {
     applied: Vec<u64>,
     hash: u64,
-    /// For each configuration, the conditions under which it led nowhere: at least as many operations of each named
-    /// class were used. Without any class, it always leads nowhere.
+    /// For each configuration, the conditions under which it is a dead end. A condition holds if at least the given
+    /// number of operations of each listed class is used. An empty condition always holds.
     dead_ends: BTreeMap<Configuration, Vec<Box<[ClassUses]>>>,
     bytes: u64,
 }
@@ -34,7 +35,7 @@ impl DeadEnds {
         self.bytes
     }
 
-    /// Marks the operation `rank` as done, or as not done again.
+    /// Toggles whether the operation `rank` is done.
     pub(super) fn toggle(&mut self, rank: usize) {
         self.applied[rank / 64] ^= 1 << (rank % 64);
         self.hash ^= hash_of(rank as u64);
@@ -50,7 +51,7 @@ impl DeadEnds {
         (self.hash, bits.into_boxed_slice(), value)
     }
 
-    /// The condition that holds under which `configuration` leads nowhere, if there is one, and the number of
+    /// Finds a condition that currently holds and makes `configuration` a dead end, and also returns the number of
     /// conditions inspected. `used` tells how many operations of a class are used.
     pub(super) fn find_condition(
         &self,

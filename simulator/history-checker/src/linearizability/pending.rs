@@ -74,7 +74,8 @@ impl PendingOperations {
         self.by_invocation.iter().take_while(is_early)
     }
 
-    /// One more than the last rank that can be done already: it was invoked before the first return.
+    /// The exclusive upper bound on the ranks of operations that were invoked before the first pending return. Only
+    /// those can be done so far.
     pub(super) fn candidates_end(&self) -> usize {
         let horizon = self.first_to_return().map_or(0, |rank| self.operations[rank].returned);
         self.operations.partition_point(|operation| operation.invoked < horizon)
@@ -92,7 +93,7 @@ impl PendingOperations {
     }
 }
 
-/// A doubly linked list of numbers in a fixed order. It is a ring, closed by one more number at the end.
+/// A circular doubly linked list of numbers in a fixed order, with one extra number at the end as a sentinel.
 struct LinkedOrder {
     next: Vec<usize>,
     previous: Vec<usize>,

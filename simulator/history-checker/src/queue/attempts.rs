@@ -169,7 +169,7 @@ pub(super) fn find_expired_delivery(
     (!may_be_kicked).then(|| (Rule::DeliveredExpired, vec![put.index, late_delivery.take.index]))
 }
 
-/// Pairs of deliveries with no other one between them.
+/// Pairs of consecutive deliveries.
 fn adjacent<'b, 'a>(
     task_timeline: &'b TaskTimeline<'a>,
 ) -> impl Iterator<Item = (&'b ObservedDelivery<'a>, &'b ObservedDelivery<'a>)> {

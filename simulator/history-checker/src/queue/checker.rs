@@ -1,4 +1,4 @@
-//! Checks a history of a work queue: first each task by itself, then what takes and deduplication keys got.
+//! Checks a history of a work queue: first each task by itself, then the rules about takes and deduplication keys.
 
 use alloc::vec::Vec;
 
@@ -17,17 +17,18 @@ pub struct Guarantees {
     /// When the terms of leaders began, in nanoseconds of cluster time, if that is known. A new leader extends the
     /// leases that are held at that moment.
     pub term_starts_ns: Option<Vec<u64>>,
-    /// How long such a lease then lasts at least, in nanoseconds, unless it was shorter from the start.
+    /// The minimum remaining time of a lease that a new leader extends, in nanoseconds, unless the lease was shorter to
+    /// begin with.
     pub renewed_lease_ns: u64,
     /// How long it may take until a ready task can be taken, in nanoseconds.
     pub ready_lag_ns: u64,
-    /// How long cluster time may have rested in total, in nanoseconds. Delays follow the wall clock, so they may be
-    /// shorter by that in cluster time.
+    /// The total time for which cluster time may have stood still, in nanoseconds. Delays follow the wall clock, so in
+    /// cluster time they may be shorter by this amount.
     pub clock_rest_ns: u64,
 }
 
-/// Checks `history`. Returns the first violation: of the first task that has one, in the order of their names, and
-/// otherwise of the rules about takes and keys. `None` if the history can be explained.
+/// Checks `history` and returns the first violation. Tasks are checked first, in name order, and then the rules about
+/// takes and keys. `None` if the history can be explained.
 #[must_use]
 pub fn check_queue(history: &QueueHistory, guarantees: &Guarantees) -> Option<RuleViolation> {
     let timeline = QueueTimeline::of(history);
@@ -36,8 +37,8 @@ pub fn check_queue(history: &QueueHistory, guarantees: &Guarantees) -> Option<Ru
         .or_else(|| deduplication::find_violation(&timeline))
 }
 
-/// Checks only the rules of every work queue, whatever its order, its tokens and its clock: it delivers nothing that
-/// was not put or that is completed, and it loses nothing. The times in `history` must be 0.
+/// Checks only the rules that apply to any work queue, regardless of its ordering, tokens and clock: it never delivers
+/// a task that was not put or is already completed, and it loses no task. The times in `history` must be 0.
 #[must_use]
 pub fn check_deliveries(history: &QueueHistory, is_drained: bool) -> Option<RuleViolation> {
     let timeline = QueueTimeline::of(history);

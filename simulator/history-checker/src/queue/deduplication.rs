@@ -1,5 +1,5 @@
-//! Rules about deduplication keys: while a task with a key is open, or was completed lately, its queue gets no other
-//! one with that key.
+//! Rules about deduplication keys: while a task with a key is open or was recently completed, its queue accepts no
+//! other task with that key.
 
 use alloc::{collections::BTreeMap, vec, vec::Vec};
 

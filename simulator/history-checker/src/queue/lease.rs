@@ -81,7 +81,7 @@ fn find_request_after_end(
         .chain(timeline.releases_of(delivery))
         .filter(|end| end.succeeded());
     endings.find_map(|end| {
-        // The release of a connection's tasks need not have released this one.
+        // Releasing a connection's tasks did not necessarily release this task.
         let is_sure = end.operation.input.delivery().is_some();
         let is_stale = |request: &&TimedOperation<'_>| {
             request.index != end.index && request.succeeded() && end.is_before(request)
@@ -158,7 +158,7 @@ fn leases<'b>(
 }
 
 impl Guarantees {
-    /// Until when no other client may get the task. If a term began during the lease, that is later.
+    /// The time until which no other client may get the task. It is extended if a term began during the lease.
     fn held_until_ns(&self, lease: &Lease) -> u64 {
         let term_starts: Vec<u64> = self.term_starts_ns.clone().unwrap_or_default();
         let length_ns = (lease.due_ns - lease.granted_ns).min(self.renewed_lease_ns);

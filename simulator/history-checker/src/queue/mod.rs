@@ -8,10 +8,11 @@
 //!                                └─▶ deduplication                rules about deduplication keys
 //!                                      └─▶ RuleViolation
 //! ```
-//! Each task has a name that its producer chose and used once. A delivery has a token, which counts the deliveries of
-//! its task, and a lease. Times are cluster time of the tested system; some responses contain them. An operation whose
-//! response contains no time happened between the latest time that clients knew before its invocation and the earliest
-//! one that they learned after its response. Only what cannot be explained is a violation. [`Rule`] lists the rules.
+//! Each task has a unique name that its producer chose. A delivery has a lease, and a token that counts the deliveries
+//! of its task. Times are in the cluster time of the tested system, and appear in some responses. An operation whose
+//! response contains no time happened between the latest time that clients saw before its invocation and the earliest
+//! time that they saw after its response. Only behaviour that cannot be explained counts as a violation. [`Rule`] lists
+//! the rules.
 
 mod attempts;
 mod checker;

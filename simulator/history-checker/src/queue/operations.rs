@@ -14,7 +14,8 @@ pub struct Task {
     pub queue: Vec<u8>,
     /// Its priority. Smaller numbers are delivered earlier.
     pub priority: u32,
-    /// Its deduplication key. While a task with a key is known, its queue accepts no other one with that key.
+    /// The task's deduplication key. While the queue remembers a task with this key, it accepts no other task with the
+    /// same key.
     pub key: Option<Vec<u8>>,
     /// How long it waits before it can be taken.
     pub delay_ns: u64,
@@ -22,7 +23,7 @@ pub struct Task {
     pub time_to_live_ns: Option<u64>,
     /// What happens after a failed attempt.
     pub retry: Retry,
-    /// How long its deduplication key is remembered at least after it was completed.
+    /// The minimum time for which the deduplication key is remembered after the task is completed.
     pub retention_ns: u64,
 }
 
@@ -35,12 +36,12 @@ pub struct Retry {
     pub backoff_ns: u64,
     /// The longest wait.
     pub backoff_limit_ns: u64,
-    /// By how much a wait may be longer at random, in percent.
+    /// The maximum random jitter that is added to a wait, in percent.
     pub jitter_percent: u64,
 }
 
 impl Retry {
-    /// The shortest and the longest wait after `failures` failed attempts, at least one.
+    /// The shortest and the longest wait after `failures` failed attempts, where `failures` is at least 1.
     #[must_use]
     pub fn wait_ns(&self, failures: u64) -> (u64, u64) {
         let doublings = failures.saturating_sub(1).min(63);
@@ -71,7 +72,7 @@ pub struct ConnectionId {
     pub node: u64,
     /// The incarnation of the node: the number of the process.
     pub incarnation: u64,
-    /// The connection. Each take has its own one.
+    /// The connection number. Each take uses a new connection.
     pub connection: u64,
 }
 
@@ -86,7 +87,7 @@ pub enum QueueInput {
         queues: Vec<Vec<u8>>,
         /// The most tasks to take.
         count: u64,
-        /// The connection that holds them, if one does.
+        /// The connection that holds the taken tasks, if any.
         holder: Option<ConnectionId>,
     },
     /// Completes the task of a delivery.
@@ -95,7 +96,7 @@ pub enum QueueInput {
     Fail(Delivery),
     /// Starts the lease of a delivery anew.
     Extend(Delivery),
-    /// Gives a task back. That is no failed attempt.
+    /// Returns a task to the queue. This does not count as a failed attempt.
     Release {
         /// The delivery.
         delivery: Delivery,
@@ -158,7 +159,7 @@ pub enum QueueOutput {
     Accepted {
         /// The task's number.
         number: u64,
-        /// True if it was there before, with the same deduplication key, and nothing was put.
+        /// True if a task with the same deduplication key already existed, so nothing was put.
         is_duplicate: bool,
     },
     /// These tasks were delivered.
@@ -178,21 +179,21 @@ pub enum QueueOutput {
         /// When the task is ready again. `None` if it is ready now.
         until_ns: Option<u64>,
     },
-    /// There is no other attempt: the task is a dead letter.
+    /// No further attempt follows: the task is a dead letter.
     Buried,
-    /// There is no other attempt: the task has expired.
+    /// No further attempt follows: the task has expired.
     Expired,
     /// The lease starts anew.
     Extended {
-        /// When it ends.
+        /// When the renewed lease ends.
         lease_end_ns: u64,
     },
     /// Nothing was done: the delivery is no longer held, the task's state does not allow the operation, or the queue is
     /// full.
     Refused,
-    /// It was done.
+    /// The operation succeeded.
     Done,
-    /// It was done, with this number of tasks.
+    /// The operation succeeded, and affected this many tasks.
     Count(u64),
     /// The dead letters, in the order in which they were buried.
     DeadLetters(Vec<Vec<u8>>),
@@ -254,7 +255,7 @@ impl QueueInput {
         matches!(self, Self::ListDeadLetters(_) | Self::ReadStats)
     }
 
-    /// The delivery that it names, if only the holder of one may request it.
+    /// The delivery that the operation refers to, for operations that only the holder of a delivery may request.
     #[must_use]
     pub const fn delivery(&self) -> Option<&Delivery> {
         match self {

@@ -1,5 +1,5 @@
-//! Rules about what a take gets: the lowest priority first, then the oldest task; nothing from a paused queue; and as
-//! many tasks as it asks for, if they are ready.
+//! Rules about what a take returns: the task with the lowest priority number first, then the oldest task; nothing from
+//! a paused queue; and as many tasks as requested, if they are ready.
 
 use alloc::{collections::BTreeMap, vec, vec::Vec};
 
@@ -17,7 +17,7 @@ struct WaitingTask<'a> {
     name: &'a [u8],
     /// The operation that made it ready.
     made_ready_by: TimedOperation<'a>,
-    /// When it was ready at the latest, in nanoseconds.
+    /// The latest time at which the task became ready, in nanoseconds.
     ready_ns: u64,
     /// When it may expire, in nanoseconds.
     expires_ns: u64,
@@ -105,7 +105,7 @@ fn waiting_periods<'a>(name: &'a [u8], task_timeline: &TaskTimeline<'a>) -> Vec<
     found
 }
 
-/// The take got a later task, or too few, while this one waited.
+/// Finds a take that returned a later task, or too few tasks, while this task was waiting.
 fn find_passed_over(
     waiting_task: &WaitingTask<'_>,
     answered: &AnsweredTake<'_>,

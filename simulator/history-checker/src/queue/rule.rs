@@ -10,8 +10,8 @@ pub enum Rule {
     NeverPut,
     /// Use the token of a delivery twice, or give a later delivery an earlier time.
     TokenReused,
-    /// Deliver a task while another client held it: before the end of its lease, and before it sent anything that ends
-    /// the lease.
+    /// Deliver a task while another client held it: before that client's lease ended, and before that client sent any
+    /// request that ends the lease.
     TwoHolders,
     /// Accept a request for a delivery that had ended, or after a later delivery of the task.
     StaleAccepted,
@@ -19,11 +19,11 @@ pub enum Rule {
     LateAccepted,
     /// Deliver a task after it was completed or deleted.
     DeliveredAfterEnd,
-    /// Deliver a task more often than its retry settings allow, or announce that.
+    /// Deliver a task more often than its retry settings allow, or announce an attempt beyond that limit.
     TooManyAttempts,
     /// Make a task a dead letter before its attempts are used up.
     BuriedEarly,
-    /// Count a failed attempt that was none, or miss one.
+    /// Count an attempt as failed that did not fail, or miss a failed attempt.
     FailuresMiscounted,
     /// Let a task wait for its next attempt shorter or longer than its retry settings say.
     WrongBackoff,
@@ -31,7 +31,7 @@ pub enum Rule {
     DeliveredEarly,
     /// Deliver a task after its time to live.
     DeliveredExpired,
-    /// Deliver a task while another one was ready that comes before it by priority and age.
+    /// Deliver a task while another task that precedes it by priority and age was ready.
     OutOfOrder,
     /// Deliver fewer tasks than requested while another one was ready.
     TookTooFew,
@@ -39,7 +39,7 @@ pub enum Rule {
     PauseIgnored,
     /// Accept a second task while the first one still blocks its deduplication key.
     KeyNotBlocked,
-    /// Report a task as a duplicate that has another deduplication key.
+    /// Report a task with a different deduplication key as the duplicate.
     WrongDuplicate,
     /// Forget a dead letter that was neither kicked nor deleted.
     DeadLetterLost,
@@ -82,7 +82,7 @@ pub struct RuleViolation {
     pub rule: Rule,
     /// The name of the task.
     pub task: Vec<u8>,
-    /// The indexes of the operations that show it, ascending.
+    /// The indexes of the operations that show the violation, ascending.
     pub operations: Vec<usize>,
 }
 

@@ -20,7 +20,7 @@ pub(super) struct Span {
     pub(super) latest_ns: u64,
 }
 
-/// An operation with its index in the history, and when it happened if it did.
+/// An operation with its index in the history, and the time span in which it took effect, if it did.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimedOperation<'a> {
     pub(super) index: usize,
@@ -97,7 +97,7 @@ impl TimedOperation<'_> {
         matches!(self.operation.end, OpEnd::Ok(..)) && self.may_have_succeeded()
     }
 
-    /// True if it may have happened between two others.
+    /// True if this operation may have happened between two other operations.
     pub(super) fn may_be_between(
         &self,
         earlier: &TimedOperation<'_>,

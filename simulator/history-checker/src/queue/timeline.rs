@@ -9,7 +9,7 @@ use super::{
 use crate::operation::OpEnd;
 use crate::queue::QueueHistory;
 
-/// The operations of a history, sorted by what they are about.
+/// The operations of a history, grouped by what they act on.
 pub(super) struct QueueTimeline<'a> {
     pub(super) operations: Vec<TimedOperation<'a>>,
     pub(super) tasks: BTreeMap<&'a [u8], TaskTimeline<'a>>,
@@ -179,7 +179,7 @@ impl<'a> QueueTimeline<'a> {
 }
 
 impl<'a> TaskTimeline<'a> {
-    /// Each delivery and the next one that reached a client.
+    /// Pairs of consecutive deliveries, among the deliveries that reached a client.
     pub(super) fn pairs(
         &self,
     ) -> impl Iterator<Item = (&ObservedDelivery<'a>, &ObservedDelivery<'a>)> {

@@ -1,8 +1,9 @@
 //! [`Graph`]: which operations must come before which, in a history that writes each value once and deletes nothing.
 //!
-//! Each read then names its write. That write comes before the read, and no other write of the key comes between them.
-//! So another write that precedes the read also precedes its write, and one that follows the write also follows the
-//! read. [`Graph::saturate`] applies these two rules until nothing changes (Hangal and others 2004, "TSOtool").
+//! Each read then identifies its source write. The source comes before the read, and no other write of the key comes
+//! between them. So another write that precedes the read also precedes the source, and a write that follows the source
+//! also follows the read. [`Graph::saturate`] applies these two rules until nothing changes (Hangal and others 2004,
+//! "TSOtool").
 
 use alloc::{collections::BTreeMap, vec, vec::Vec};
 
@@ -13,7 +14,7 @@ use crate::{
     operation::OpEnd,
 };
 
-/// So many words of the matrix, or pairs of operations, count as one step.
+/// How many words of the matrix, or pairs of operations, count as one step.
 const WORK_PER_STEP: usize = 256;
 
 /// A state of a key.
@@ -30,9 +31,9 @@ pub(super) enum State {
 pub(super) struct Node {
     pub(super) key: usize,
     pub(super) is_write: bool,
-    /// The state that it has found.
+    /// The state that the operation read.
     pub(super) reads: Option<State>,
-    /// The state that a failed compare-and-set has not found.
+    /// The state that a failed compare-and-set expected but did not find.
     pub(super) mismatches: Option<State>,
     /// False for a compare-and-set of unknown outcome that nothing needs so far. It then neither reads nor writes. A
     /// plain write of unknown outcome is always active: it can come last, where it changes no response.
@@ -138,7 +139,7 @@ impl Graph {
         Some(graph)
     }
 
-    /// A write whose value was read has happened.
+    /// Activates every write whose value was read, because such a write must have happened.
     fn activate_sources(&mut self) {
         let mut unfollowed: Vec<usize> =
             (0..self.nodes.len()).filter(|node| self.nodes[*node].is_active).collect();
@@ -158,7 +159,7 @@ impl Graph {
         active.filter_map(|(node, details)| Some((node, details.reads?)))
     }
 
-    /// Adds the edges that follow from the others. Returns `None` if no order has them all.
+    /// Adds the edges that the existing edges imply. Returns `None` if no order satisfies all edges.
     pub(super) fn saturate(
         &mut self,
         limits: &mut Limits,
@@ -188,7 +189,7 @@ impl Graph {
         }
     }
 
-    /// About how much memory the graph and its closure take, with so many more edges.
+    /// The approximate memory use of the graph and its closure, with `added` more edges.
     const fn bytes(&self, added: usize) -> u64 {
         let count = self.nodes.len() as u64;
         count * count / 8 + 32 * (self.edges.len() + added) as u64
@@ -227,8 +228,8 @@ impl Graph {
     }
 }
 
-/// Applies both rules to one read. `writes` are those of its key in a topological order, so that most of the edges
-/// follow from the first few and need not be added.
+/// Applies both inference rules to one read. `writes` are the writes of its key in topological order, so that most
+/// edges follow from the first few and need not be added.
 fn infer(
     closure: &mut Closure,
     read: usize,

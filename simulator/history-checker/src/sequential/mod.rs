@@ -1,9 +1,9 @@
 //! Sequential consistency (Lamport 1979): one order of all operations on all keys explains every response and keeps the
 //! order of each process. Real time does not matter.
 //!
-//! Keys cannot be checked one by one: each alone may have an order, and all together none. If each value is written
-//! once, `unique` decides. Otherwise the search here is like the one for a linearization, but any process may do its
-//! next operation.
+//! Keys cannot be checked one by one: each key may have a valid order although no order is valid for all keys together.
+//! If each value is written once, the `unique` module decides. Otherwise the search here resembles the search for a
+//! linearization, but any process may run its next operation.
 
 mod graph;
 mod unique;
@@ -40,13 +40,13 @@ pub(crate) fn is_sequential(
     }
 }
 
-/// True if `part` has too many operations for the search, and needs it.
+/// True if `part` needs the general search but has too many operations for it.
 pub(crate) fn is_too_long(operations: &[Operation], part: &Part<'_>) -> bool {
     part.numbers().len() > SEQUENTIAL_OPERATIONS_MAX
         && graph::Graph::new(operations, part).is_none()
 }
 
-/// An operation of a process, as its key's register has it.
+/// An operation of a process, as represented in its key's register.
 #[derive(Clone, Copy)]
 struct ProcessStep {
     key: usize,
@@ -176,7 +176,7 @@ impl Search {
         }
     }
 
-    /// Undoes everything since the last choice, and that choice. Returns the process that it was made for.
+    /// Undoes all steps back to and including the last choice. Returns the process that was chosen.
     fn undo(&mut self) -> Option<usize> {
         loop {
             let AppliedStep { process, before, is_forced } = self.stack.pop()?;

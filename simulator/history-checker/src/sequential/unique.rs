@@ -17,11 +17,11 @@ use crate::linearizability::{Limits, ReachedLimit};
 /// One way out of a deadlock: these operations come in this order.
 type Alternative = Vec<usize>;
 
-/// A deadlock, of whose alternatives every valid order has one.
+/// A deadlock and its alternatives. Every valid order satisfies one of the alternatives.
 struct Choice {
-    /// The alternatives that were not tried yet. The next one is the last.
+    /// The alternatives that have not been tried yet, in reverse order.
     remaining: Vec<Alternative>,
-    /// How to undo the current one: the number of edges before it, and the nodes that it has activated.
+    /// How to undo the current alternative: the number of edges before it was added, and the nodes that it activated.
     edges_len: usize,
     activated: Vec<usize>,
 }
@@ -64,14 +64,15 @@ impl Choice {
 struct Schedule<'a> {
     graph: &'a Graph,
     closure: &'a Closure,
-    /// For each node, the earliest response of it or of a node after it.
+    /// For each node, the earliest response among the node and its successors.
     deadlines: Vec<usize>,
-    /// For each node, how many of its predecessors are not done, and how many of its readers.
+    /// For each node, the number of unfinished predecessors and the number of unfinished readers.
     waiting: Vec<usize>,
     unserved: Vec<usize>,
     is_done: Vec<bool>,
     states: Vec<State>,
-    /// The nodes without such a predecessor. Those that write nothing come first, since they can only gain from that.
+    /// The nodes without unfinished predecessors. Nodes that write nothing come first, since running them early can
+    /// only help.
     ready: BTreeSet<(bool, usize, usize)>,
     /// For each key, the nodes that wait for a change of its state or of its readers.
     blocked: Vec<Vec<usize>>,
@@ -112,7 +113,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Does all that can be done. After a deadlock, returns the blocked node with the earliest deadline.
+    /// Runs operations until none can proceed. After a deadlock, returns the blocked node with the earliest deadline.
     fn run(&mut self, limits: &mut Limits) -> Result<Option<usize>, ReachedLimit> {
         let mut attempts = 0_u64;
         while let Some((.., node)) = self.ready.pop_first() {
@@ -162,7 +163,8 @@ impl<'a> Schedule<'a> {
     /// The ways out of the deadlock of this node, the most likely one last.
     fn alternatives(&self, mut blocked: usize) -> Vec<Alternative> {
         let nodes = &self.graph.nodes;
-        // Each of these writes waits for a reader of its key's value, and that reader waits for the next one.
+        // Each write in the chain waits for a reader of its key's current value, and that reader waits for the next
+        // write in the chain.
         let mut chain: Vec<(usize, usize)> = Vec::new();
         loop {
             let state = self.states[nodes[blocked].key];

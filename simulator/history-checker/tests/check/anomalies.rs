@@ -1,9 +1,9 @@
 //! The classic anomalies: which models each of them violates, which it satisfies, and the operations that show it.
 //!
-//! A history has a line for each operation: the process, what it did and the result. `w x 1` writes, `r x 1` reads 1,
-//! `r x -` finds no value, `c x 1 2` sets 2 where 1 was, `d x` deletes a value. One operation follows the other. A line
-//! that begins with `(` begins an operation that ends at the line with `)` and its process. `?` at the end leaves the
-//! outcome unknown.
+//! A history has one line per operation: the process, the operation and the result. `w x 1` writes, `r x 1` reads 1,
+//! `r x -` finds no value, `c x 1 2` is a compare-and-set from 1 to 2, and `d x` deletes a value. Operations run one
+//! after another, except that a line that begins with `(` starts an operation that ends at the line with `)` and its
+//! process. `?` at the end leaves the outcome unknown.
 
 use crate::support::push;
 use archipel_history_checker::{
@@ -101,7 +101,7 @@ fn a_read_during_a_write_may_see_either_but_not_the_new_and_then_the_old() {
 }
 
 #[test]
-fn a_lost_update_two_compare_and_sets_win_against_the_same_value() {
+fn two_compare_and_sets_that_succeed_on_the_same_value_are_a_lost_update() {
     assert_report(
         "1 w x 0
          (1 c x 0 1
@@ -113,7 +113,7 @@ fn a_lost_update_two_compare_and_sets_win_against_the_same_value() {
 }
 
 #[test]
-fn store_buffers_each_misses_the_others_write() {
+fn with_store_buffering_each_process_misses_the_write_of_the_other() {
     assert_report(
         "1 w x 1
          2 w y 1
@@ -300,7 +300,7 @@ fn a_write_of_unknown_outcome_may_take_effect_late_but_not_twice() {
 }
 
 #[test]
-fn who_deleted_is_not_told_so_causes_are_unknown_unless_there_is_an_order() {
+fn a_read_after_a_delete_leaves_causality_undecided_unless_a_sequential_order_exists() {
     let unknown = "? several operations wrote a value that was read";
     assert_report(
         "1 w x 1
@@ -334,7 +334,7 @@ fn of_a_chain_of_compare_and_sets_only_the_end_is_named() {
 }
 
 #[test]
-fn what_a_reader_saw_replaced_comes_back_though_others_wrote_it() {
+fn a_reader_sees_an_overwritten_value_of_another_process_come_back() {
     assert_report(
         "(1 w x 1
          (2 w x 2
@@ -356,9 +356,9 @@ fn what_a_reader_saw_replaced_comes_back_though_others_wrote_it() {
     );
 }
 
-/// Both writes happen either way. Which one was last decides.
+/// Both writes happen in either order, but the resulting value depends on which write was last.
 #[test]
-fn two_orders_of_the_same_operations_are_not_the_same() {
+fn the_search_distinguishes_two_orders_of_the_same_operations() {
     assert_report(
         "1 w x 1
          2 w x 2

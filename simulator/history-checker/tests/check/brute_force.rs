@@ -69,7 +69,7 @@ fn compare_with_brute_force(history: &History) -> bool {
     expected
 }
 
-/// Everything before the response that fits nowhere can be explained, and with that response nothing can.
+/// Checks that the history is linearizable before the unexplained response, but not once that response is included.
 fn check_counterexample(history: &History, counterexample: &Counterexample) {
     let OpEnd::Ok(answered, _) = counterexample.unexplained.end else {
         panic!("only an answer can be wrong");

@@ -122,8 +122,8 @@ fn every_model_agrees_with_its_definition_on_many_histories_of_four_operations()
     });
 }
 
-/// Compares histories in which several operations may write the same value. Models that need to know the source of a
-/// read may then be undecided. Returns the number of those that are.
+/// Compares histories in which several operations may write the same value. Models that need the source of each read
+/// may then be undecided. Returns the number of undecided models.
 fn compare_decided_models(history: &History) -> usize {
     let report = ConsistencyReport::check(history, Limits::default());
     let is_decided = |model: &Consistency| {
@@ -242,8 +242,8 @@ fn every_model_agrees_with_its_definition_on_all_mixes_of_operations() {
     assert!((100..tried as usize / 2).contains(&undecided), "{undecided} of {tried} undecided");
 }
 
-/// A random history, mostly with possible responses. No value is written twice. Deletes find no value, so that only the
-/// initial state has none.
+/// A random history, mostly with possible responses. No value is written twice. Deletes never find a value, so only the
+/// initial state is empty.
 fn random_history(rng: &mut TestRng, count: usize) -> History {
     let mut history = History::default();
     let mut store = [None, None];

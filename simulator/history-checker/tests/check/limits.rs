@@ -1,4 +1,4 @@
-//! Histories that are made to use up time, memory or stack. Each gets a result, or a reason why there is none.
+//! Histories designed to exhaust time, memory or stack. Each gets a result, or a reason why it is undecided.
 
 use crate::support::{TestRng, invoke, push};
 use archipel_history_checker::{

@@ -1,4 +1,4 @@
-//! Tests of the checkers: with known anomalies, beside brute force, and at their limits.
+//! Tests of the checkers: with known anomalies, against brute force, and at their limits.
 
 mod anomalies;
 mod brute_force;

@@ -1,4 +1,4 @@
-//! Correct histories pass, the same ones with a wrong response do not, and reaching a limit is no error.
+//! Correct histories pass, the same histories with one wrong response fail, and reaching a limit is not an error.
 
 use crate::support::{
     TestRng,
@@ -38,7 +38,7 @@ fn correct_histories_pass_and_a_wrong_response_is_found() {
 }
 
 #[test]
-fn short_histories_with_a_wrong_response_are_judged_as_by_brute_force() {
+fn short_histories_with_a_wrong_response_get_the_same_verdict_as_brute_force() {
     let mut broken = 0;
     for seed in 0..6_000 {
         let shape = Shape {

@@ -15,7 +15,7 @@ struct Store {
     /// The values of each key, with their positions in the log.
     versions: BTreeMap<u8, Vec<(usize, Value)>>,
     log_len: usize,
-    /// One in so many requests sees an arbitrary old state, and one in so many has an unknown outcome.
+    /// The inverse probabilities that a request sees an arbitrary old state, and that its outcome is unknown.
     mistake_interval: usize,
     unknown_interval: usize,
 }
@@ -52,7 +52,7 @@ impl Store {
         if is_unknown { EventKind::Info } else { EventKind::Ok(output) }
     }
 
-    /// Each request is invoked, executed and answered in three steps, between which the other clients take theirs.
+    /// Each request is invoked, executed and answered in three steps, which interleave with the steps of other clients.
     fn run(mut self, rng: &mut TestRng, count: usize, client_count: u64, keys: usize) -> History {
         let mut history = History::default();
         let client = |process| Client { process, position: 0, request: None, response: None };
@@ -91,7 +91,7 @@ fn check(history: &History) -> ConsistencyReport {
 }
 
 #[test]
-fn small_histories_with_mismatches_and_unknown_outcomes_are_judged_as_by_the_definition() {
+fn small_histories_with_mismatches_and_unknown_outcomes_agree_with_the_definition() {
     let mut rng = TestRng(3);
     let mut counts = [0; 2];
     for round in 0..3_000 {

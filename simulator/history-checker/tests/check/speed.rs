@@ -68,7 +68,7 @@ fn many_clients_that_write_few_values_take_few_steps() {
     }
 }
 
-/// A wrong response must not make the search try all orders of the right ones.
+/// A wrong response must not make the search try all orders of the correct operations.
 #[test]
 fn a_wrong_response_among_many_clients_is_found_and_proven() {
     let shape = Shape { operations: 3_000, unknown_one_in: 20, ..CROWDED };

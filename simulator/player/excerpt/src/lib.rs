@@ -3,13 +3,13 @@
 
 /// An item in its file.
 pub struct Item {
-    /// The number of its first line, which is that of its comment.
+    /// The number of the item's first line, including its comment.
     pub line: usize,
     /// Its lines, without their common indentation.
     pub text: String,
 }
 
-/// What stands before the name of an item.
+/// The keywords that precede the name of an item.
 const KEYWORDS: [&str; 7] = ["fn", "struct", "enum", "trait", "const", "static", "type"];
 
 /// Finds the first item of this name with its comment and attributes. The source must be formatted by rustfmt.

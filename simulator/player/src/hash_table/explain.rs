@@ -296,7 +296,7 @@ impl Change<'_> {
         })
     }
 
-    /// Explains which nodes it no longer sends to others.
+    /// Explains which contacts the node no longer shares with other nodes.
     fn explain_removals(&self) -> Option<Explanation> {
         let is_removed = |node: &NodeId| !self.after.contacts.contains(node);
         let removed: Vec<NodeId> =

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 pub(crate) struct DhtNodeState {
     pub(crate) id: Id,
     is_hostile: bool,
-    /// The nodes in its routing table that it sends to others.
+    /// The contacts in the node's routing table that it shares with other nodes.
     pub(crate) contacts: Vec<NodeId>,
     /// The values that it stores, each as `key=sequence number`.
     pub(crate) values: Vec<String>,
@@ -33,8 +33,8 @@ pub(crate) struct LookupState {
     pub(crate) target: Id,
     /// The name of the key, or the beginning of the id.
     pub(crate) target_name: String,
-    /// The nodes that it has heard of, nearest first, with the number of leading bits that each id shares with the
-    /// target.
+    /// The nodes that the lookup has discovered, nearest first, with the number of leading bits that each id shares
+    /// with the target.
     pub(crate) nodes: Vec<(NodeId, ContactState, u32)>,
 }
 
@@ -124,7 +124,7 @@ pub(super) fn target_name(target: Id, trial: &Trial) -> String {
     trial.key_name(target).unwrap_or_else(|| short_id(target))
 }
 
-/// The beginning of an id in bits, in which distances can be read: `01101001`.
+/// The first bits of an id in binary, which makes distances visible: `01101001`.
 pub(super) fn short_id(id: Id) -> String {
     format!("{:08b}", id.0[0])
 }

@@ -17,7 +17,7 @@ struct Change<'a> {
     after: &'a StoreNodeState,
 }
 
-/// Explains an input, its effects, and what the node stores and expects since then.
+/// Explains an input, its effects, and the resulting changes to what the node stores and which nodes it suspects.
 pub(super) fn explain(
     handled: &HandledInput<Message, Request>,
     before: &StoreNodeState,
@@ -86,7 +86,7 @@ impl Change<'_> {
         })
     }
 
-    /// Explains what the node has stored of an object that another one has sent.
+    /// Explains what the node stored after receiving an object from another node.
     fn explain_received(&self, from: NodeId, key: &Key) -> Option<Explanation> {
         let before = self.before.key(&key.name);
         let after = self.after.key(&key.name)?;
@@ -171,7 +171,7 @@ impl Change<'_> {
         responses.filter_map(explain).collect()
     }
 
-    /// Explains from whom the node has not heard for a while, or hears again.
+    /// Explains which nodes this node has not heard from for a while, and which it hears from again.
     fn explain_suspicion(&self) -> Vec<Explanation> {
         let difference = |from: &StoreNodeState, other: &StoreNodeState| {
             let nodes = from.suspects.iter().filter(|node| !other.suspects.contains(node));

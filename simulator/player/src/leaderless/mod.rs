@@ -1,5 +1,5 @@
-//! The leaderless store in the player. Each of its nodes has a log of its own, which no other node follows, so
-//! the page shows which nodes store a key and what each of them has.
+//! The leaderless store in the player. Each node has its own log, which no other node follows, so the page shows which
+//! nodes store a key and which values each of them holds.
 //!
 //! ```text
 //!   Trial ─ take_handled_inputs ─▶ StoreNodeState before and after ─▶ sentences       node_state, explain
@@ -32,7 +32,7 @@ pub(crate) use node_state::StoreNodeState;
 pub(crate) struct LeaderlessStore {
     trial: Trial,
     nodes: BTreeMap<NodeId, Rc<StoreNodeState>>,
-    /// The position of the key that the last client has requested. The picture shows this one.
+    /// The index of the most recently requested key, which is the key that the picture shows.
     shown_key: usize,
     event_log: EventLog,
 }

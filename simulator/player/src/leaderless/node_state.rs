@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 pub(crate) struct StoreNodeState {
     /// The position of the key that the picture shows.
     pub(crate) shown_key: usize,
-    /// What the node has for each key of the run.
+    /// The node's state for each key of the run.
     pub(crate) keys: Vec<KeyState>,
-    /// The members that it expects not to respond.
+    /// The members that the node suspects to be unreachable.
     pub(crate) suspects: Vec<NodeId>,
 }
 
-/// What a node has for a key.
+/// What a node stores for a key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyState {
     pub(crate) name: String,
@@ -23,14 +23,14 @@ pub(crate) struct KeyState {
     pub(crate) replicas: Vec<NodeId>,
     /// The values here: none, one, or several siblings.
     pub(crate) values: Vec<u64>,
-    /// True if this node is no replica, and keeps the values for some that could not be reached.
+    /// True if this node is not a replica, and keeps the values as a hint for unreachable replicas.
     pub(crate) is_hint: bool,
     /// The replicas that do not have these values yet.
     pub(crate) kept_for: Vec<NodeId>,
 }
 
 impl StoreNodeState {
-    /// `has_values` tells whether another node has all these values of the key at a position.
+    /// `has_values` tells whether another node stores all the given values for the key at a given index.
     pub(super) fn new(
         status: &Status,
         view: &ReadView,
@@ -55,7 +55,7 @@ impl StoreNodeState {
         Self { shown_key, keys: keys.iter().enumerate().map(key_state).collect(), suspects }
     }
 
-    /// What the node has for a key.
+    /// What the node stores for a key.
     pub(crate) fn key(&self, name: &[u8]) -> Option<&KeyState> {
         self.keys.iter().find(|key| key.name.as_bytes() == name)
     }

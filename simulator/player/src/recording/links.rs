@@ -6,7 +6,8 @@ use kernel::NodeId;
 
 use crate::timeline::FaultyLink;
 
-/// So many lost messages in a row show that a link is cut. A single one is also lost when a connection is replaced.
+/// This many consecutive lost messages indicate a cut link. A single message can also be lost when a connection is
+/// replaced.
 const LOSSES_MIN: u32 = 2;
 
 /// How long a link is shown as cut after its last loss, in nanoseconds. Followers send each other nothing, so their

@@ -12,7 +12,7 @@ use replica::DurabilityGate;
 
 use super::NodeRecording;
 
-/// What identifies a message: two with the same content have the same fingerprint.
+/// Identifies a message by its content: messages with the same content have the same fingerprint.
 pub(super) type Fingerprint = u64;
 
 /// A message that a node has sent.
@@ -59,7 +59,7 @@ impl Messages {
 pub(super) fn find(recording: &NodeRecording) -> Messages {
     let mut messages = Messages::default();
     let result = catch_panic(|| replay(recording, &mut messages));
-    // The player shows what the invariant is, when it gets to this input.
+    // The player shows the violated invariant when it reaches this input.
     drop(result);
     messages
 }

@@ -10,7 +10,7 @@
 //! Each node handles its own inputs in their order. A message is received after it was sent, and that orders the inputs
 //! of different nodes. Their clocks only break ties, and say how long things took.
 //!
-//! A node without a recording, such as one that was killed, is shown as far as the others have heard from it.
+//! A node without a recording, such as a killed node, is shown based on the messages that other nodes received from it.
 
 mod links;
 mod messages;
@@ -30,7 +30,7 @@ pub(crate) use replay::RecordedCluster;
 /// How many characters of a command the page shows.
 const COMMAND_CHARS_MAX: usize = 100;
 
-/// The last inputs of one node, with the node before them.
+/// The last inputs of one node, with the node's state before them.
 #[derive(Clone, Debug)]
 pub struct NodeRecording {
     /// The node's id and incarnation.
@@ -39,9 +39,9 @@ pub struct NodeRecording {
     pub name: String,
     /// When its clock was 0, in nanoseconds since 1970 by the wall clock of its machine.
     pub started_ns: u64,
-    /// The number of earlier inputs. With none, the recording begins with the start of the node.
+    /// The number of inputs before the recording. If 0, the recording begins at the start of the node.
     pub inputs_before: u64,
-    /// The node before these inputs.
+    /// The node's state before the recorded inputs.
     pub raft: Raft,
     /// The inputs with their times on the node's clock.
     pub inputs: Vec<(Instant, Input<Message, Request>)>,
@@ -54,7 +54,7 @@ pub struct MissingRecording {
     pub node: NodeId,
     /// Its name for people.
     pub name: String,
-    /// Why there is none, in a sentence.
+    /// A sentence that explains why the recording is missing.
     pub reason: String,
 }
 
@@ -65,7 +65,7 @@ pub struct Recording {
     pub system: String,
     /// The recordings, at least one.
     pub nodes: Vec<NodeRecording>,
-    /// The members without one.
+    /// The members without a recording.
     pub missing: Vec<MissingRecording>,
 }
 
@@ -81,14 +81,15 @@ pub(crate) struct RecordedMember {
     pub(crate) missing_because: Option<String>,
 }
 
-/// The printer for the commands of a system, given its name. The shop and the bank have the same one.
+/// The printer for the commands of a system, given its name. The shop and the bank share a printer.
 #[must_use]
 pub fn printer_for(system: &str) -> Printer {
     printer_with_limit::<{ usize::MAX }>(system)
 }
 
-/// The same for the page. Real values are long, and under load one entry of the store has hundreds of commands. In
-/// full, they are unreadable, and their copies in all events take hundreds of megabytes.
+/// Like `printer_for`, but shortens commands for the page. Real values are long, and under load one entry of the store
+/// contains hundreds of commands. Printed in full, they are unreadable, and their copies in all events take hundreds of
+/// megabytes.
 fn short_printer_for(system: &str) -> Printer {
     printer_with_limit::<COMMAND_CHARS_MAX>(system)
 }
@@ -105,7 +106,7 @@ fn printer_with_limit<const CHARS_MAX: usize>(system: &str) -> Printer {
     Printer { command }
 }
 
-/// Describes a command. Of a long one, this gives the beginning and the size.
+/// Describes a command. A long command is cut short, and its size is added.
 fn describe_command<S: System, const CHARS_MAX: usize>(data: &[u8]) -> String {
     let text = (S::PRINTER.command)(data);
     match text.char_indices().nth(CHARS_MAX) {

@@ -7,7 +7,8 @@ use raft::{Message, Request, VoteDecision};
 
 use crate::observed_cluster::{HandledInput, ReplicaState};
 
-/// The least id that is replaced in texts. Smaller ones could be other numbers, and are short enough.
+/// The smallest id that is replaced in texts. Smaller ids could be confused with other numbers, and are short enough
+/// anyway.
 const LONG_ID: u64 = 1_000_000;
 
 /// The number of each member.

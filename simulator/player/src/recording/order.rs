@@ -1,7 +1,8 @@
 //! Puts the inputs of all nodes in causal order.
 //!
-//! An input of a node comes after its earlier inputs, and a message is received after it was sent. If several messages
-//! have the same content, it is received after the first of them. That is always true, whichever one arrived.
+//! An input of a node comes after the node's earlier inputs, and a message is received after it was sent. If several
+//! sent messages have the same content, the receipt is ordered after the first send, which is correct whichever copy
+//! arrived.
 //!
 //! The clocks decide between inputs that neither rule orders. First they are corrected: no message may arrive before it
 //! is sent, in either direction.
@@ -26,7 +27,7 @@ pub(super) struct OrderedInput {
     pub(super) at_ns: u64,
 }
 
-/// Where a message was sent: the position of the node, and that of the input.
+/// Where a message was sent: the index of the node, and the index of the input.
 type Origin = (usize, usize);
 
 /// The messages with the same content on one link.
@@ -64,8 +65,8 @@ pub(super) fn order(recordings: &[NodeRecording], messages: &[Messages]) -> Vec<
         .unwrap_or_default();
     loop {
         let remaining = (0..recordings.len()).filter(|node| next[*node] < messages[*node].inputs);
-        // False comes before true. If every node waits for a message, one of them was sent before the recording of its
-        // sender begins, and has the content of a later one.
+        // `false` sorts before `true`, so nodes that are not waiting go first. If every node waits for a message, one
+        // of those messages was sent before its sender's recording begins, and has the same content as a later message.
         let choice = remaining.min_by_key(|node| {
             let cause = causes[*node].get(&next[*node]);
             let is_waiting = cause.is_some_and(|(sender, position)| next[*sender] <= *position);

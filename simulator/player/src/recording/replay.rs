@@ -27,13 +27,15 @@ use crate::{
     timeline::{FaultyLink, LOST_MESSAGE_NS, MessageInFlight, ProcessState},
 };
 
-/// How many events readers can see. Earlier ones are only replayed. An idle cluster of three has 200 a second.
+/// The most events that readers can see. Earlier events are replayed but not shown. An idle three-node cluster produces
+/// 200 events per second.
 const EVENTS_MAX: usize = 150_000;
 
-/// How many of them are kept if they are routine, such as heartbeats.
+/// Routine events, such as heartbeats, are kept only within this many of the latest events.
 const ROUTINE_EVENTS_MAX: usize = 15_000;
 
-/// The most steps before those. If there are more, only turning points are kept.
+/// The most steps that are kept before the latest `ROUTINE_EVENTS_MAX` events. Beyond this limit, only turning points
+/// are kept.
 const EARLIER_STEPS_MAX: usize = 15_000;
 
 /// How many requests of clients an event describes.
@@ -69,7 +71,7 @@ struct ReplayedNode {
     gate: DurabilityGate<(NodeId, Message)>,
     /// How many messages have left the node.
     sent: usize,
-    /// The time of its last input, or of the first one before that.
+    /// The time of the node's last replayed input; initially the time of its first input.
     now: Instant,
     has_begun: bool,
 }

@@ -15,25 +15,25 @@ use super::{
 /// How long a message takes from or to a node without a recording, in nanoseconds. The real duration is unknown.
 const ASSUMED_FLIGHT_NS: u64 = 300_000;
 
-/// After so many nanoseconds without a message, a node is shown as silent. Leaders and followers exchange heartbeats
+/// A node is shown as silent after this many nanoseconds without a message. Leaders and followers exchange heartbeats
 /// far more often.
 const SILENCE_NS: u64 = 500_000_000;
 
-/// A message that was sent so shortly before the end of the receiver's recording may still be in flight.
+/// A message sent within this time of the end of the receiver's recording may still be in flight.
 const FLIGHT_MAX_NS: u64 = 20_000_000;
 
 /// Something that happens in a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// A node handles an input, given the position of its recording and that of the input.
+    /// A node handles an input. The fields are the index of the recording and the index of the input.
     Input(usize, usize),
     /// A node without a recording sends the message that this input receives.
     UnrecordedSend(usize, usize),
-    /// The last message of this process has arrived, and none of a later process of its node follows.
+    /// The last message from this process has arrived, and no later process of the same node sends any.
     Silence(PeerId),
     /// The last message of this process has arrived, and its node is restarted later.
     Exit(PeerId),
-    /// The first message of a restarted node is sent, and this process has no recording either.
+    /// A restarted node sends its first message, and the new process has no recording either.
     UnrecordedStart(PeerId),
     /// The recording of a node ends, long before the others.
     End(usize),
@@ -43,7 +43,7 @@ pub(super) enum Event {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Fate {
     pub(super) outcome: SendOutcome,
-    /// When it arrives; nothing if it is lost, or if the recording ends before.
+    /// When the message arrives; `None` if it is lost, or if the recording ends first.
     pub(super) arrives_ns: Option<u64>,
 }
 
@@ -62,7 +62,7 @@ struct Silence {
     peer: PeerId,
     /// When its last message arrived.
     since_ns: u64,
-    /// The next process of its node, and when that first appears.
+    /// The next process of the same node, and when that process first appears.
     successor: Option<(PeerId, u64)>,
 }
 
@@ -76,12 +76,12 @@ impl Silence {
 /// Pairs the messages that were sent with those that were received.
 #[derive(Default)]
 struct Pairing {
-    /// The messages in flight with the same content on the same link: the sender's position and the message's.
+    /// The messages in flight, grouped by link and content, as pairs of sender index and message index.
     in_flight: HashMap<(PeerId, NodeId, Fingerprint), Vec<(usize, usize)>>,
     /// When each message was sent, and when it arrived.
     sent_ns: Vec<Vec<u64>>,
     arrived_ns: Vec<Vec<Option<u64>>>,
-    /// The inputs whose message has no recorded sending, with its sender and the time of its arrival.
+    /// The inputs that receive a message with no recorded send, each with the sender and the arrival time.
     unpaired: Vec<(u64, Event, PeerId)>,
 }
 
@@ -141,7 +141,7 @@ impl Pairing {
             {
                 *received_count += 1;
                 let key = (received.from, me.node, received.fingerprint);
-                // If an earlier one with the same content is still in flight, it was probably lost.
+                // If an earlier message with the same content is still in flight, it was probably lost.
                 match pairing.in_flight.get_mut(&key).and_then(Vec::pop) {
                     Some((sender, message)) => {
                         pairing.arrived_ns[sender][message] = Some(at_ns);

@@ -20,15 +20,14 @@ use crate::{
 /// The recordings of the latest process of each node, and what the simulator knows about the messages.
 struct SimulatedRecording {
     nodes: BTreeMap<NodeId, NodeRecording>,
-    /// For each message that was received: its sender with the number of inputs that this had handled, and the same
-    /// for its receiver.
+    /// For each received message: its sender and its receiver, each with the number of inputs that it had handled.
     messages: Vec<[(PeerId, usize); 2]>,
     lost: usize,
     restarts: usize,
 }
 
-/// Runs a scenario up to a moment, or for so many events, and records it. The clocks of the machines differ by up to
-/// three seconds.
+/// Runs a scenario until `until_ns`, or for at most `events_max` events, and records it. The clocks of the machines
+/// differ by up to three seconds.
 fn record(scenario: &Scenario, until_ns: u64, events_max: usize) -> SimulatedRecording {
     let event_log = EventLog::enabled();
     let cluster = ObservedCluster::<Kv>::new(scenario.cluster(), event_log.clone());
@@ -136,8 +135,8 @@ fn a_message_is_received_after_it_was_sent() {
             let node = ordered[*received].node;
             let message = messages[node].received.iter().find(|one| one.position == receiver.1);
             let content = message.map(|one| (sender, receiver.0.node, one.fingerprint));
-            // The message left after the last input that its sender had handled, or while it handled the next one. If
-            // the sender has repeated it, nobody can tell which of them arrived.
+            // The message left after the last input that its sender had handled, or while it handled the next input. If
+            // the sender resent the message, it is unknown which copy arrived.
             let sending = match content.and_then(|content| sendings.get(&content)) {
                 Some(same) if same.len() > 1 => same.first().copied(),
                 _ => handled.checked_sub(1),
@@ -152,7 +151,7 @@ fn a_message_is_received_after_it_was_sent() {
     assert!(checked > 30_000 && lost > 1_000 && restarts > 20, "{checked} {lost} {restarts}");
 }
 
-/// The recordings of a cluster that has lost its leader, as a node collects them: the leader has none.
+/// The recordings that a node would collect from a cluster that has lost its leader: the leader's recording is missing.
 fn recording_without_leader() -> (Recording, NodeId) {
     let scenario = "--seed 7 --no-faults --nodes 3".parse::<Scenario>().unwrap();
     let mut player = Player::new(scenario.clone()).unwrap();

@@ -84,7 +84,7 @@ sentences! {
         "La lecture a montré que certains nœuds ont une version plus ancienne de {1}. Le nœud {0} leur envoie la plus \
          récente : {2}.";
 
-    // How nodes agree again.
+    // How replicas converge.
     FINDS_DIFFERENCE: Notable, Some(&ANTI_ENTROPY), "systems/dynamo/src/node/anti_entropy.rs#compare_partitions",
         "Node {0} and node {1} store the same keys, but their hashes differ. They look for the keys that differ.",
         "Le nœud {0} et le nœud {1} stockent les mêmes clés, mais leurs empreintes diffèrent. Ils cherchent les clés \

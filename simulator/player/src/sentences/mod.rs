@@ -151,7 +151,7 @@ sentences! {
          {3}, and the candidate's last entry is {4} of term {5}.",
         "Le nœud {0} ne vote pas pour le nœud {1}, car son propre journal est plus à jour. Sa dernière entrée est la \
          {2}, du mandat {3}, et la dernière entrée du candidat est la {4}, du mandat {5}.";
-    // What only a known bug in the code makes a node do.
+    // Behaviour that only a mutant shows.
     SUPPORTS_DESPITE_LEADER: TurningPoint, Some(&LEADER_ACTIVE), "core/raft/src/election.rs#hears_from_leader",
         "This is the bug: node {0} supports node {1}, although it has just heard from a leader.",
         "C'est ici que le bug se voit : le nœud {0} soutient le nœud {1}, alors qu'il vient de recevoir un message \
@@ -333,7 +333,8 @@ sentences! {
     FINDING: TurningPoint, None, "",
         "The cluster has broken a guarantee: {0}.", "Le cluster a violé une garantie : {0}.";
 
-    // Actions and faults. They name nobody: an action may be the reader's, or part of a figure's scenario.
+    // Actions and faults. These sentences do not say who acted, because an action may come from the reader or from a
+    // figure's scenario.
     ACTION_CUT_POWER: TurningPoint, None, "", "Node {0} loses power.", "Le courant du nœud {0} est coupé.";
     ACTION_START_NODE: TurningPoint, None, "", "Node {0} starts.", "Le nœud {0} démarre.";
     ACTION_PAUSE_NODE: TurningPoint, None, "",

@@ -1,4 +1,4 @@
-//! The same partition in a store with a leader and in one without, and what the CAP theorem says about both.
+//! The same partition in a leader-based store and in a leaderless store, and what the CAP theorem says about both.
 
 use kernel::NodeId;
 
@@ -175,7 +175,7 @@ fn confirmed(run: &PartRun<'_>) -> usize {
     }
 }
 
-/// What the nodes that store the key have.
+/// The values on each node that stores the key.
 fn values(run: &PartRun<'_>, nodes: impl Iterator<Item = NodeId>) -> Vec<Vec<u64>> {
     let states = nodes.filter_map(|node| Some((node, run.node(node).store.as_ref()?)));
     let keys = states.map(|(node, state)| (node, &state.keys[0]));
@@ -184,7 +184,7 @@ fn values(run: &PartRun<'_>, nodes: impl Iterator<Item = NodeId>) -> Vec<Vec<u64
         .collect()
 }
 
-/// True if all replicas have the same values, so many, and nobody else has any.
+/// True if all replicas store the same `count` siblings, and no node still holds a hint.
 fn have_merged(run: &PartRun<'_>, count: usize) -> bool {
     let values = values(run, run.nodes());
     let has_hint =

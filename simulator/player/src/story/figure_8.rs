@@ -184,7 +184,7 @@ fn holders(run: &PartRun<'_>, id: EntryId) -> Vec<NodeId> {
     run.nodes().filter(|node| run.has_entry(*node, id)).collect()
 }
 
-/// The running nodes that still have the entry that a majority had when the part began.
+/// The running nodes that still store the entry that was on a majority when the part began.
 fn running_holders(run: &PartRun<'_>) -> Vec<NodeId> {
     let is_up = |node: &NodeId| run.node(*node).state == ProcessState::Up;
     let old = run.old_entry_before().expect("a leader had an entry of an earlier term");

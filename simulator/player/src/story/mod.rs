@@ -4,9 +4,9 @@
 //! ```text
 //!   part begins ── actions ──▶ question ── the reader answers ──▶ part ends        steps of the run
 //! ```
-//! The actions of a part happen at the moment at which the part before has ended. The question comes as soon as the
-//! picture shows what it is about, and the part ends as soon as its condition is met. So a story is a scenario like any
-//! other, and a link can lead to the middle of it.
+//! The actions of a part happen when the previous part ends. The question is asked as soon as the picture shows its
+//! subject, and the part ends as soon as its condition is met. So a story is an ordinary scenario, and a link can lead
+//! to the middle of it.
 
 mod cap;
 mod election;
@@ -79,7 +79,7 @@ pub(crate) struct Part {
 pub(crate) enum Choices {
     /// One of the nodes.
     Nodes,
-    /// One of these texts. The explanation is written for the answer with this index, so the run must give that one.
+    /// One of these texts. The index is the answer that the explanation assumes, so the run must produce that answer.
     Texts(&'static [[&'static str; 2]], usize),
 }
 
@@ -174,7 +174,7 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
         for action in actions.iter().flat_map(parse) {
             let at_ns = begin_ns + 1 + action.at_ns;
             scenario.actions.push(ScheduledAction { at_ns, ..action });
-            // A stale read gets its response at once, so its question must come before it.
+            // A stale read gets its response at once, so the question must be asked before the read.
             if !matches!(action.action, ScriptedAction::Client(ClientAction::ReadLocal, ..)) {
                 last_action_ns = last_action_ns.max(at_ns);
             }

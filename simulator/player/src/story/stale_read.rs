@@ -1,4 +1,4 @@
-//! A client accepts a stale value, and another time does not.
+//! A stale read: the client decides whether it accepts a stale value.
 
 use kernel::NodeId;
 

@@ -1,4 +1,4 @@
-//! The sentences for broken rules that have no values.
+//! The sentences for rule violations that need no placeholder values.
 
 use engine::Stall;
 use history_checker::{chat, queue};
@@ -97,7 +97,7 @@ pub(super) const fn queue_rule(rule: queue::Rule) -> Texts {
     }
 }
 
-/// A broken rule of the chat in French. The checker's English suits readers.
+/// A violated chat rule in French. The checker's own English text is already suitable for readers.
 pub(super) const fn chat_rule_in_french(rule: chat::Rule) -> &'static str {
     match rule {
         chat::Rule::NeverPosted => {
@@ -118,7 +118,7 @@ pub(super) const fn chat_rule_in_french(rule: chat::Rule) -> &'static str {
     }
 }
 
-/// The same for what a user was shown.
+/// A display error in French. The checker's own English text is already suitable for readers.
 pub(super) const fn display_error_in_french(error: chat::DisplayError) -> &'static str {
     match error {
         chat::DisplayError::Repeated => "un utilisateur a vu deux fois le même message",

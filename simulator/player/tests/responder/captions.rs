@@ -8,7 +8,7 @@ use crate::request;
 /// The most characters that `page/picture.js` draws in a line if there are two clients.
 const LENGTH_MAX: usize = 31;
 
-/// What clients do while they wait for a response.
+/// The caption of a client that waits for a response.
 const WAITING: [&str; 2] = ["no response yet", "pas encore de réponse"];
 
 /// Runs a scenario up to a moment in milliseconds. Returns its clients at each step, in one language.
@@ -142,7 +142,7 @@ fn clients_of_the_shop_fill_baskets_and_pay() {
 }
 
 #[test]
-fn a_client_of_the_store_without_a_leader_sees_what_both_sides_have_written() {
+fn a_client_of_the_leaderless_store_sees_what_both_sides_have_written() {
     let cuts = "1000:cut:1-3,1000:cut:1-4,1000:cut:1-5,1000:cut:2-3,1000:cut:2-4,1000:cut:2-5";
     let scenario = format!(
         "--system dynamo --seed 5 --nodes 5 --keys 1 --scripted-clients --actions \

@@ -70,7 +70,7 @@ fn a_failed_assertion_is_a_finding() {
     assert!(full_run["differs"].as_str().is_some_and(|text| text.contains("\ninstead: ")));
 }
 
-/// A program that a panic ends runs the scenario again, and is told at which event the panic came.
+/// A program that aborts on panic reruns the scenario, and is told which event panicked.
 #[test]
 fn a_known_panic_ends_the_run_like_one_that_is_caught() {
     let mut responder = PlayResponder::default();

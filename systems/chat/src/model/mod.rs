@@ -70,7 +70,7 @@ pub struct Model {
 /// A room.
 #[derive(Clone, Debug)]
 pub struct Room {
-    /// Its data, as its owner sees it.
+    /// The room's data, as its owner sees it.
     pub details: RoomDetails,
     /// All messages that were ever posted, including deleted ones.
     pub lines: Vec<ChatMessage>,

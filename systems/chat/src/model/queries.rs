@@ -191,7 +191,7 @@ impl Model {
 }
 
 impl Room {
-    /// A message; if it records an edit, with the present text of the edited one.
+    /// A copy of a message. If the message records an edit, the copy carries the current text of the edited message.
     fn with_edited_text(&self, message: &ChatMessage) -> ChatMessage {
         let edited = (message.kind == MessageKind::Edit && message.reply_to >= self.details.first)
             .then(|| &self.lines[usize::try_from(message.reply_to - 1).expect("few messages")]);

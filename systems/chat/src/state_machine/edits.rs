@@ -62,7 +62,8 @@ pub(super) fn edit_message(
     Ok(Response::Posted { epoch: room.epoch, number, time_ms })
 }
 
-/// True if a user has written a message. A nickname without a password may have had another owner then.
+/// True if a user is the author of a message. A nickname without a password may have had a different owner when the
+/// message was posted.
 fn is_author(user: &Bytes, message: &ChatMessage, tables: &Tables) -> Result<bool, ApplyError> {
     let name = casefold(user);
     let owner = nick_owners::find(tables, &name)?;

@@ -1,4 +1,4 @@
-//! Hidden messages: how the history of a closed room is limited to its present readers, and how `root` deletes it.
+//! Hidden messages: how the history of a closed room is restricted to its current readers, and how `root` deletes it.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::ops::Range;
@@ -28,13 +28,13 @@ use crate::{
     },
 };
 
-/// The most users whose rights one entry examines. The lapse of a room with more takes several entries.
+/// The most users whose rights one entry examines. In a room with more users, a lapse takes several entries.
 pub(super) const NAMES_MAX: usize = PAGE_MAX as usize;
 
 /// The most read positions that are searched for the visitors of a room whose visits were not recorded.
 const POSITIONS_MAX: usize = 50_000;
 
-/// The users who have a role, privileges, a visit or a mask of their own in a room; nothing if they are too many.
+/// The users who have a role, privileges, a visit or a mask of their own in a room; `None` if there are too many.
 pub(super) fn known_names(
     tables: &Tables,
     room: &Bytes,
@@ -43,8 +43,8 @@ pub(super) fn known_names(
     Ok((names.len() <= NAMES_MAX).then_some(names))
 }
 
-/// Those of the [`known_names`] that sort after `after`. If they are more than [`NAMES_MAX`], only the first
-/// [`NAMES_MAX`] of the result are sure to have no gaps.
+/// The [`known_names`] that sort after `after`. If there are more than [`NAMES_MAX`], only the first [`NAMES_MAX`]
+/// names of the result are guaranteed to have no gaps.
 pub(super) fn known_names_after(
     tables: &Tables,
     room: &Bytes,
@@ -63,7 +63,8 @@ pub(super) fn known_names_after(
     Ok(names)
 }
 
-/// Grants these users what they can read of a closed room, ahead of the entry that hides its messages.
+/// Grants these users the messages that they can currently read in a closed room, ahead of the entry that hides the
+/// messages.
 pub(super) fn grant_ahead(
     room: &Bytes,
     names: &BTreeSet<Bytes>,
@@ -80,8 +81,8 @@ pub(super) fn grant_ahead(
     Ok(())
 }
 
-/// Hides the messages of a closed room up to `last`, and grants each of these users what they can read of them. Returns
-/// the number of steps that this took.
+/// Hides the messages of a closed room up to `last`, and grants each of these users the messages that they can
+/// currently read. Returns the number of steps taken.
 pub(super) fn hide(
     room: &Bytes,
     last: u64,
@@ -91,7 +92,7 @@ pub(super) fn hide(
     let stored_room = rooms::existing(tables, room)?;
     let state = audiences::state(tables, room)?;
     let modes = modes::find(tables, room)?.unwrap_or_default();
-    // Format 16 has recorded only these public messages, and no visits. A read position is the trace of one.
+    // Format 16 recorded only these public messages, and no visits. A read position serves as evidence of a visit.
     audiences::grant(tables, room, EVERYBODY, stored_room.first..modes.inherited_last + 1)?;
     let public_last = state.public_last.max(modes.inherited_last);
     let mut positions = BTreeMap::new();
@@ -121,7 +122,8 @@ pub(super) fn hide(
     Ok(steps)
 }
 
-/// Grants a user those of these messages that they can read now, or could with the key that they had at their visit.
+/// Grants a user the messages in this range that they can read now, or could read with the key that they had at their
+/// visit.
 fn grant_readable(
     room: &Bytes,
     name: &Bytes,
@@ -141,7 +143,8 @@ fn grant_readable(
     numbers.end = numbers.end.min(last.saturating_add(1));
     let settings = rooms::settings(tables, room)?;
     let role = rooms::role(tables, room, &settings, name)?;
-    // A room can lapse with users in it, and their presence opens nothing from before they took the nickname.
+    // A room can lapse with users in it. Being present gives them no access to messages from before they took the
+    // nickname.
     let is_admitted_by_name = refusal.is_none()
         && lapse::is_complete(tables)?
         && readers::is_admitted_by_name(tables, room, settings.is_private, name, role)?;
@@ -155,8 +158,8 @@ fn grant_readable(
     audiences::grant(tables, room, (name, owner.since), numbers)
 }
 
-/// Takes the topic out of the settings if it was set after the last public message, and no later than `last`. Those who
-/// can read the message that has set it still see it.
+/// Removes the topic from the settings if it was set after the last public message, and no later than `last`. Users who
+/// can read the message that set the topic still see it.
 fn hide_topic(
     room: &Bytes,
     public_last: u64,
@@ -178,7 +181,7 @@ fn hide_topic(
     audiences::change_state(tables, room, |state| state.hidden_topic = hidden_topic)
 }
 
-/// Deletes the hidden messages of a room without an owner, or all of them.
+/// Deletes either the hidden messages or all messages of a room without an owner.
 pub(super) fn purge(
     room: &Bytes,
     only_hidden: bool,

@@ -1,5 +1,6 @@
-//! The lapse of an abandoned room's modes. Nobody could change them, so the name would stay blocked. A lapse deletes
-//! nothing: who may read the messages so far is written down as grants, which later modes do not affect.
+//! The lapse of an abandoned room's modes. Nobody could change the modes, so the room's name would otherwise stay
+//! blocked. A lapse deletes nothing: access to the existing messages is recorded as grants, which later modes do not
+//! affect.
 //!
 //! ```text
 //! an operator closes the room           what was posted while it was open is granted to everybody
@@ -7,9 +8,9 @@
 //! silenced or locked out for too long   the same, although the room is in use                     restrictions.rs
 //! a guest becomes its operator          the same for the messages that this guest cannot read; the modes stay
 //! ```
-//! Only a room without an owner lapses. Its operators lose their status then, unless a former owner has appointed them.
-//! Bans of particular users outlast a lapse, and `wide_bans.rs` ends the others. Formats 17 and 18 lapse only a vacant
-//! room, which also has no operators, and end only the bans of everybody.
+//! Only a room without an owner lapses. Its operators then lose their status, unless a former owner appointed them.
+//! Bans of individual users survive a lapse; `wide_bans.rs` ends all other bans. In formats 17 and 18, only a vacant
+//! room lapses, which also has no operators, and only bans that match everybody are ended.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -50,7 +51,7 @@ pub(super) fn hides_history(tables: &mut Tables) -> Result<bool, FatalError> {
     Ok(tables.group_format()? >= HIDDEN_HISTORY_SINCE)
 }
 
-/// True if a room exists and its modes can lapse: it has no owner, and is no direct conversation.
+/// True if a room exists and its modes can lapse: it has no owner, and is not a direct conversation.
 fn can_lapse(view: &impl ReadTables, room: &[u8]) -> Result<bool, FatalError> {
     Ok(is_group_room(room)
         && rooms::find(view, room)?.is_some()
@@ -63,7 +64,7 @@ pub(super) fn is_closed(view: &impl ReadTables, room: &Bytes) -> Result<bool, Fa
         || refusal(view, room, &Bytes::new())?.is_some())
 }
 
-/// Makes a user's change that may close or open a room, and records which messages were posted in public.
+/// Applies a user's change that may close or open a room, and records which messages were posted in public.
 pub(super) fn track_closing<T>(
     room: &Bytes,
     user: &Bytes,
@@ -100,7 +101,7 @@ pub(crate) fn is_new_use(
     user: &Bytes,
     format: FormatVersion,
 ) -> Result<bool, FatalError> {
-    // Those who are kept out cannot keep the name blocked.
+    // Users who may not enter the room must not be able to keep its name blocked.
     Ok(is_group_room(room)
         && (audiences::state(view, room)?.deadline.is_some()
             || new_visit(view, room, &casefold(user), format)?.is_some())
@@ -215,7 +216,7 @@ fn review_if_vacant(
     Ok(steps)
 }
 
-/// Gives an idle room until the next review to be used. Returns true if it has let that deadline pass.
+/// Sets the deadline of an idle room to its next review. Returns true if the room has stayed idle past its deadline.
 fn review_deadline(
     room: &Bytes,
     is_idle: bool,
@@ -230,8 +231,8 @@ fn review_deadline(
     Ok(has_passed)
 }
 
-/// Begins or continues a lapse. While too many users are left for one entry, it ends the rights of some of them, and
-/// the next tick continues. Returns the number of steps that this took.
+/// Begins or continues a lapse. If too many users remain for one entry, it revokes the rights of some of them, and the
+/// next tick continues. Returns the number of steps taken.
 fn advance_lapse(room: &Bytes, now: ClusterTime, tables: &mut Tables) -> Result<usize, FatalError> {
     let after = store::restrictions::state(tables, room)?.lapsed_through;
     let mut names = hiding::known_names_after(tables, room, &after)?;
@@ -297,7 +298,8 @@ fn revoke_rights(room: &Bytes, name: &Bytes, tables: &mut Tables) -> Result<(), 
     Ok(())
 }
 
-/// Opens a room, in which only these users have rights. Returns the number of steps that this took.
+/// Ends a room's modes, which reopens it. `names` must include every user who still has rights there. Returns the
+/// number of steps taken.
 fn end_modes(
     room: &Bytes,
     names: &BTreeSet<Bytes>,
@@ -319,7 +321,7 @@ fn end_modes(
         wide_bans::lift(room, names, tables)?;
     }
     if !has_bans(tables, room)? {
-        // The list of names has limited the number of rows.
+        // The number of rows is bounded by the length of `names`.
         if is_complete {
             names.iter().try_for_each(|name| revoke_rights(room, name, tables))?;
         } else {
@@ -328,8 +330,8 @@ fn end_modes(
         return Ok(steps + modes::clear(tables, room, 2 * NAMES_MAX)?);
     }
     for name in names {
-        // Invitations must not admit anybody once other people have closed the room. In an open one they only exempt
-        // from its bans.
+        // Old invitations must not admit anybody if other people close the room later. In an open room, invitations
+        // only exempt users from its bans.
         if was_closed {
             revoke_rights(room, name, tables)?;
         } else if is_complete {
@@ -348,7 +350,7 @@ fn end_modes(
     modes::save(tables, room, &kept).map(|()| steps)
 }
 
-/// Passes an open room on to other people. All that is not hidden is public, and stays so.
+/// Hands an open room over to new users. All messages that are not hidden are public, and stay public.
 fn inherit(room: &Bytes, tables: &mut Tables) -> Result<(), FatalError> {
     audiences::change_state(tables, room, |state| {
         state.opened_after = state.hidden_last;
@@ -388,7 +390,7 @@ pub(super) fn before_takeover(
         }
     }
     if modes::find(tables, room)?.is_none() {
-        // Only the privileges in rooms with modes are reviewed.
+        // Privileges are reviewed only in rooms that have a modes row.
         modes::save(tables, room, &RoomModes::default())?;
     }
     Ok(true)

@@ -232,7 +232,7 @@ pub(crate) fn require_access(
     Ok((stored_room, details))
 }
 
-/// Why a user may not enter a room; nothing if they may.
+/// Why a user may not enter a room; `None` if they may.
 pub(crate) fn refusal(
     view: &impl ReadTables,
     room: &Bytes,

@@ -33,7 +33,7 @@ use crate::{
 /// Who changes a room: the room, the user, and the user's role in it.
 type Change<'a> = (&'a Bytes, &'a Bytes, Role);
 
-/// Checks whether a guest may enter a room, or stay in it. Who is in the room when its modes change can stay.
+/// Checks whether a guest may enter a room, or stay in it. Users who are in the room when its modes change can stay.
 pub(super) fn require_entry(
     view: &impl ReadTables,
     room: &Bytes,
@@ -62,7 +62,7 @@ pub(super) fn require_entry(
     }
 }
 
-/// True if a mask bans a user, and none makes an exception.
+/// True if a ban mask matches the user, and no exception mask does.
 pub(super) fn is_banned(
     view: &impl ReadTables,
     room: &Bytes,
@@ -129,7 +129,8 @@ pub(crate) fn is_vacant(
         && rooms::operators(view, room, &settings.owner)?.is_empty())
 }
 
-/// Lets a user enter a room, if the key is right and the room is not full. The first one there can become its operator.
+/// Lets a user enter a room, if the key is right and the room is not full. The first user to enter can become its
+/// operator.
 pub(super) fn enter_room(
     room: &Bytes,
     user: &Bytes,
@@ -171,7 +172,7 @@ pub(super) fn enter_room(
     room_response(tables, room, user)
 }
 
-/// Changes modes of a room, and notifies clients of those that were not set before.
+/// Changes modes of a room, and notifies clients of the modes that actually changed.
 pub(super) fn change_modes(
     change: Change<'_>,
     mut settings: RoomSettings,
@@ -179,7 +180,7 @@ pub(super) fn change_modes(
     entry: &Entry,
     tables: &mut Tables,
 ) -> Result<(), ApplyError> {
-    // All are checked first, because a refused command must change nothing.
+    // All modes are checked first, because a refused command must change nothing.
     requested.iter().try_for_each(|mode| check_mode(change, &settings, mode, tables))?;
     let (room, user, role) = change;
     check_ban_count(room, requested, tables)?;
@@ -268,7 +269,7 @@ fn check_mode(
     }
 }
 
-/// Checks whether the room has a place for the clients and addresses of all users whom a change bans.
+/// Checks that the room's ban list has space for the clients and addresses of all users whom a change bans.
 fn check_ban_count(room: &Bytes, requested: &[Mode], tables: &Tables) -> Result<(), ApplyError> {
     let new_bans = requested.iter().map(|mode| match mode {
         Mode::Mask(MaskList::Bans, mask, true) if user_of_mask(mask).is_some() => {
@@ -283,7 +284,7 @@ fn check_ban_count(room: &Bytes, requested: &[Mode], tables: &Tables) -> Result<
     Ok(())
 }
 
-/// Sets a flag that only the modes contain. Returns true if that changes something.
+/// Sets a flag that is stored only in the modes. Returns true if anything changed.
 fn set_flag(modes: &mut RoomModes, flag: Flag, is_set: bool, settings: &RoomSettings) -> bool {
     let has_owner = !settings.owner.is_empty();
     let before = (modes.flags, modes.is_topic_locked(has_owner));
@@ -295,7 +296,8 @@ fn set_flag(modes: &mut RoomModes, flag: Flag, is_set: bool, settings: &RoomSett
     before.1 != is_set
 }
 
-/// Makes a user an operator, or takes that back. An account stays operator; others are while they keep their nickname.
+/// Grants or revokes operator status. An account keeps the status permanently; other users keep it only while they hold
+/// their nickname.
 fn set_operator(
     room: &Bytes,
     settings: &RoomSettings,
@@ -323,8 +325,8 @@ fn set_operator(
     Ok(true)
 }
 
-/// Adds a mask to a list or removes it. Browsers ban users and addresses without masks: a mask that names one user is
-/// the same ban, and removing a mask lifts such a ban too.
+/// Adds a mask to a list or removes it. Browsers ban users and addresses without masks. A mask that names one user is
+/// equivalent to such a ban, and removing the mask lifts that ban too.
 fn set_mask(
     room: &Bytes,
     settings: &RoomSettings,

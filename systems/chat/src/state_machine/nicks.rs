@@ -49,7 +49,7 @@ pub(super) fn claim(
                     return Err(Failure::Taken.into());
                 }
                 (_, true) => owner.since,
-                // The new owner must not read direct messages to the previous one.
+                // The new owner must not read direct messages sent to the previous owner.
                 (false, false) => cluster_time,
             }
         }

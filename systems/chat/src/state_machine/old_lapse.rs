@@ -1,5 +1,5 @@
-//! Lapses in formats up to 16, which delete messages. A group that still writes such a format must apply its entries
-//! like the earlier builds, so this behaviour never changes. `lapse.rs` has the present one.
+//! Lapses in formats up to 16, which delete messages. A group that still writes such a format must apply its entries as
+//! the earlier builds did, so this behaviour never changes. The current behaviour is in `lapse.rs`.
 //!
 //! ```text
 //! closed: invitation, key, secret, everybody banned   the messages and the topic are deleted with the modes
@@ -98,8 +98,8 @@ fn is_closed(
         || is_banned(tables, room, modes, &Bytes::new())?)
 }
 
-/// Removes the messages before `end`, except inherited ones. Returns how many were erased among those, or `None` if
-/// there are none and all were hidden.
+/// Removes the messages before `end`, except inherited messages. Returns how many messages were erased one by one, or
+/// `None` if no inherited messages are kept and all messages before `end` were expired at once.
 fn remove_messages(
     name: &Bytes,
     end: u64,
@@ -109,7 +109,7 @@ fn remove_messages(
 ) -> Result<Option<usize>, FatalError> {
     let room = rooms::find(tables, name)?.expect("a room with settings exists");
     let later = modes.inherited_last + 1..end;
-    // More messages would have displaced the inherited ones in a room with the usual retention.
+    // With the default retention, more than `KEEP_LINES` later messages would have displaced the inherited messages.
     if later.start <= room.first || end.saturating_sub(later.start) > KEEP_LINES.into() {
         settings.clear_topic();
         return rooms::save(tables, name, &Room { first: end, ..room }).map(|()| None);
@@ -119,7 +119,7 @@ fn remove_messages(
         let message = messages::erase(tables, name, number)?;
         match message.kind {
             MessageKind::Topic => settings.clear_topic(),
-            // Its new text was written in the closed room.
+            // The edited message's new text was written while the room was closed.
             MessageKind::Edit if message.reply_to >= room.first => {
                 messages::erase(tables, name, message.reply_to)?;
             }
@@ -130,8 +130,8 @@ fn remove_messages(
     Ok(Some(erased))
 }
 
-/// Prepares an abandoned room for a user who becomes its operator. The messages that they may not read yet are deleted,
-/// those of an open room are inherited, and the time until the modes lapse begins anew.
+/// Prepares an abandoned room for a user who becomes its operator. Messages that the user may not yet read are deleted,
+/// the messages of an open room are inherited, and the countdown to the lapse restarts.
 pub(super) fn before_takeover(
     room: &Bytes,
     user: &Bytes,

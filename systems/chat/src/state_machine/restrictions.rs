@@ -1,11 +1,11 @@
-//! When the modes of a room without an owner lapse although the room is in use.
+//! Decides when the modes of an ownerless room lapse even though the room is in use.
 //!
 //! ```text
 //! silenced     it is moderated, or has a user limit or a wide ban, and no speaker has used it for a period
 //! locked out   a visitor has taken it over, and has kept the public out for `LOCKED_PERIODS_MAX` periods
 //! ```
-//! A period is the time between two reviews, usually an hour. Without the first rule, the users who wait for a room to
-//! open would keep it restricted by reading it. Without the second one, the visitor could do so.
+//! A period is the time between two reviews, usually an hour. Without the first rule, users who wait for a room to open
+//! would keep it restricted just by reading it. Without the second rule, the visitor could keep it restricted.
 
 use bytes::Bytes;
 use kernel::{ClusterTime, FatalError, Tables, tables::ReadTables};
@@ -23,11 +23,11 @@ use crate::{
 /// For how many periods the public can be locked out of a room that was taken over.
 const LOCKED_PERIODS_MAX: u32 = 24;
 
-/// After this many open periods in a row, the count of locked periods begins anew. With a single one, a visitor would
-/// only have to open the room for an hour each night.
+/// The count of locked periods is reset after this many consecutive open periods. If one period were enough, a visitor
+/// would only have to open the room for an hour each night.
 const OPEN_PERIODS_MIN: u32 = 6;
 
-/// How many of the oldest public messages are searched for another author than the new operator.
+/// How many of the oldest public messages are searched for an author other than the new operator.
 const SEARCHED_MESSAGES: usize = 100;
 
 /// True if a user is a speaker: they have a nickname, and no restriction of the room applies to them.
@@ -43,7 +43,7 @@ fn is_speaker(view: &impl ReadTables, room: &Bytes, name: &Bytes) -> Result<bool
         Err(ApplyError::Refused(_)) => return Ok(false),
         Err(ApplyError::Fatal(error)) => return Err(error),
     };
-    // The guests who fill a public room cannot lift its limit, so they must not keep it in force.
+    // The guests who fill a public room cannot lift its user limit, so their activity must not keep the limit in force.
     let has_limit = modes::find(view, room)?.is_some_and(|modes| modes.user_limit > 0);
     Ok(role >= Role::Member || !has_limit || lapse::is_closed(view, room)?)
 }
@@ -184,7 +184,8 @@ fn is_locked(tables: &Tables, room: &Bytes) -> Result<bool, FatalError> {
     if !wide_bans::has_any(tables, room)? {
         return Ok(false);
     }
-    // A narrower ban can still cover all users of an intranet. A guest who needs no exception shows that it does not.
+    // A narrower ban can still cover all users of an intranet. A present guest who matches no ban proves that it does
+    // not.
     let settings = rooms::settings(tables, room)?;
     for present in presence::list_room(tables, room)? {
         let name = casefold(&present.user);

@@ -20,8 +20,8 @@ use crate::{
     },
 };
 
-/// Sets the role of a user. A ban also covers the client that has the nickname, and its address if `has_address` is
-/// true. It ends with the user's next role.
+/// Sets the role of a user. A ban also covers the client that owns the nickname, and that client's address if
+/// `has_address` is true. The ban ends when the user gets another role.
 pub(super) fn set_role(
     room: &Bytes,
     settings: &RoomSettings,
@@ -74,7 +74,8 @@ pub(super) fn set_address_ban(
     Ok(modes::remove_bans(tables, room, |mask| addresses_of_mask(mask) == Some(range))?)
 }
 
-/// A ban that begins now. One of addresses can lapse, and must then still withhold the messages from now on.
+/// Creates a ban that starts now. An address ban records the next message number, because after a lapse it must still
+/// withhold the messages posted under it.
 fn new_ban(
     room: &Bytes,
     name: Bytes,
@@ -88,7 +89,7 @@ fn new_ban(
     Ok(ban)
 }
 
-/// True if a user may delete what others have written. Who is operator only because they came first may not.
+/// True if a user may delete other users' messages. A user who is an operator only because they entered first may not.
 pub(super) fn may_delete_messages(
     room: &Bytes,
     user: &Bytes,

@@ -1,5 +1,5 @@
-//! Wide bans: those that can cover more than one user. A few of them close a room as well as a key does, so they end
-//! when the modes lapse.
+//! Wide bans are bans that can cover more than one user. A few wide bans close a room as effectively as a key, so they
+//! end when the modes lapse.
 //!
 //! ```text
 //! wide, and lapses   a mask with a wildcard in the nickname, a range of addresses, an address that an operator shares
@@ -26,10 +26,10 @@ use crate::{
     },
 };
 
-/// The most lapses whose bans a room records one by one. Each read of the history compares all of them.
+/// The most lapses for which a room records the individual bans. Each read of the history checks all recorded bans.
 const RECORDED_LAPSES_MAX: usize = 16;
 
-/// Tells wide bans from the others in one room.
+/// Classifies the bans of one room as wide or not.
 #[derive(Clone, Copy)]
 struct BanClassifier {
     bans_shared_address: bool,
@@ -75,8 +75,8 @@ pub(super) fn has_sweeping(view: &impl ReadTables, room: &[u8]) -> Result<bool, 
             .any(|range| range.is_sweeping()))
 }
 
-/// Records if a single address is banned that this user, who has just changed the room, has too. Behind a proxy, all
-/// users have that address. This cannot wait for the lapse, because a guest's address is deleted with the nickname.
+/// Records whether a single-address ban also covers the user who has just changed the room. Behind a proxy, all users
+/// share that address. This check cannot wait for the lapse, because a guest's address is deleted with the nickname.
 pub(super) fn record_shared_address(
     room: &[u8],
     user: &[u8],
@@ -140,7 +140,7 @@ fn withhold_messages(
         let masks = modes::masks(tables, room, MaskList::Exceptions)?;
         exceptions.extend(masks.into_iter().map(|exception| exception.mask));
     } else {
-        // One ban of all nicknames takes less space, and gives no message a new reader either.
+        // A single ban of all nicknames takes less space, and still exposes no message to a new reader.
         bans = Vec::from([LapsedBan { first, target: BanTarget::Mask(Bytes::from_static(b"*")) }]);
     }
     let settings = rooms::settings(tables, room)?;

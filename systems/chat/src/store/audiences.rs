@@ -26,13 +26,14 @@ const GRANTS: TableId = TableId(85);
 const GRANTS_BY_END: TableId = TableId(86);
 const VISITS: TableId = TableId(87);
 
-/// Who has a grant: a nickname, and the time since which its owner has it.
+/// The holder of a grant: a nickname, and the time at which its owner took it.
 pub(crate) type Grantee<'a> = (&'a [u8], ClusterTime);
 
 /// The grantee of public messages.
 pub(crate) const EVERYBODY: Grantee<'static> = (&[], ClusterTime(0));
 
-/// What lapses have done to a room, and what the next one needs. The fields are encoded in this order.
+/// A room's lapse state: the results of earlier lapses, and the data that the next lapse needs. The fields are encoded
+/// in this order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LapseState {
     /// When the modes lapse unless the room is used before. None is encoded as 0.
@@ -45,11 +46,12 @@ pub(crate) struct LapseState {
     pub(crate) hidden_last: u64,
     /// The hidden messages up to this one were deleted by `root`.
     pub(crate) purged_last: u64,
-    /// How far their texts have been removed from the tables.
+    /// The last purged message whose text has been removed from the tables.
     pub(crate) erased_last: u64,
     /// The hidden message that has set the topic; 0 if there is none.
     pub(crate) hidden_topic: u64,
-    /// True if the room had a history before its operator came, who therefore cannot close its public messages.
+    /// True if the room had a history before its operator took over. That operator therefore cannot restrict its public
+    /// messages.
     pub(crate) is_inherited: bool,
     /// True if visits have been recorded ever since the room was closed.
     pub(crate) has_all_visits: bool,
@@ -58,11 +60,12 @@ pub(crate) struct LapseState {
 /// A user has used a closed room as a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Visit {
-    /// How often the key had been changed by then.
+    /// How many times the key had been changed at the time of the visit.
     pub(crate) key_changes: u64,
     /// The last message that the user could read; [`u64::MAX`] if they have shown the key, or need none.
     pub(crate) last: u64,
-    /// Since when the user has the nickname, if it had no password and can therefore pass to somebody else.
+    /// When the user took the nickname. Set only if the nickname had no password, and can therefore pass to somebody
+    /// else.
     pub(crate) since: Option<ClusterTime>,
 }
 
@@ -159,7 +162,7 @@ fn delete_grant(
     tables.delete(GRANTS_BY_END, &end_key(room, last, name)).map(drop)
 }
 
-/// Reads the latest visit of a user. That of an earlier owner of the nickname does not count.
+/// Reads the latest visit of a user. A visit by an earlier owner of the nickname does not count.
 pub(crate) fn visit(
     view: &impl ReadTables,
     room: &[u8],
@@ -206,8 +209,8 @@ pub(crate) fn visitors(
     names_in_room(view, VISITS, room, after, limit)
 }
 
-/// Deletes the visits of users who no longer have their nickname, among the first `limit` ones. Returns how many visits
-/// were examined.
+/// Examines the first `limit` visits, and deletes the visits of users who no longer own their nickname. Returns how
+/// many visits were examined.
 pub(crate) fn delete_stale_visits(
     tables: &mut Tables,
     room: &[u8],

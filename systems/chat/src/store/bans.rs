@@ -5,8 +5,9 @@
 //!                     name | 2 u8 | address range
 //!                     name | 3 u8 | address range | first message u64      since format 19
 //! ```
-//! A room has one row, so that a room without bans costs a single read. The name is that of the banned user; it is
-//! empty if an operator has named the range. Lifting the ban of a name also removes its bans here.
+//! Each room has one row, so that a room without bans costs a single read. Each ban stores the banned user's name,
+//! which is empty if an operator banned an address range directly. Lifting the ban of a name also removes its bans
+//! here.
 
 use alloc::vec::Vec;
 
@@ -23,7 +24,7 @@ const BANS: TableId = TableId(78);
 /// A ban that does not depend on the nickname.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Ban {
-    /// The nickname of the banned user in lower case; empty if an operator has named the range.
+    /// The nickname of the banned user in lower case; empty if an operator banned the address range directly.
     pub(crate) name: Bytes,
     pub(crate) subject: BanSubject,
     /// For a ban of addresses, the number of the first message that is posted under it; 0 if that is unknown.
@@ -55,7 +56,8 @@ pub(crate) fn list(view: &impl ReadTables, room: &[u8]) -> Result<Vec<Ban>, Fata
     Reader::new(row).take_list().map_err(corrupt)
 }
 
-/// The address ranges that operators have named. The address of a banned user is not among them: it is not shown.
+/// The address ranges that operators banned directly. The addresses of banned users are left out, because they are
+/// never shown.
 pub(crate) fn named_ranges(
     view: &impl ReadTables,
     room: &[u8],
@@ -64,7 +66,7 @@ pub(crate) fn named_ranges(
     Ok(bans.filter_map(|ban| ban.addresses()).collect())
 }
 
-/// True if the client that has this nickname is banned, or its address.
+/// True if a ban covers the client that owns this nickname, or that client's address.
 pub(crate) fn covers(view: &impl ReadTables, room: &[u8], name: &[u8]) -> Result<bool, FatalError> {
     let bans = list(view, room)?;
     if bans.is_empty() {

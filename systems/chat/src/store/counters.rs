@@ -18,7 +18,7 @@ pub(crate) const EARLIEST_TIMER: &[u8] = b"nothing before";
 pub(crate) const ROOMS: &[u8] = b"rooms";
 /// The number of nicknames that have an owner.
 pub(crate) const NICKS: &[u8] = b"persons";
-/// The number of the next user who leaves, among those that `WHOWAS` finds.
+/// The sequence number of the next former user that is recorded for `WHOWAS`.
 pub(crate) const NEXT_FORMER_USER: &[u8] = b"next former user";
 
 /// The key under which the secret key is stored.

@@ -30,7 +30,7 @@ pub(crate) struct LapsedBans {
     pub(crate) bans: Vec<LapsedBan>,
     /// The masks of the users to whom no [`BanTarget::Mask`] applied.
     pub(crate) exceptions: Vec<Bytes>,
-    /// The members and operators, to whom no ban applied, each with the time since which they have their nickname.
+    /// The members and operators, to whom no ban applied, each with the time at which they took their nickname.
     pub(crate) exempt_users: Vec<(Bytes, ClusterTime)>,
 }
 

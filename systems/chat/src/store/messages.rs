@@ -45,7 +45,8 @@ pub(crate) fn between(
     messages.collect::<Result<_, DecodeError>>().map_err(corrupt)
 }
 
-/// The number of the first of these messages that was posted at `since` or later; their end if there is none.
+/// The number of the first message in this range that was posted at `since` or later; the end of the range if there is
+/// none.
 pub(crate) fn first_since(
     view: &impl ReadTables,
     room: &[u8],
@@ -64,8 +65,9 @@ pub(crate) fn first_since(
     Ok(from)
 }
 
-/// Finds the first message that is not older than `time_ms` by binary search: a later message has a later time.
-/// Messages that are newer than the room's last one came from a wrong clock. They count as old as the next other one.
+/// Finds the first message that is not older than `time_ms` by binary search, since timestamps increase. A timestamp
+/// later than that of the room's last message came from a wrong clock. Such a message is treated as having the time of
+/// the next message with a valid timestamp.
 pub(crate) fn seek(
     view: &impl ReadTables,
     room: &[u8],
@@ -108,7 +110,8 @@ pub(crate) fn replace(
     tables.put(MESSAGES, &key(room, number), &message.to_bytes())
 }
 
-/// Replaces a message by a deleted one without a sender, and returns it. Numbers have no gaps, so its row stays.
+/// Replaces a message with a deleted message that has no sender, and returns the original. The row stays, because
+/// message numbers have no gaps.
 pub(crate) fn erase(
     tables: &mut Tables,
     room: &[u8],

@@ -29,8 +29,8 @@
 //! table 89 restrictions   room                    for how long the room has been restricted
 //! table 90 lapsed bans    room, number            who may not read the messages up to this one
 //! ```
-//! A name in a key is preceded by its length in one byte, so that the rows of a room are not mixed with those of
-//! another. All names are in lower case, by IRC's casemapping `ascii`.
+//! A name in a key is prefixed with its length in one byte, so that the rows of different rooms do not interleave. All
+//! names are in lower case, by IRC's casemapping `ascii`.
 
 pub(crate) mod audiences;
 pub(crate) mod bans;

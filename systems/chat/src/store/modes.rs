@@ -5,8 +5,8 @@
 //! masks       room, list, mask ─▶ by | time ms u64
 //! privileges  room, name       ─▶ since u64 | flags u8: 1 operator, 2 voice, 4 invited | key changes u64
 //! ```
-//! Roles need a password. Privileges do not: they end when the nickname gets another owner, who took it at another
-//! time.
+//! Roles need a password; privileges do not. Privileges end when the nickname gets a new owner, which is detected by
+//! the time at which the nickname was taken.
 
 use alloc::vec::Vec;
 
@@ -33,7 +33,7 @@ pub struct RoomMask {
     pub mask: Bytes,
     /// The user who has added it.
     pub by: Bytes,
-    /// When, in milliseconds since 1970.
+    /// When the mask was added, in milliseconds since 1970.
     pub time_ms: u64,
 }
 
@@ -43,9 +43,9 @@ pub(crate) struct Privileges {
     pub(crate) is_operator: bool,
     pub(crate) has_voice: bool,
     pub(crate) is_invited: bool,
-    /// The number of the key that the user has shown: one more than the changes before it; 0 for none.
+    /// The version of the key that the user presented: the number of earlier key changes plus one; 0 for none.
     pub(crate) shown_key: u64,
-    /// Since when the user has the nickname.
+    /// When the user took the nickname.
     since: ClusterTime,
 }
 
@@ -75,7 +75,7 @@ pub(crate) fn clear(tables: &mut Tables, room: &[u8], limit: usize) -> Result<us
     Ok(deleted)
 }
 
-/// Reads the privileges of a user in a room. They do not count if the nickname had another owner then.
+/// Reads the privileges of a user in a room. Privileges granted to an earlier owner of the nickname do not count.
 pub(crate) fn privileges(
     view: &impl ReadTables,
     room: &[u8],
@@ -125,7 +125,7 @@ pub(crate) fn revoke_privileges(
     tables.delete(PRIVILEGES, &[name_key(room), name.to_vec()].concat()).map(drop)
 }
 
-/// Lets a user who has left a room need its key again.
+/// Makes a user who has left a room present the key again to re-enter.
 pub(crate) fn forget_shown_key(
     tables: &mut Tables,
     room: &[u8],
@@ -182,7 +182,7 @@ pub(crate) fn names_with_privileges(
     names_in_room(view, PRIVILEGES, room, after, limit)
 }
 
-/// Deletes the privileges of users who no longer have their nickname, among the first `limit` ones.
+/// Examines the first `limit` rows, and deletes the privileges of users who no longer own their nickname.
 pub(crate) fn delete_stale_privileges(
     tables: &mut Tables,
     room: &[u8],
@@ -202,7 +202,7 @@ fn mask_key(room: &[u8], list: MaskList, mask: &[u8]) -> Vec<u8> {
     [name_key(room), [list.number()].to_vec(), mask.to_ascii_lowercase()].concat()
 }
 
-/// Lists the masks of a room. The last change that was allowed can have exceeded the limit.
+/// Lists the masks of a room. The last accepted change may have taken the list over its limit.
 pub(crate) fn masks(
     view: &impl ReadTables,
     room: &[u8],
@@ -231,7 +231,7 @@ pub(crate) fn has_match(
     if masks.iter().any(|mask| matches_user(&mask.mask, name, address)) {
         return Ok(true);
     }
-    // A ban of all nicknames also keeps out a visitor without one.
+    // A ban of all nicknames also keeps out a visitor without a nickname.
     Ok(name.is_empty()
         && list == MaskList::Bans
         && masks.iter().any(|mask| matches_everybody(&mask.mask))

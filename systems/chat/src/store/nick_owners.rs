@@ -27,9 +27,9 @@ pub(crate) struct NickOwner {
     pub(crate) name: Bytes,
     /// The hash of the password; empty if there is none.
     pub(crate) password: Bytes,
-    /// The client that has the nickname.
+    /// The client that owns the nickname.
     pub(crate) client: ClientId,
-    /// The cluster time since which it has the nickname.
+    /// The cluster time at which the client took the nickname.
     pub(crate) since: ClusterTime,
     /// The time until which the nickname is reserved while its owner is not online.
     pub(crate) reserved_until: ClusterTime,

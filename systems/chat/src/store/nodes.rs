@@ -18,7 +18,8 @@ const NODES: TableId = TableId(74);
 pub(crate) struct NodeState {
     /// Its incarnation.
     pub(crate) incarnation: Incarnation,
-    /// The index of the log entry with the first report of this incarnation. It marks the rows that belong to it.
+    /// The index of the log entry with this incarnation's first report. Presence rows from this incarnation are tagged
+    /// with it.
     pub(crate) generation: u64,
     /// The cluster time of its last report.
     pub(crate) last_report: ClusterTime,

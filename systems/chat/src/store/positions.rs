@@ -4,8 +4,8 @@
 //! last read  name, room ─▶ epoch u64 | number u64
 //! sweep                 ─▶ the key of the next position to check
 //! ```
-//! The rows are sorted by name, so the deletion of a room cannot find them. Instead, each new position checks a few
-//! others in turn, and deletes those of deleted rooms.
+//! The rows are sorted by user name, so deleting a room cannot find its rows. Instead, each insertion sweeps the next
+//! few rows, and deletes the positions of deleted rooms.
 
 use alloc::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const SWEEP: TableId = TableId(88);
 
 /// Before this format, no position was ever deleted.
 const SWEEP_SINCE: FormatVersion = FormatVersion(18);
-/// How many positions each new one checks. With more than two, the sweep outruns the table's growth.
+/// How many positions each insertion sweeps. With more than two, the sweep outruns the table's growth.
 const SWEPT_ROWS: usize = 4;
 
 /// Reads the last message that a user has read in this epoch of a room; 0 if it is not stored.
@@ -32,8 +32,8 @@ pub(crate) fn last_read(
     Ok(read_position(view, room, epoch, name)?.unwrap_or(0))
 }
 
-/// Reads after which message a user continues in this epoch of a room, if that is stored. It can be 0, if the user came
-/// before the first message.
+/// Reads a user's stored read position in this epoch of a room: the message after which they resume. It is 0 if the
+/// user joined before the first message.
 pub(crate) fn read_position(
     view: &impl ReadTables,
     room: &[u8],

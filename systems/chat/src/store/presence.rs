@@ -5,8 +5,8 @@
 //! by node      node | room | name                 ─▶ nothing
 //! user counts  room                               ─▶ users u32
 //! ```
-//! A user can be connected to several nodes. They are in a room if at least one node reports it, and online if at least
-//! one node reports that.
+//! A user can be connected to several nodes. The user is in a room if at least one node reports them there, and online
+//! if at least one node reports them as online.
 
 use alloc::vec::Vec;
 
@@ -73,7 +73,7 @@ pub(crate) fn nodes_of(
     rows.iter().map(node_of).collect::<Result<_, DecodeError>>().map_err(corrupt)
 }
 
-/// Merges the report of one more node: online counts more than away, and of two equal statuses the earlier one.
+/// Merges the report of one more node. Online wins over away, and between equal statuses the earlier one wins.
 fn merge(merged: &mut Option<Presence>, node_presence: NodePresence) {
     let NodePresence { status, since_ms, user, .. } = node_presence;
     let takes_precedence = merged.as_ref().is_none_or(|merged| {

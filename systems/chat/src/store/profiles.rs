@@ -1,4 +1,4 @@
-//! What IRC shows of connected users besides their presence, and of those who have left.
+//! The profiles that IRC shows for connected users and for former users.
 //!
 //! ```text
 //! profiles      name, node u64, big-endian ─▶ `Profile`
@@ -22,7 +22,7 @@ const FORMER_USERS: TableId = TableId(83);
 /// How many users who have left are remembered.
 pub(crate) const FORMER_USERS_MAX: u64 = 1024;
 
-/// What a user says about themselves.
+/// The information that a user provides about themselves.
 ///
 /// ```text
 /// user name | real name | away message | connected ms u64
@@ -46,11 +46,12 @@ pub struct FormerUser {
     pub user: Bytes,
     /// When the user has left, in milliseconds since 1970.
     pub time_ms: u64,
-    /// What the user said about themselves.
+    /// The user's profile.
     pub profile: Profile,
 }
 
-/// Reads the profile of a user; of several connections the one that is away for a reason, or else the first.
+/// Reads the profile of a user. With several connections, it prefers a profile with an away message, and otherwise
+/// takes the first.
 pub(crate) fn find(view: &impl ReadTables, name: &[u8]) -> Result<Option<Profile>, FatalError> {
     let prefix = name_key(name);
     let rows = view.scan(PROFILES, &prefix, prefix_end(&prefix).as_deref(), 16)?;
@@ -71,7 +72,8 @@ pub(crate) fn save(
     tables.put(PROFILES, &key(name, node), &profile.to_bytes())
 }
 
-/// Removes the profile of a user who has left a node. If it was the last node, the user becomes a former one.
+/// Removes the profile of a user who has left a node. If that was the user's last node, they are recorded as a former
+/// user.
 pub(crate) fn remove(
     tables: &mut Tables,
     user: &Bytes,

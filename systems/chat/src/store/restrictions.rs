@@ -23,11 +23,11 @@ pub(crate) struct RestrictionState {
     pub(crate) deadline: Option<ClusterTime>,
     /// True if a visitor has become the operator while the room had public messages of other users.
     pub(crate) is_taken_over: bool,
-    /// True if the public was locked out of such a room at some time since the last review.
+    /// True if the public was locked out of the taken-over room at some time since the last review.
     pub(crate) was_locked: bool,
     /// How many periods between two reviews had a lockout, since the room was last open for long enough.
     pub(crate) locked_periods: u32,
-    /// How many periods in a row had none since then.
+    /// The number of consecutive periods since the last lockout.
     pub(crate) open_periods: u32,
     /// True if the ban of a single address also covers a user who has changed the room, as it does behind a proxy.
     pub(crate) bans_shared_address: bool,

@@ -46,7 +46,7 @@ const AFTER_DIRECT: &[u8] = b"A";
 /// The epoch and the message numbers of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Room {
-    /// A number that tells the room from earlier ones of the same name.
+    /// A number that distinguishes the room from earlier rooms of the same name.
     pub(crate) epoch: u64,
     /// The first message that is still in the tables.
     pub(crate) first_stored: u64,
@@ -69,7 +69,7 @@ pub(crate) struct RoomSettings {
     pub(crate) is_private: bool,
     pub(crate) keep_lines: u32,
     pub(crate) keep_ms: u64,
-    /// The time at which old messages are looked for next.
+    /// When the room is next reviewed for expired messages.
     pub(crate) next_review: ClusterTime,
 }
 
@@ -204,7 +204,7 @@ pub(crate) fn role_row(
     row.map(Role::from_bytes).transpose().map_err(corrupt)
 }
 
-/// The role that a user has kept in a room, which needs a password unless it is a ban.
+/// A user's stored role in a room. Every stored role except a ban requires a password.
 pub(crate) fn stored_role(
     view: &impl ReadTables,
     room: &[u8],
@@ -226,7 +226,7 @@ pub(crate) fn banned(view: &impl ReadTables, room: &[u8]) -> Result<Vec<Bytes>, 
         match addresses_of_mask(&mask) {
             Some(range) if ranges.contains(&range) => {}
             Some(range) => ranges.push(range),
-            // A user whom a mask names has the role.
+            // A user whom a mask names is already listed, because they have the banned role.
             None if user_of_mask(&mask).is_some() => {}
             None => patterns.push(mask),
         }
@@ -252,7 +252,7 @@ pub(crate) fn operators(
     Ok(names)
 }
 
-/// Lists the users who have kept this role in a room, at most one page.
+/// Lists the users with this stored role in a room, at most one page.
 pub(crate) fn with_role(
     view: &impl ReadTables,
     room: &[u8],
@@ -269,7 +269,7 @@ pub(crate) fn with_role(
     Ok(names)
 }
 
-/// Lists at most `limit` users after `after` who have kept a role in a room.
+/// Lists at most `limit` users after `after` who have a stored role in a room.
 pub(crate) fn names_with_role(
     view: &impl ReadTables,
     room: &[u8],

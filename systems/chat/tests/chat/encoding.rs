@@ -230,7 +230,7 @@ fn table_encodings_never_change() {
     );
 }
 
-/// The same for the rows that format 7 added.
+/// Compares a digest of the tables with the rows that format 7 added.
 #[test]
 fn table_encodings_of_format_7_never_change() {
     let mut store = Store::of_format(FormatVersion(7));

@@ -180,7 +180,7 @@ fn a_mask_gives_the_next_owner_of_a_nickname_no_earlier_messages() {
         let invitation = RoomChange::Invite(Bytes::from("bo"));
         assert_eq!(chat.change("bo", invitation), Err(Failure::NoOperator));
         assert_eq!((chat.history("bo"), chat.history("anna")), (vec![3], vec![1, 2, 3]));
-        // Nor does it help to become the operator.
+        // Becoming the operator gives no access either.
         chat.abandon();
         chat.enter("bo", "").unwrap();
         assert_eq!((chat.role("bo"), chat.history("bo")), (Some(Role::Operator), vec![3]));
@@ -188,7 +188,7 @@ fn a_mask_gives_the_next_owner_of_a_nickname_no_earlier_messages() {
 }
 
 #[test]
-fn the_presence_of_an_earlier_owner_of_a_nickname_opens_no_history() {
+fn the_presence_of_an_earlier_owner_of_a_nickname_gives_no_access_to_the_history() {
     for mode in [INVITE_ONLY, KEY] {
         let mut chat = Chat::with_history(&[mode]);
         chat.release("bo");
@@ -296,7 +296,7 @@ fn an_edit_reveals_no_text_of_the_closed_room() {
 fn a_purge_removes_the_texts_of_hidden_messages_from_the_tables() {
     let mut chat = Chat::with_history(&[]);
     chat.mode("anna", KEY).unwrap();
-    // One tick cannot erase so many.
+    // More messages than one tick can erase.
     for _ in 0..300 {
         chat.say("anna").unwrap();
     }

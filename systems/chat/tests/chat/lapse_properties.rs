@@ -25,7 +25,7 @@ type Numbers = BTreeSet<u64>;
 /// What a step may change about who reads earlier messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
-    /// Nothing: time passes, a nickname gets another owner, or somebody enters, posts or reads.
+    /// No access may change: time passes, a nickname gets a new owner, or somebody enters, posts or reads.
     Passive,
     /// The user may lose what they could read by being present.
     Left(&'static str),
@@ -42,7 +42,7 @@ enum Step {
 struct Person {
     reads: Numbers,
     has_read: Numbers,
-    /// What was not public and stayed readable when the modes lapsed.
+    /// The non-public messages that stayed readable for this user when the modes lapsed.
     keeps: Numbers,
     knows_key: bool,
     is_present: bool,

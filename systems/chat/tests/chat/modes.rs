@@ -1,4 +1,4 @@
-//! The modes of rooms, and what a user may do who is operator because they came first.
+//! Room modes, and the rights of a user who is an operator only because they entered first.
 
 use bytes::Bytes;
 use chat::{
@@ -22,7 +22,7 @@ impl Chat {
         Self::of_format(MODES_SINCE)
     }
 
-    /// The same in a group that writes this format.
+    /// Like `with_room`, in a group that writes this format.
     pub(crate) fn of_format(format: FormatVersion) -> Self {
         let mut chat = Self(SingleReplica::of_format(format));
         for (number, name) in (1..).zip(["anna", "bo", "vic"]) {
@@ -108,7 +108,7 @@ impl Chat {
         self.apply(&Command::EditMessage(EditMessage { room: ROOM, user, number, text }))
     }
 
-    /// Who is banned, as the page lists it, and as IRC does.
+    /// The ban list as the web page shows it, and as IRC shows it.
     fn bans(&self) -> (Vec<String>, Vec<String>) {
         let text = |bytes: &Bytes| String::from_utf8(bytes.to_vec()).unwrap();
         let query = Query::Bans { room: ROOM, user: Bytes::from("anna") };
@@ -142,7 +142,7 @@ fn the_first_user_of_a_room_is_its_operator_while_they_keep_their_nickname() {
     let mut chat = Chat::with_room();
     assert_eq!((chat.role("anna"), chat.role("bo")), (Some(Role::Operator), Some(Role::Guest)));
     assert_eq!(chat.mode("bo", Mode::Flag(Flag::Secret, true)), Err(Failure::NoOperator));
-    // Nobody can delete what others have written only because they came first.
+    // Being the first to enter does not allow a user to delete other users' messages.
     assert_eq!(chat.change("anna", RoomChange::Clear), Err(Failure::NoAccount));
     chat.say("bo").unwrap();
     assert_eq!(chat.delete("anna", 1), Err(Failure::NotAuthor));
@@ -150,7 +150,7 @@ fn the_first_user_of_a_room_is_its_operator_while_they_keep_their_nickname() {
     chat.mode("anna", Mode::Operator(Bytes::from("bo"), true)).unwrap();
     chat.mode("bo", Mode::Operator(Bytes::from("anna"), false)).unwrap();
     assert_eq!((chat.role("anna"), chat.role("bo")), (Some(Role::Guest), Some(Role::Operator)));
-    // The next one who takes the nickname gets no privileges with it.
+    // The next owner of the nickname does not inherit its privileges.
     chat.report("bo", PresenceChange::Left);
     chat.0.wait_ms(100_000);
     chat.0.run_ticks();
@@ -178,7 +178,7 @@ fn a_refused_change_of_modes_changes_nothing() {
 }
 
 #[test]
-fn a_ban_for_which_there_is_no_place_changes_nothing() {
+fn a_ban_that_exceeds_the_limit_changes_nothing() {
     let mut chat = Chat::with_room();
     for number in 1..BANS_MAX {
         let range = format!("203.0.{number}.0/24").parse().unwrap();
@@ -214,7 +214,7 @@ fn masks_ban_addresses_and_all_clients_can_list_and_lift_them() {
     chat.mode("anna", lift(of_all)).unwrap();
     chat.say("vic").unwrap();
 
-    // The address of a user, whom the operator only knows by name. The operator has the same one.
+    // Ban the address of a user whom the operator knows only by name. The operator shares that address.
     chat.claim_at("anna", 1, Some("203.0.113.7"));
     chat.claim_at("dan", 4, Some("203.0.113.7"));
     chat.mode("anna", set(MaskList::Bans, "vic!*@address")).unwrap();
@@ -230,7 +230,7 @@ fn masks_ban_addresses_and_all_clients_can_list_and_lift_them() {
 }
 
 #[test]
-fn who_is_in_a_room_stays_when_it_gets_a_key_or_needs_an_invitation() {
+fn present_users_stay_when_a_room_gets_a_key_or_becomes_invite_only() {
     let mut chat = Chat::with_room();
     chat.mode("anna", Mode::Flag(Flag::InviteOnly, true)).unwrap();
     chat.say("bo").unwrap();
@@ -250,13 +250,13 @@ fn who_is_in_a_room_stays_when_it_gets_a_key_or_needs_an_invitation() {
     assert_eq!(chat.enter("vic", "two"), Err(Failure::Key));
     chat.enter("vic", "one").unwrap();
     chat.say("vic").unwrap();
-    // Who has shown an earlier key needs the new one.
+    // A user who presented an earlier key needs the new key.
     chat.mode("anna", Mode::Key(Bytes::from("two"))).unwrap();
     assert_eq!(chat.say("vic"), Err(Failure::Key));
 }
 
 #[test]
-fn masks_ban_and_except_and_a_moderated_room_is_silent() {
+fn masks_ban_and_exempt_users_and_a_moderated_room_silences_guests() {
     let mut chat = Chat::with_room();
     let mask = |list, mask: &'static str, is_set| Mode::Mask(list, Bytes::from(mask), is_set);
     chat.mode("anna", mask(MaskList::Bans, "v*!*@*", true)).unwrap();
@@ -299,7 +299,7 @@ fn a_room_without_users_and_operators_opens_again_after_some_time() {
     chat.claim("cy", 9);
     chat.enter("cy", "").unwrap();
     assert_eq!(chat.role("cy"), Some(Role::Operator));
-    // The client that vic had is not banned any more either.
+    // The client that vic used is no longer banned either.
     chat.claim("dan", 3);
     chat.enter("dan", "").unwrap();
 }
@@ -330,7 +330,7 @@ fn clients_learn_why_a_user_has_left_and_whowas_finds_them() {
 }
 
 #[test]
-fn a_nickname_is_free_after_its_user_has_left_at_once() {
+fn a_nickname_is_freed_when_its_user_leaves_before_being_reported() {
     let mut chat = Chat::with_room();
     chat.claim("dora", 5);
     // The node has not reported her yet.

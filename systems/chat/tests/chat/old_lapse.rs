@@ -19,7 +19,7 @@ fn old_chat(modes: &[Mode]) -> Chat {
 fn a_closed_room_is_deleted_when_its_modes_lapse() {
     for mode in [INVITE_ONLY, KEY, SECRET, mask(MaskList::Bans, "*!*@*")] {
         let mut chat = old_chat(std::slice::from_ref(&mode));
-        // One tick cannot delete so many.
+        // More messages than one tick can delete.
         for _ in 0..300 {
             chat.say("anna").unwrap();
         }

@@ -70,7 +70,7 @@ fn counts(chat: &Chat) -> (u64, u64) {
 }
 
 #[test]
-fn a_steady_stream_of_visitors_stops_growing() {
+fn storage_stays_bounded_under_a_steady_stream_of_visitors() {
     let chat = &mut new_chat();
     let mut visit = |number: u64| {
         let name = Bytes::from(format!("visitor{number:05}"));
@@ -174,7 +174,7 @@ fn a_million_visitors_reach_the_limit_of_nicknames_and_leave_nothing_behind() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
-fn at_the_limit_of_rooms_the_others_stay_usable_and_empty_ones_make_way() {
+fn at_the_room_limit_existing_rooms_stay_usable_and_empty_rooms_are_freed() {
     let chat = &mut new_chat();
     let room = |number: u64| Bytes::from(format!("room{number:07}"));
     for number in 0..ROOMS_MAX {
@@ -197,7 +197,7 @@ fn at_the_limit_of_rooms_the_others_stay_usable_and_empty_ones_make_way() {
 }
 
 #[test]
-fn rooms_and_conversations_go_with_their_last_messages() {
+fn rooms_and_conversations_are_deleted_when_their_last_messages_expire() {
     let chat = &mut new_chat();
     let mut month = |month: u64| {
         claim(chat, ANNA).unwrap();

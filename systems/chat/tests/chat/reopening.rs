@@ -1,5 +1,5 @@
-//! Every way to close or silence a room without an owner lapses, and what was posted meanwhile gains no reader. A room
-//! keeps its modes while its own users use it, and for good if it has an owner.
+//! Every restriction that closes or silences an ownerless room lapses, and messages posted meanwhile gain no new
+//! readers. A room keeps its modes while its own users use it, and permanently if it has an owner.
 
 use bytes::Bytes;
 use chat::{
@@ -165,7 +165,7 @@ fn a_group_that_writes_format_18_lapses_as_the_builds_of_that_format_do() {
 }
 
 #[test]
-fn users_who_stay_in_a_silenced_or_full_room_do_not_keep_it_so() {
+fn users_who_stay_in_a_silenced_or_full_room_do_not_prevent_its_lapse() {
     for mode in [MODERATED, Mode::UserLimit(1), mask(MaskList::Bans, "*!*@*")] {
         let mut chat = Chat::taken_over(FormatVersion::LATEST, true);
         chat.claim("bo", 30);
@@ -191,7 +191,7 @@ fn the_silenced_users_of_a_closed_room_get_their_voice_back_and_the_room_stays_c
 }
 
 #[test]
-fn a_lapse_with_users_in_the_room_gives_them_nothing_from_before_their_nickname() {
+fn a_lapse_gives_present_users_no_messages_from_before_they_took_their_nickname() {
     let mut chat = Chat::taken_over(FormatVersion::LATEST, true);
     chat.mode("vic", KEY).unwrap();
     chat.say("vic").unwrap();
@@ -245,7 +245,7 @@ fn an_accomplice_whom_a_sweeping_ban_spares_does_not_keep_it_in_force() {
 }
 
 #[test]
-fn opening_a_room_for_a_moment_does_not_begin_the_day_anew() {
+fn briefly_opening_a_room_does_not_reset_the_one_day_lockout_limit() {
     let mut chat = Chat::taken_over(FormatVersion::LATEST, true);
     for _ in 0..24 {
         chat.mode("vic", INVITE_ONLY).unwrap();
@@ -254,7 +254,7 @@ fn opening_a_room_for_a_moment_does_not_begin_the_day_anew() {
     }
     assert_eq!(chat.mode("vic", INVITE_ONLY), Err(Failure::NoOperator));
 
-    // Nor does it help to let the modes lapse, and to take the room over again at once.
+    // Letting the modes lapse and taking the room over again at once does not reset the limit either.
     let mut chat = Chat::taken_over(FormatVersion::LATEST, true);
     for _ in 0..12 {
         chat.mode("vic", INVITE_ONLY).unwrap();
@@ -416,7 +416,7 @@ fn thousands_of_banned_names_do_not_prevent_a_lapse() {
 }
 
 #[test]
-fn a_guest_who_has_used_the_key_keeps_the_history_as_long_as_the_nickname() {
+fn a_guest_who_used_the_key_keeps_the_history_while_they_keep_the_nickname() {
     let mut chat = Chat::of_format(FormatVersion::LATEST).add_history(&[KEY]);
     for (client, guest) in (20..).zip(["gus", "gwen"]) {
         chat.log_in(guest, client, NEWCOMER_ADDRESS, false);
@@ -434,7 +434,7 @@ fn a_guest_who_has_used_the_key_keeps_the_history_as_long_as_the_nickname() {
     chat.pass_hours(5);
     chat.log_in("gus", 20, NEWCOMER_ADDRESS, false);
     assert_eq!((chat.history("gus"), chat.history("gwen")), (vec![1, 2, 3], vec![]));
-    // The key has lapsed, so it opens nothing for somebody who has learnt it since.
+    // The key has lapsed, so it gives no access to somebody who learned it afterwards.
     chat.enter("gwen", "key").unwrap();
     assert_eq!(chat.history("gwen"), []);
 

@@ -39,7 +39,7 @@ fn post(chat: &mut SingleReplica<ChatMachine>, wall_ms: u64) -> u64 {
 }
 
 #[test]
-fn a_room_returns_to_the_right_time_and_is_searched_by_it() {
+fn a_room_recovers_from_a_wrong_clock_and_can_still_be_searched_by_time() {
     let chat = &mut with_room(FormatVersion(13));
     assert_eq!(post(chat, NOW_MS), NOW_MS);
     for later_ms in 0..6 {
@@ -62,7 +62,7 @@ fn a_room_returns_to_the_right_time_and_is_searched_by_it() {
 }
 
 #[test]
-fn a_clock_that_is_unknown_or_hours_behind_does_not_set_a_room_back() {
+fn a_clock_that_is_unknown_or_hours_behind_does_not_move_message_times_backwards() {
     let chat = &mut with_room(FormatVersion::LATEST);
     let times = [NOW_MS, UNKNOWN_MS, NOW_MS - 20 * 3_600_000].map(|wall_ms| post(chat, wall_ms));
     assert_eq!(times, [NOW_MS, NOW_MS + 1, NOW_MS + 2]);

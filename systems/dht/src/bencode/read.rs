@@ -130,7 +130,7 @@ impl<'a> Iterator for Dict<'a> {
     }
 }
 
-/// Takes the first value of validated bytes; nothing at the closing `e`.
+/// Takes the first value from validated bytes; `None` at the closing `e`.
 fn take_value<'a>(rest: &mut &'a [u8]) -> Option<Raw<'a>> {
     let (value, after) = Raw::first(rest).ok()?;
     *rest = after;
@@ -206,7 +206,7 @@ fn end_of_dict(bytes: &[u8], start: usize, depth: u32, rules: Rules) -> Result<u
     Ok(position + 1)
 }
 
-/// The positions of the first byte of the string that begins at `start`, and after its last one.
+/// The start and the exclusive end of the contents of the string that is encoded at `start`.
 fn string_span(bytes: &[u8], start: usize, rules: Rules) -> Result<(usize, usize), Malformed> {
     let rest = bytes.get(start..).ok_or(Malformed)?;
     let colon = rest.iter().take(8).position(|&byte| byte == b':').ok_or(Malformed)?;

@@ -9,8 +9,8 @@ use crate::{
 /// The longest transaction id that is accepted, in bytes.
 const TRANSACTION_BYTES_MAX: usize = 32;
 
-/// Decodes a message. The result is nothing if the datagram is invalid or must not get a response: a response to a
-/// forged address could be used to attack others.
+/// Decodes a message. Returns `None` if the datagram is invalid or must not get a response: a response to a forged
+/// address could be used to attack others.
 #[must_use]
 pub fn decode(datagram: &[u8]) -> Option<Message<'_>> {
     let Ok(message) = Raw::parse(datagram) else {

@@ -27,7 +27,7 @@ use crate::{
 /// A decoded message.
 #[derive(Clone, Debug)]
 pub struct Message<'a> {
-    /// The transaction id that the sender of a query has chosen. Its reply has the same one.
+    /// The transaction id that the sender of a query chose. The reply echoes it.
     pub transaction: &'a [u8],
     /// The body.
     pub body: Body<'a>,
@@ -88,7 +88,7 @@ pub enum Method<'a> {
     AnnouncePeer {
         /// The info hash of the torrent.
         info_hash: Id,
-        /// The port on which the peer listens; nothing for the port that the query came from.
+        /// The port on which the peer listens; `None` means the port that the query came from.
         port: Option<u16>,
         /// A token that the receiver has returned recently.
         token: &'a [u8],

@@ -7,20 +7,20 @@ use kernel::Endpoint;
 
 use super::{Dht, Scope, tasks::TaskKind};
 
-/// The most votes that are remembered: those of the latest networks.
+/// The most votes that are remembered. Only the votes of the most recent subnets are kept.
 const VOTES_MAX: usize = 15;
 /// The number of votes that must agree. They must also be the majority, because one node may lie or see another
 /// address.
 const VOTES_NEEDED: usize = 5;
 
-/// The reported addresses, with one vote for each network of 256 addresses.
+/// The reported addresses, with one vote per /24 subnet.
 #[derive(Debug, Default)]
 pub(super) struct ExternalAddress {
     votes: VecDeque<([u8; 3], [u8; 4])>,
 }
 
 impl ExternalAddress {
-    /// Adds a vote for the address `ip`. Returns it if enough votes agree.
+    /// Adds a vote for the address `ip`. Returns the address if enough votes agree.
     fn add_vote(&mut self, reporter: Endpoint, ip: [u8; 4]) -> Option<[u8; 4]> {
         let [a, b, c, _] = reporter.ip;
         self.votes.retain(|(network, _)| *network != [a, b, c]);
@@ -46,7 +46,7 @@ impl Dht {
         if !self.settings.is_valid_id(self.settings.id, ip) {
             self.settings.id = self.settings.id.bound_to(ip);
             self.table.change_own_id(self.settings.id);
-            // With a new id, other nodes are the nearest ones.
+            // A new id has different nearest neighbours.
             self.start_task(None, self.settings.id, TaskKind::Nodes);
         }
     }

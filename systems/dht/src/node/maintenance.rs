@@ -27,11 +27,11 @@ use crate::{
 const INTERVAL: Duration = Duration::from_secs(5);
 /// How often values of this process are put again (BEP 44).
 const REPUBLISH_INTERVAL: Duration = Duration::from_secs(3600);
-/// How often a new node contacts its bootstrap addresses before it handles requests without them.
+/// How many times a new node contacts its bootstrap addresses before it handles requests without them.
 const BOOTSTRAPS_MAX: u32 = 3;
 /// The most values that are offered to one new node.
 const OFFERS_MAX: usize = 64;
-/// The most values that this process can have republished.
+/// The most values that the node republishes for this process.
 const REPUBLISHED_MAX: usize = 1024;
 
 /// The state of the maintenance.
@@ -193,8 +193,8 @@ impl Dht {
         }
     }
 
-    /// True if this node should hand the value over. Of the nodes that store a value only the nearest one does, so that
-    /// a new node gets it once.
+    /// True if this node should hand the value over. Among the nodes that store a value, only the nearest hands it
+    /// over, so that a new node receives it once.
     fn should_hand_over(&self, target: Id, newcomer: Contact) -> bool {
         let own = self.settings.id.distance(target);
         let nearest = self.table.nearest(target, K);

@@ -11,8 +11,8 @@ use crate::id::Id;
 pub enum Scope {
     /// Only this machine. Any number of nodes can have the same IP address.
     Loopback,
-    /// All machines except this one. The routing table accepts one node from each network of 256 addresses, and only
-    /// ids that are valid for their address (BEP 42).
+    /// All machines except this one. The routing table accepts one node per /24 subnet, and only ids that are valid for
+    /// their address (BEP 42).
     Public,
 }
 

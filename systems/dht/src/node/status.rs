@@ -11,7 +11,7 @@ pub struct Status {
     pub id: Id,
     /// The number of nodes in the routing table.
     pub nodes: usize,
-    /// The number of nodes in each bucket: those that share no leading bit with this one, one bit, and so on.
+    /// The number of nodes in each bucket, indexed by how many leading bits their ids share with this node's id.
     pub buckets: Vec<usize>,
     /// The number of values that other nodes store here.
     pub items: usize,

@@ -34,8 +34,7 @@ impl SmallRing {
         fnv1a_32(key.as_bytes()).to_be_bytes()[3]
     }
 
-    /// The node that owns a position: the first one clockwise. After the last position comes the first one, so there
-    /// always is a node.
+    /// The node that owns a position: the first node clockwise. The ring wraps around, so every position has an owner.
     #[must_use]
     pub fn owner(&self, position: u8) -> u8 {
         let first = self.nodes[0];
@@ -60,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn every_key_has_a_node_even_after_the_last_one() {
+    fn a_key_beyond_the_last_node_wraps_around_the_ring() {
         let ring = SmallRing::new(&[200, 100, 150]);
         let found = |key| (SmallRing::position(key), ring.owner(SmallRing::position(key)));
         assert_eq!(found("filename1"), (59, 100));

@@ -19,7 +19,7 @@ impl VirtualRing {
         Self { points: BTreeMap::new(), per_node }
     }
 
-    /// Adds a node. A position that is taken keeps its node.
+    /// Adds a node. A position that is already taken stays with its current node.
     pub fn join(&mut self, node: &str) {
         for number in 0..self.per_node {
             let position = Self::position(&format!("{node}#{number}"));

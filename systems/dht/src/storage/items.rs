@@ -7,7 +7,7 @@ use kernel::Instant;
 
 use crate::{id::Id, item::Item, krpc::KrpcError};
 
-/// The most values, which need about four mebibytes. If there are more, the value farthest from this node's id is
+/// The maximum number of stored values, about 4 MiB in total. Beyond it, the value farthest from this node's id is
 /// evicted.
 pub const ITEMS_MAX: usize = 4096;
 /// How long a value is stored after it was last put (BEP 44).

@@ -7,9 +7,9 @@ use kernel::{Endpoint, Instant, Rng};
 
 use crate::id::Id;
 
-/// The most torrents. If there are more, the one farthest from this node's id is evicted.
+/// The maximum number of torrents. Beyond it, the torrent farthest from this node's id is evicted.
 pub const TORRENTS_MAX: usize = 2048;
-/// The most peers of one torrent. If there are more, the one with the oldest announcement is evicted.
+/// The maximum number of peers per torrent. Beyond it, the peer with the oldest announcement is evicted.
 const PEERS_MAX: usize = 256;
 /// The most peers in a reply, so that it stays below one kilobyte.
 const REPLY_PEERS_MAX: usize = 50;

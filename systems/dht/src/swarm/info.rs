@@ -12,7 +12,7 @@ use crate::{
     id::Id,
 };
 
-/// The approximate number of pieces of a large file: their hashes are few, and each piece is downloaded quickly.
+/// The target number of pieces for a large file. It keeps the list of hashes short, and each piece quick to download.
 const PIECES_TARGET: u64 = 2048;
 /// The shortest piece that is created.
 const PIECE_BYTES_MIN: u64 = 64 * 1024;

@@ -15,7 +15,7 @@ use crate::id::Id;
 
 /// The length of a handshake in bytes.
 pub const HANDSHAKE_BYTES: usize = 68;
-/// The longest message that is accepted, in bytes. A message with a block has about a quarter of it.
+/// The longest message that is accepted, in bytes. A message that carries a block is about a quarter of this size.
 pub const MESSAGE_BYTES_MAX: u32 = 64 * 1024;
 
 const PROTOCOL: &[u8; 20] = b"\x13BitTorrent protocol";
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn each_message_has_its_bytes() {
+    fn each_message_is_encoded_as_the_expected_bytes() {
         for (message, bytes) in golden() {
             assert_eq!(message.to_bytes(), bytes, "{message:?}");
             assert_eq!(Message::parse(Bytes::from(bytes).slice(4..)), Ok(message));
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_has_its_bytes() {
+    fn a_handshake_is_encoded_as_the_expected_bytes() {
         let handshake = Handshake { info_hash: Id([b'f'; 20]), peer_id: Id([b'p'; 20]) };
         let bytes = handshake.to_bytes();
         let expected =

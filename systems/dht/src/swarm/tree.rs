@@ -47,7 +47,7 @@ pub const fn height(count: u32) -> u32 {
     count.next_power_of_two().trailing_zeros()
 }
 
-/// The hash, `layer` layers above the leaves, of a subtree after the end of the file.
+/// The hash of a padding subtree beyond the end of the file, `layer` layers above the leaves.
 fn padding_hash(layer: u32) -> Hash {
     (0..layer).fold([0; 32], |below, _| parent(&below, &below))
 }
@@ -87,7 +87,7 @@ impl HashRequest {
     /// The number of uncle hashes: hashes of the proof that do not follow from the requested ones.
     #[must_use]
     pub const fn uncles(&self) -> u32 {
-        // A single hash is a whole layer, the root.
+        // A single hash counts as one whole layer: the root.
         let own = if self.count > 1 { height(self.count) } else { 1 };
         (self.proof_layers + 1).saturating_sub(own)
     }

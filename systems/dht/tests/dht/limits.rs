@@ -1,4 +1,5 @@
-//! A node that gets more values and peers than it stores refuses none, keeps the nearest, and empties by itself.
+//! A node that receives more values and peers than it can store refuses none of them, keeps the nearest, and eventually
+//! expires them all.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -80,7 +81,7 @@ fn a_node_keeps_the_nearest_values_for_two_hours() {
         put.target()
     };
     let targets: BTreeSet<Id> = (0..ITEMS_MAX + 200).map(&mut put).collect();
-    // The newest value displaces another one, however far it is itself.
+    // The newest value always evicts another value, however far its own id is from the node.
     assert!(targets.iter().take(ITEMS_MAX - 1).all(|target| lone.node.has(*target)));
     lone.wait_minutes(119);
     assert_eq!(lone.node.status().items, ITEMS_MAX);

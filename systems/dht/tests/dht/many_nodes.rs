@@ -266,7 +266,7 @@ fn a_node_that_lost_all_contacts_joins_again() {
     network.kill(endpoint(0));
     network.run(40 * MINUTE);
     assert_eq!(network.nodes[&endpoint(1)].status().nodes, 0);
-    // Other nodes start at the address through which this one had joined. They do not know it.
+    // New nodes start at this node's bootstrap address. Their routing tables do not contain this node.
     network.join_through(0, &[]);
     (2..6).for_each(|number| network.join_through(number, &[endpoint(0)]));
     network.run(MINUTE);

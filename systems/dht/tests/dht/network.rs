@@ -99,7 +99,7 @@ impl Network {
         self.now
     }
 
-    /// Advances the time by so many nanoseconds.
+    /// Advances the time by the given number of nanoseconds.
     pub(crate) fn run(&mut self, nanoseconds: u64) {
         let end = Instant(self.now.0 + nanoseconds);
         while self.next().is_some_and(|next| next <= end) {

@@ -19,9 +19,9 @@ struct Seeder {
     /// The id that the downloading side has assigned to `ut_metadata` messages.
     ut_metadata: u8,
     outgoing: VecDeque<Message>,
-    /// The peer disconnects after so many messages.
+    /// The peer disconnects after this many more messages.
     messages_left: u32,
-    /// True if the other side does not notice that, as after a power failure.
+    /// True if the other side does not notice the disconnect, as after a power failure.
     dies_silently: bool,
 }
 

@@ -7,7 +7,8 @@
 //!   Keys        keys in the leaves that differ ──▶  what differs
 //!               ◀─ the own objects, and the wanted keys  Store, Want
 //! ```
-//! Each message can be lost: the next comparison begins again. While there are differences, it follows at once.
+//! Any message may be lost, because each comparison starts from scratch. While differences remain, the next comparison
+//! follows at once.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -52,7 +53,8 @@ impl Dynamo {
         let own: BTreeMap<u8, u128> = own.iter().copied().collect();
         let hash = |partition: &Partition| own.get(&partition.0).copied().unwrap_or_default();
         let Some(theirs) = theirs else {
-            // New replicas take no part until reads use them: the old ones copy everything to them in order.
+            // New replicas are excluded until reads use them, because the old replicas copy everything to them in
+            // order.
             let placement = self.members.placement();
             let is_shared = |partition: &Partition| {
                 let replicas = placement.read_replicas(*partition);
@@ -103,7 +105,7 @@ impl Dynamo {
         }
     }
 
-    /// Sends the own keys, or exchanges the objects that differ from `theirs`.
+    /// Sends this node's keys, or exchanges the objects that differ from `theirs`.
     pub(super) fn compare_keys(
         &mut self,
         with: NodeId,

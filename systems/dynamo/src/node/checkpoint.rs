@@ -1,9 +1,9 @@
 //! Detects that a node was started from an old copy of its disk. Such a node has forgotten changes that it has
 //! acknowledged, and may have values whose tombstones all members have removed since.
 //!
-//! Each node has a checkpoint, a number that it raises after its start and while its data changes. Gossip spreads it
-//! once it is durable, and all members store it. So a crash never leaves a node with a lower checkpoint than others
-//! have of it, but an old copy does.
+//! Each node has a checkpoint, a number that it increases after it starts and while its data changes. Gossip spreads
+//! the checkpoint once it is durable, and all members store it. So after a crash a node's checkpoint is never lower
+//! than the value that other members have stored for it, but after a start from an old copy it is.
 //!
 //! ```text
 //!   a node that has started                 another member
@@ -12,8 +12,9 @@
 //!   not higher than its own: sends them
 //!   higher: stops serving, OldCopy     ─▶   suspects it, and shows why
 //! ```
-//! The node compares with each member by itself, because two old copies would confirm each other. `purge.rs` removes no
-//! tombstone before all members have stored checkpoints that were raised after the value was gone.
+//! The node compares its checkpoint with every member individually, because two old copies would confirm each other.
+//! `purge.rs` removes a tombstone only after all members have stored checkpoints that were raised after the value was
+//! deleted.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -29,11 +30,13 @@ use crate::{cluster_state::ClusterState, message::Message, notes::Note};
 /// How often a node raises its checkpoint while its data changes.
 const CHECKPOINT_EVERY: Duration = Duration::from_secs(2);
 
-/// A node that has compared its checkpoint with all members raises it by this much, and any other node by 1. So an old
-/// copy that only reaches other old copies cannot catch up with what the rest has stored.
+/// The checkpoint increment of a node that has compared its checkpoint with all members; any other node increments
+/// by 1. So an old copy that reaches only other old copies cannot catch up with the checkpoint that the remaining
+/// members have stored.
 const FULL_STEP: u64 = 1 << 24;
 
-/// How long a message is held back, and how many for one node. Others are lost, as they can be in the network.
+/// How long a message is held back, and how many messages are held per receiver. Messages beyond these limits are
+/// dropped, as the network may do anyway.
 const HELD_FOR: Duration = Duration::from_secs(1);
 const HELD_MAX: usize = 1_000;
 
@@ -53,9 +56,9 @@ pub(super) struct Checkpoints {
     awaited: u64,
     /// True if this node runs on an old copy.
     pub(super) is_old_copy: bool,
-    /// True if its operator wants it to serve nevertheless.
+    /// True if the operator allows the node to serve even from an old copy.
     accepts_old_copy: bool,
-    /// The other members that have reported that they run on one.
+    /// The other members that have reported that they run on an old copy.
     pub(super) old_copies: BTreeSet<NodeId>,
 }
 
@@ -65,7 +68,7 @@ impl Dynamo {
         self.checkpoints.accepts_old_copy = true;
     }
 
-    /// Compares the own checkpoint with that in the gossip of another node. False if this node runs on an old copy.
+    /// Compares this node's checkpoint with the value in another node's gossip. False if this node runs on an old copy.
     pub(super) fn compare_checkpoint(
         &mut self,
         from: NodeId,
@@ -96,7 +99,7 @@ impl Dynamo {
         true
     }
 
-    /// Takes the messages out of the effects from `start` on that must not be sent yet, or not at all.
+    /// Removes the messages that must be delayed or dropped from the effects, starting at index `start`.
     pub(super) fn hold_back(&mut self, now: Instant, start: usize, effects: &mut Effects<Message>) {
         let Checkpoints { stored_by, held, is_old_copy, .. } = &mut self.checkpoints;
         let must_wait = |effect: &mut Effect<Message>| match effect {
@@ -139,7 +142,8 @@ impl Dynamo {
         next
     }
 
-    /// Raises the checkpoint, and asks all members to store it. Nothing if some have not sent gossip yet.
+    /// Raises the checkpoint, and asks all members to store it. Returns `None` if some members have not sent gossip
+    /// yet.
     pub(super) fn announce_checkpoint(&mut self) -> Option<u64> {
         self.is_stored_by_all(0).then(|| {
             self.checkpoints.awaited = self.raise_checkpoint();
@@ -159,7 +163,8 @@ impl Dynamo {
         self.members.nodes().filter(|node| *node != self.me.node).filter(lacks)
     }
 
-    /// The members whose gossip this node needs. Once it has contact, it leaves out those that are suspected.
+    /// The members whose gossip this node needs. Once the node is in contact with the cluster, suspected members are
+    /// left out.
     pub(super) fn members_to_ask(&self, now: Instant) -> Vec<NodeId> {
         let may_respond =
             |node: &NodeId| !self.has_contact || !self.members.is_suspected(now, *node);

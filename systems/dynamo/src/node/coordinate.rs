@@ -1,6 +1,6 @@
-//! Coordinates reads and changes. Any node coordinates a read. A change is coordinated by a replica of its key, because
-//! the new version must include all earlier ones of the same actor; a node that cannot reach any replica does it in
-//! their place.
+//! Coordinates reads and changes. Any node can coordinate a read. A change is coordinated by a replica of its key,
+//! because the new version must include all earlier versions from the same actor. A node that cannot reach any replica
+//! coordinates the change itself, as a fallback.
 
 use alloc::{
     boxed::Box,
@@ -27,7 +27,7 @@ use crate::{
     value::{Change, FORMAT_10, Kind, Rules},
 };
 
-/// A change before it is made.
+/// A change that has not been applied yet.
 #[derive(Clone, Debug)]
 pub(super) struct PendingChange {
     pub(super) requester: Requester,
@@ -36,7 +36,7 @@ pub(super) struct PendingChange {
     pub(super) seen: Option<Context>,
     pub(super) quorum: Quorum,
     pub(super) wall_ms: u64,
-    /// True once all members were asked for what the client has seen.
+    /// True once all members have been asked for the updates in the client's context.
     pub(super) asks_all: bool,
 }
 
@@ -75,7 +75,8 @@ impl Dynamo {
             effects.push(Effect::Refused { ticket, refusal });
             return;
         }
-        // An addition must not wait for what its client has seen, which may be on the other side of a partition.
+        // An addition must not wait for the updates in its client's context, which may be on the other side of a
+        // partition.
         let seen = if change.only_adds() { None } else { seen };
         let asks_all = false;
         let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
@@ -105,7 +106,7 @@ impl Dynamo {
         }
     }
 
-    /// Asks another node in place of one that has declined to store a change.
+    /// Replaces a node that has declined to store a change by asking another node.
     pub(super) fn replace_node(
         &mut self,
         now: Instant,
@@ -151,7 +152,8 @@ impl Dynamo {
         id
     }
 
-    /// The nodes to ask next: the replicas that are expected to respond, and as many others as there are silent ones.
+    /// The nodes to ask next: the replicas that are expected to respond, plus one fallback node for each silent
+    /// replica.
     fn nodes_for(&self, now: Instant, operation: &Operation) -> Vec<NodeId> {
         let is_read = operation.purpose == Purpose::Read;
         let placement = self.members.placement();
@@ -200,8 +202,9 @@ impl Dynamo {
         send(effects, node, message);
     }
 
-    /// Begins a change for its client. First this node must have everything that the client has seen: a removal of an
-    /// element that is not here yet would do nothing. A write of a register replaces what was seen, wherever it is.
+    /// Begins a change for its client. This node first needs all updates in the client's context, because removing an
+    /// element that has not arrived yet would do nothing. A register write need not wait: it replaces the updates in
+    /// its context wherever they are stored.
     pub(super) fn start_change(
         &mut self,
         now: Instant,
@@ -222,7 +225,8 @@ impl Dynamo {
         }
     }
 
-    /// Makes the change if this node has what the client has seen. Otherwise it asks the others first.
+    /// Applies the change if this node stores all updates in the client's context. Otherwise it fetches them from other
+    /// nodes first.
     pub(super) fn check_seen(
         &mut self,
         now: Instant,
@@ -239,7 +243,7 @@ impl Dynamo {
         }
     }
 
-    /// Asks the replicas for what the client of a change has seen.
+    /// Asks the replicas for the updates in the context of a change.
     fn fetch_seen(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
         let change = &self.changes[&id];
         let nodes = u8::try_from(self.replicas).unwrap_or(u8::MAX);
@@ -248,8 +252,8 @@ impl Dynamo {
         self.start_read(now, Requester::Change(id), key, quorum, effects);
     }
 
-    /// Makes a change after the others were asked for what its client has seen: first N nodes, then all members. If
-    /// none of them has it, the key was deleted and its tombstone removed, so nothing of it is left.
+    /// Applies a change after other nodes were asked for the updates in its context: first N nodes, then all members.
+    /// If no node stores these updates, the key was deleted and its tombstone removed, so nothing of it is left.
     fn continue_change(
         &mut self,
         now: Instant,
@@ -279,7 +283,8 @@ impl Dynamo {
         }
     }
 
-    /// Joins objects with those of this node. Returns the write that must be durable before anybody relies on it.
+    /// Merges objects into this node's objects. Returns the write that must be durable before anybody relies on the
+    /// result.
     pub(super) fn join_objects(
         &mut self,
         objects: Vec<(Key, Object)>,
@@ -296,8 +301,8 @@ impl Dynamo {
         self.log.last_write()
     }
 
-    /// True if the last write wins, and this node decides which one that is: the first replica. If all replicas did,
-    /// each of them would count the discarded writes.
+    /// True if the key is last-write-wins and this node is its first replica, which picks the winner. If every replica
+    /// did so, each of them would count the same discarded writes.
     fn decides_last_write(&self, key: &Key) -> bool {
         self.members.is_last_write_wins(key)
             && self.members.placement().read_replicas(key.partition()).first()
@@ -354,7 +359,8 @@ impl Dynamo {
         }
     }
 
-    /// This node's own part: what it has, or the object after a change, which the others must store.
+    /// Handles this node's local result for an operation: for a read, the stored object; for a change, the changed
+    /// object, which the other nodes must store.
     pub(super) fn take_own_part(
         &mut self,
         now: Instant,
@@ -374,7 +380,7 @@ impl Dynamo {
         self.take_durable_parts(now, effects);
     }
 
-    /// Counts this node for all changes that are now on its disk.
+    /// Counts this node towards the quorum of every change that is now on its disk.
     pub(super) fn take_durable_parts(&mut self, now: Instant, effects: &mut Effects<Message>) {
         while let Some((number, id)) = self.unflushed.front().copied() {
             if !self.log.is_durable(number) {
@@ -385,7 +391,7 @@ impl Dynamo {
         }
     }
 
-    /// A node has taken part in an operation.
+    /// Records a node's response to an operation.
     pub(super) fn take_part(
         &mut self,
         now: Instant,
@@ -399,7 +405,7 @@ impl Dynamo {
         self.check_operation(now, id, effects);
     }
 
-    /// Responds if enough nodes have taken part, and ends the operation if all have.
+    /// Responds once a quorum of nodes has answered, and ends the operation once all nodes have answered.
     fn check_operation(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
         let operation = &self.operations[&id];
         if !operation.has_responded && operation.can_respond(self.members.placement()) {
@@ -425,8 +431,8 @@ impl Dynamo {
         self.respond(now, requester, response, object, effects);
     }
 
-    /// Continues all operations after a step of the layout. Reads begin again, because they may have asked nodes that
-    /// did not have all keys yet, or that have them no more. Changes are also sent to the new replicas.
+    /// Continues all operations after a layout step. Reads restart, because they may have asked nodes that did not yet
+    /// store all keys, or no longer do. Changes are also sent to the new replicas.
     pub(super) fn continue_operations(&mut self, now: Instant, effects: &mut Effects<Message>) {
         let ids: Vec<OperationId> = self.operations.keys().copied().collect();
         for id in ids {
@@ -445,7 +451,7 @@ impl Dynamo {
         }
     }
 
-    /// Begins a read again. It has a new number, so that earlier responses do not count.
+    /// Restarts a read under a new id, so that earlier responses do not count.
     fn restart_read(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
         let mut operation = self.operations.remove(&id).expect("it has not ended");
         self.timers.remove(&(operation.next_at, id));
@@ -463,7 +469,7 @@ impl Dynamo {
         }
     }
 
-    /// The time of an operation or a forwarded change has come.
+    /// Handles the timeout of an operation or a forwarded change.
     pub(super) fn handle_late(
         &mut self,
         now: Instant,
@@ -485,7 +491,7 @@ impl Dynamo {
             self.respond_to_operation(now, id, effects);
         }
         let operation = &self.operations[&id];
-        // A read that has its response needs nobody else. A change needs N copies.
+        // A read that has been answered needs no further nodes. A change needs N copies.
         let is_store = operation.purpose != Purpose::Read;
         let needs_more =
             if is_store { operation.object.is_some() } else { !operation.has_responded };
@@ -512,10 +518,11 @@ impl Dynamo {
             return;
         }
         let mut nodes = operation.outdated();
-        // A node that only stands in for a replica does not need the object.
+        // A fallback node does not need the object.
         nodes.retain(|node| self.is_replica(*node, operation.key.partition()));
         if self.members.is_last_write_wins(&operation.key) && object.clone().keep_last_write() > 0 {
-            // The first replica has not decided yet which write is the last one: perhaps another node was the first.
+            // The first replica has not picked the winning write yet, perhaps because another node used to be the first
+            // replica.
             let first = self.members.placement().read_replicas(operation.key.partition()).first();
             nodes.extend(first.filter(|first| !nodes.contains(first)));
         }

@@ -1,12 +1,12 @@
-//! Chooses the node that makes a change, and forwards the change to it.
+//! Chooses the coordinator of a change, and forwards the change to it.
 //!
 //! ```text
 //!   this node is a replica with room on its disk ─────────▶ it makes the change
 //!   a near replica has just responded ────────────────────▶ Forward ─▶ Reply, or Declined: choose again
 //!   none has ─▶ Fetch, to find one that responds ─▶ Forward, or this node makes the change in their place
 //! ```
-//! A forwarded change without a response cannot be sent to another node, because it might be made twice. So it only
-//! goes to a replica that has just responded.
+//! A forwarded change that gets no response cannot be retried at another node, because it might be applied twice. So a
+//! change is forwarded only to a replica that has just responded.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -24,12 +24,12 @@ use crate::{
     request::{Quorum, Request},
 };
 
-/// A replica is near if its responses take at most so much longer than those of the nearest one. The first near one in
-/// the ring gets the changes of a key, so that these usually have one order.
+/// A replica is near if its latency is within this margin of the fastest replica. A key's changes go to the first near
+/// replica in ring order, so that they usually have a single order.
 const NEAR: Duration = Duration::from_millis(10);
 
 impl Dynamo {
-    /// Makes the change of a client here, or forwards it.
+    /// Coordinates a client's change on this node, or forwards it.
     pub(super) fn route_change(
         &mut self,
         now: Instant,
@@ -44,7 +44,7 @@ impl Dynamo {
         let links = &self.members.links;
         let receiver =
             self.near(now, &candidates).find(|node| links.has_just_responded(now, *node));
-        // While changes flow, a link that becomes slow or is cut shows within a fraction of a second.
+        // While changes are flowing, a slow or cut link is detected within a fraction of a second.
         for node in &candidates {
             self.ping(now, *node, effects);
         }
@@ -62,7 +62,7 @@ impl Dynamo {
         }
     }
 
-    /// Forwards a change after a replica has responded, or makes it here if none has.
+    /// Forwards a change once a replica has responded, or coordinates it on this node if no replica has responded.
     pub(super) fn continue_forward(
         &mut self,
         now: Instant,
@@ -79,7 +79,7 @@ impl Dynamo {
         }
     }
 
-    /// The other replicas that could make the change, in the order of the ring. None if this node should make it.
+    /// The other replicas that could coordinate the change, in ring order. Empty if this node should coordinate it.
     fn coordinators(&self, now: Instant, change: &PendingChange) -> Vec<NodeId> {
         let replicas = self.members.placement().read_replicas(change.key.partition());
         if replicas.contains(&self.me.node) && self.has_space_for(change) {
@@ -112,7 +112,7 @@ impl Dynamo {
         self.members.placement().can_acknowledge(change.key.partition(), &nodes, change.quorum)
     }
 
-    /// The near ones of these nodes.
+    /// The nodes among `nodes` that count as near.
     fn near(&self, now: Instant, nodes: &[NodeId]) -> impl Iterator<Item = NodeId> {
         let distance = move |node: &NodeId| self.members.links.distance(now, *node);
         let limit = nodes.iter().map(distance).min().unwrap_or_default().saturating_add(NEAR);
@@ -138,7 +138,7 @@ impl Dynamo {
         send(effects, to, Message::Forward(id, request, wall_ms, receiver));
     }
 
-    /// A node with a full disk has neither made nor stored a change, so another one is asked at once.
+    /// A node with a full disk has declined to apply or store a change, so another node is asked at once.
     pub(super) fn take_declined(
         &mut self,
         now: Instant,

@@ -1,18 +1,19 @@
 //! Hinted handoff (Dynamo §4.6), and the move of keys to new replicas.
 //!
-//! A node that stood in for a replica has objects in partitions that are not its own. So does one that was a replica
-//! before the ring changed. Both send these objects to the replicas, and remove them once all replicas have them on
-//! their disks. That an object is in the wrong place is the hint, so a restart loses none.
+//! A fallback node stores objects in partitions that it does not own. So does a node that was a replica before the ring
+//! changed. Both send these objects to the replicas, and remove them once all replicas have stored them on disk. The
+//! misplaced object is itself the hint, so a restart loses no hints.
 //!
-//! Before the ring changes, all old replicas of a partition copy it to the new ones in the same way, and keep it. All
-//! of them must, because each can have changes that a strict quorum has acknowledged and the others lack.
+//! Before the ring changes, all old replicas of a partition copy it to the new replicas in the same way, but keep their
+//! own copies. Every old replica must do so, because each may store changes that a strict quorum acknowledged but that
+//! the others lack.
 //!
 //! ```text
 //!   Offer    keys and hashes of a batch ─▶  Lacking   those that the receiver does not have
 //!   Store    only these objects ─────────▶  Stored    they are on its disk
 //! ```
-//! A node that has removed its object accepts changes of the key again, however large it is on the replicas. So that it
-//! does not grow without end, they respond to an offer of an overgrown key with `Keep`.
+//! A node that has handed off and removed its object accepts changes to the key again, however large the key is on the
+//! replicas. To keep the key from growing without bound, replicas respond to an offer of an overgrown key with `Keep`.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -48,9 +49,9 @@ pub(super) struct HandOff {
     is_copy: bool,
     /// The hash of the partition at the beginning.
     hash: u128,
-    /// The replicas that can be reached, or the new ones.
+    /// The receivers: the reachable replicas for a handoff, or the new replicas for a copy.
     to: Vec<NodeId>,
-    /// The current batch: its number, its objects, and who does not have them yet.
+    /// The current batch: its id, its objects, and the receivers that have not confirmed it yet.
     id: OperationId,
     batch: Vec<(Key, Object)>,
     waits_for: BTreeSet<NodeId>,
@@ -73,7 +74,7 @@ impl Dynamo {
         }
     }
 
-    /// Starts to send a partition away, unless its replicas already have all that is here.
+    /// Starts to hand off a partition, unless its replicas have already received all of this node's objects in it.
     pub(super) fn start_hand_off(
         &mut self,
         now: Instant,
@@ -139,7 +140,7 @@ impl Dynamo {
         None
     }
 
-    /// The next partition that this node stores for others, and that those who can be reached do not have yet.
+    /// The next partition that this node stores for other nodes, and that the reachable replicas have not received yet.
     fn next_misplaced(
         &self,
         now: Instant,
@@ -169,7 +170,7 @@ impl Dynamo {
             if hand_off.is_copy {
                 self.copied.insert(hand_off.partition);
             } else {
-                // If a replica is missing, the objects stay here until it has them too.
+                // If a replica is unreachable, the objects stay here until that replica has received them too.
                 self.handed_off.insert(hand_off.partition, (hand_off.hash, hand_off.to.clone()));
             }
             if !hand_off.overgrown.is_empty() {
@@ -214,7 +215,7 @@ impl Dynamo {
         }
     }
 
-    /// Compares offered objects with the own ones.
+    /// Compares the offered objects with this node's objects.
     pub(super) fn respond_to_offer(
         &self,
         to: NodeId,
@@ -226,7 +227,7 @@ impl Dynamo {
         let own: BTreeMap<&Key, u128> = own.iter().map(|(key, hash)| (key, *hash)).collect();
         let lacking = offered.into_iter().filter(|(key, hash)| own.get(key) != Some(hash));
         let message = Message::Lacking(id, lacking.map(|(key, _)| key).collect());
-        // The sender may remove what this node has, so it must be on the disk.
+        // The sender may delete the objects that this node confirms, so they must be on disk first.
         effects.push(Effect::Send { to, message, after: self.log.last_write() });
     }
 
@@ -251,7 +252,7 @@ impl Dynamo {
         send(effects, from, Message::Store(id, objects.cloned().collect()));
     }
 
-    /// A replica has a batch on its disk.
+    /// Handles a replica's confirmation that a batch is on its disk.
     pub(super) fn take_hand_off(
         &mut self,
         now: Instant,

@@ -1,8 +1,9 @@
 //! [`Links`]: what this node finds out about its own link to each member, by pings.
 //!
-//! A heartbeat says that a member runs, but any node may have relayed it. Only a response shows that messages get there
-//! and back. So each member is pinged every [`PING_EVERY`], and one that does not respond for [`SUSPECT_AFTER`] is
-//! suspected too. The response also says how far away the member is, and where it can store changes.
+//! A heartbeat shows that a member is running, but any node may have relayed it. Only a response shows that the link
+//! works in both directions. So each member is pinged every [`PING_EVERY`], and a member that does not respond for
+//! [`SUSPECT_AFTER`] is suspected too. The response also reveals the member's latency, and the nodes on which it can
+//! store changes.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
@@ -18,17 +19,18 @@ use crate::{
 /// How often each member is pinged.
 const PING_EVERY: Duration = Duration::from_secs(1);
 
-/// How often a member is pinged at most: if a ping seems lost, and while changes are forwarded to it.
+/// The minimum interval between pings to a member. Pings are this frequent when a ping seems lost, and while changes
+/// are forwarded to the member.
 const PING_AGAIN_AFTER: Duration = Duration::from_millis(100);
 
-/// How a node is in touch with a member.
+/// The state of a node's connectivity to a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Contact {
     /// The member responds.
     Direct,
-    /// Its messages arrive, but it does not respond: the link to it is cut.
+    /// The member's messages arrive, but it does not respond: the link to the member is cut.
     Incoming,
-    /// Only others relay its heartbeats: the link from it is cut.
+    /// The member's heartbeats arrive only through other nodes: the link from the member is cut.
     Relayed,
     /// There is no sign of life.
     Silent,
@@ -48,7 +50,7 @@ struct Link {
     waits_since: Option<Instant>,
     /// When the connection broke, if no message has come since.
     broken_at: Option<Instant>,
-    /// When the newest ping with a response was sent, and how long that took.
+    /// When the latest answered ping was sent, and its round-trip time.
     measured_at: Option<Instant>,
     round_trip: Duration,
     health: Health,
@@ -67,11 +69,11 @@ impl Links {
         }
     }
 
-    /// Records a message that a member has sent itself.
+    /// Records a message that came directly from a member.
     pub(super) fn hear(&mut self, now: Instant, from: PeerId, is_response: bool) {
         let Some(link) = self.0.get_mut(&from.node) else { return };
         if from.incarnation > link.incarnation {
-            // An earlier process has missed the pings so far.
+            // The pings so far were missed by an earlier process, so they do not count against this one.
             *link = Link { incarnation: from.incarnation, ..Link::default() };
         }
         link.heard_at = Some(now);
@@ -84,7 +86,8 @@ impl Links {
 
     /// Records that the connection to a member broke.
     pub(super) fn break_off(&mut self, now: Instant, node: NodeId) {
-        // Without pings, the next message that ends the suspicion could be a long time coming.
+        // Mark only links that are pinged. Without pings, it could take a long time for a message to arrive and end the
+        // suspicion.
         if let Some(link) = self.0.get_mut(&node).filter(|link| link.pinged_at.is_some()) {
             link.broken_at.get_or_insert(now);
         }
@@ -116,7 +119,7 @@ impl Links {
         })
     }
 
-    /// How this node is in touch with a member whose last sign of life, direct or relayed, came at `alive_at`.
+    /// This node's connectivity to a member whose last sign of life, direct or relayed, arrived at `alive_at`.
     pub(super) fn contact(&self, now: Instant, node: NodeId, alive_at: Instant) -> Contact {
         let Some(link) = self.0.get(&node) else { return Contact::Silent };
         let is_recent = |at: Instant| now.since(at) <= SUSPECT_AFTER;
@@ -137,20 +140,21 @@ impl Links {
         responded_at.is_some_and(|at| now.since(at) <= WIDEN_AFTER)
     }
 
-    /// How long a response of the member takes: as long as the last one, or as long as this node waits already.
+    /// The member's estimated latency: the last round-trip time, or the time that the current ping has been outstanding
+    /// if that is longer.
     pub(super) fn distance(&self, now: Instant, node: NodeId) -> Duration {
         let Some(link) = self.0.get(&node) else { return Duration::MAX };
         link.round_trip.max(link.waits_since.map_or(Duration::ZERO, |since| now.since(since)))
     }
 
-    /// What the member has last said about itself.
+    /// The health that the member last reported.
     pub(super) fn health(&self, node: NodeId) -> Option<&Health> {
         self.0.get(&node).map(|link| &link.health)
     }
 }
 
 impl Dynamo {
-    /// Pings the members whose turn has come.
+    /// Pings the members that are due for a ping.
     pub(super) fn ping_members(&mut self, now: Instant, effects: &mut Effects<Message>) {
         let others: Vec<NodeId> =
             self.members.nodes().filter(|node| *node != self.me.node).collect();
@@ -163,7 +167,7 @@ impl Dynamo {
         }
     }
 
-    /// Pings a member before its turn, unless that has just happened.
+    /// Pings a member ahead of schedule, unless it was just pinged.
     pub(super) fn ping(&mut self, now: Instant, node: NodeId, effects: &mut Effects<Message>) {
         self.ping_after(now, node, PING_AGAIN_AFTER, effects);
     }
@@ -191,7 +195,7 @@ impl Dynamo {
         self.common_format() >= FORMAT_10
     }
 
-    /// True if a change is expected to reach the disk of this node.
+    /// True if a change is expected to reach the disk of `node`.
     pub(super) fn can_store(&self, now: Instant, node: NodeId) -> bool {
         if node == self.me.node {
             return !self.refuses_growth();
@@ -200,7 +204,7 @@ impl Dynamo {
         !is_full && !self.members.is_suspected(now, node)
     }
 
-    /// What this node says about itself in response to a ping.
+    /// The health that this node reports in response to a ping.
     pub(super) fn health(&self, now: Instant) -> Health {
         let unusable = self.members.nodes().filter(|node| !self.can_store(now, *node));
         Health { is_disk_full: self.refuses_growth(), unusable: unusable.collect() }

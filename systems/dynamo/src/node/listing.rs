@@ -3,8 +3,8 @@
 //! ```text
 //!   List ─▶ Scan to all replicas ─▶ Scanned from R of them ─▶ join the pages, drop the tombstones ─▶ Listed
 //! ```
-//! No other node stands in for a replica. It would have few of the keys, and the page would look complete without the
-//! others.
+//! Listings use no fallback nodes. A fallback node stores few of the keys, so the page would look complete although
+//! keys were missing.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -28,7 +28,7 @@ const LISTINGS_MAX: usize = 64;
 /// How often a silent replica is asked again. Each request may make it send a large object.
 const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
-/// Nodes read the messages of a listing since this format.
+/// The first format that supports the messages of a listing.
 const SCAN_FORMAT: FormatVersion = FormatVersion(10);
 
 /// A page that a client waits for.
@@ -86,7 +86,7 @@ impl Dynamo {
         self.listings.insert(id, listing);
     }
 
-    /// Asks the other replicas that have not responded. One that runs an earlier release counts as silent.
+    /// Asks the other replicas that have not responded. A replica that runs an earlier release counts as silent.
     fn send_scans(&self, id: OperationId, listing: &Listing, effects: &mut Effects<Message>) {
         let can_scan = |node| self.common_format().max(self.noted_format(node)) >= SCAN_FORMAT;
         for node in
@@ -96,7 +96,7 @@ impl Dynamo {
         }
     }
 
-    /// Passes a page of the own tables to the node that has asked for it.
+    /// Returns a page from this node's tables to the node that requested it.
     pub(super) fn return_page(
         &mut self,
         to: NodeId,
@@ -111,7 +111,7 @@ impl Dynamo {
         }
     }
 
-    /// Records the page of a replica, and responds if it is the last one that is needed.
+    /// Records the page of a replica, and responds once enough replicas have answered.
     pub(super) fn take_page(
         &mut self,
         from: NodeId,

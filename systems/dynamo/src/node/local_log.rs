@@ -16,10 +16,10 @@ use crate::{
 /// All entries have this term, because there are no elections.
 const TERM: Term = Term(1);
 
-/// So many entries stay in the log before it is compacted.
+/// The number of entries that accumulate in the log before it is compacted.
 const COMPACT_EVERY: u64 = 10_000;
 
-/// It is also compacted after so many bytes, because a node that starts reads its whole log into memory.
+/// The log is also compacted after this many bytes, because a starting node reads its whole log into memory.
 const COMPACT_EVERY_BYTES: u64 = 64 << 20;
 
 /// A longer command is written in parts of this many bytes, because an entry must have less than 4 MiB.
@@ -37,7 +37,7 @@ pub(super) struct LocalLog {
     compacted: Index,
     /// The last entry that the durable tables contain.
     flushed: Index,
-    /// The log is then compacted after each flush.
+    /// True if disk space is short. The log is then compacted after each flush.
     is_short_of_space: bool,
     /// The bytes that were appended since the last compaction.
     appended_bytes: u64,
@@ -47,7 +47,7 @@ pub(super) struct LocalLog {
 }
 
 impl LocalLog {
-    /// Continues a log after `last`, which begins after `base`.
+    /// Resumes a log that contains the entries after `base`, up to `last`.
     pub(super) const fn new(base: Index, last: Index, membership: Membership) -> Self {
         let last_write = PersistNumber::NONE;
         let durable = PersistNumber::NONE;

@@ -1,11 +1,11 @@
 //! [`Members`]: the members of the cluster and their heartbeats, both spread by gossip (Dynamo §4.8).
 //!
-//! Every [`GOSSIP_EVERY`], a node raises its heartbeat and sends all that it knows to one other member, chosen at
-//! random. A node whose heartbeat has not risen for [`SUSPECT_AFTER`] is suspected: others stand in for it until its
-//! heartbeat rises again. So is one whose link to this node is cut (`links.rs`). Suspicion is each node's own opinion.
-//! It removes nobody from the ring.
+//! Every [`GOSSIP_EVERY`], a node increments its heartbeat and sends its cluster state and all heartbeats to one random
+//! other member. A node whose heartbeat has not increased for [`SUSPECT_AFTER`] is suspected, and fallback nodes
+//! replace it until its heartbeat increases again. A node whose link to this node is cut is also suspected
+//! (`links.rs`). Suspicion is local to each node, and removes nobody from the ring.
 //!
-//! A heartbeat also says what the node has on its disk about the cluster. So each node can tell when all members agree.
+//! A heartbeat also summarizes the cluster state on the node's disk, so each node can tell when all members agree.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
@@ -32,7 +32,7 @@ pub const SUSPECT_AFTER: Duration = Duration::from_secs(3);
 struct LastHeartbeat {
     heartbeat: Heartbeat,
     received_at: Instant,
-    /// True if the connection to the node broke after that.
+    /// True if the connection to the node broke after this heartbeat.
     is_unreachable: bool,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Members {
 }
 
 impl Members {
-    /// The members with which the cluster began. If this node is none of them, it joins later.
+    /// Starts with the cluster's founding members. If this node is not one of them, it joins later.
     pub(super) fn new(me: PeerId, now: Instant, membership: &Membership, replicas: usize) -> Self {
         let rows = membership.members.iter().map(|(node, member)| {
             let state = MemberState::Active;
@@ -80,7 +80,7 @@ impl Members {
         members
     }
 
-    /// What this node stores and sends.
+    /// The cluster state that this node stores and gossips.
     pub(super) const fn state(&self) -> &ClusterState {
         &self.state
     }
@@ -95,7 +95,7 @@ impl Members {
         self.rows().map(|row| row.node)
     }
 
-    /// The rows of these members.
+    /// The rows of all members that were not removed.
     pub(super) fn rows(&self) -> impl Iterator<Item = &MemberRow> {
         self.state.members.values().filter(|row| row.state != MemberState::Removed)
     }
@@ -119,7 +119,8 @@ impl Members {
         self.state_of(node) == Some(MemberState::Removed)
     }
 
-    /// The members, for the host's connections, and the removed nodes that must hear of it.
+    /// The nodes to which the host must connect: the members, and removed nodes that must still be told of their
+    /// removal.
     pub(super) fn membership(&self) -> Membership {
         let is_connected = |row: &&MemberRow| {
             row.state != MemberState::Removed || self.removed_senders.contains_key(&row.node)
@@ -145,7 +146,7 @@ impl Members {
         self.state.buckets.get(key.bucket()).is_some_and(|row| row.is_last_write_wins)
     }
 
-    /// Adds what another node, or the own tables, say about the cluster. True if anything is new.
+    /// Merges cluster state from another node or from this node's tables. True if anything changed.
     pub(super) fn merge(&mut self, now: Instant, state: ClusterState) -> bool {
         let has_changed = self.state.join(state);
         if has_changed {
@@ -162,7 +163,8 @@ impl Members {
         self.links.update(&nodes);
         self.heartbeats.retain(|node, _| nodes.contains(node));
         for node in nodes {
-            // Any heartbeat of another node is newer than this one. Until it comes, the node is not suspected.
+            // This placeholder is older than any real heartbeat of another node. The node is not suspected while its
+            // first heartbeat is awaited.
             let incarnation =
                 if node == self.me.node { self.me.incarnation } else { Incarnation(0) };
             let progress = Progress::default();
@@ -174,7 +176,7 @@ impl Members {
         }
     }
 
-    /// Raises the own heartbeat, and returns all heartbeats to send. They may only be sent once the state is on the
+    /// Increments this node's heartbeat, and returns all heartbeats to send. They may be sent only once the state is on
     /// disk. `copied` is the number of partitions that this node has copied to their new replicas.
     pub(super) fn beat(&mut self, now: Instant, copied: usize) -> Vec<Heartbeat> {
         let progress = Progress {
@@ -198,7 +200,8 @@ impl Members {
         })
     }
 
-    /// How many partitions have been copied to their new replicas, by this node `own` of them, and how many must be.
+    /// Returns how many partitions have been copied to their new replicas, and how many must be copied. `own` is the
+    /// number that this node has copied.
     pub(super) fn copied(&self, own: usize) -> (usize, usize) {
         let copied = |node: &NodeId| {
             let progress = self.heartbeats[node].heartbeat.progress;
@@ -260,7 +263,7 @@ impl Members {
         self.is_silent(now, node) || self.links.is_cut(now, node)
     }
 
-    /// How this node is in touch with a member.
+    /// This node's connectivity to a member.
     pub(super) fn contact(&self, now: Instant, node: NodeId) -> Contact {
         if node == self.me.node {
             return Contact::Direct;
@@ -283,7 +286,7 @@ impl Members {
         last.is_some_and(|last| last.heartbeat.incarnation < peer.incarnation)
     }
 
-    /// The incarnation of a node that is expected to respond. Nothing until its first heartbeat has come.
+    /// The incarnation of a node that is expected to respond. `None` until its first heartbeat has arrived.
     pub(super) fn reachable_incarnation(&self, now: Instant, node: NodeId) -> Option<Incarnation> {
         let last = self.heartbeats.get(&node)?;
         if self.is_suspected(now, node) {

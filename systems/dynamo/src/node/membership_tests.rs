@@ -22,7 +22,7 @@ use crate::{
 struct First {
     node: Dynamo,
     now: Instant,
-    /// What it has last written about the cluster.
+    /// The cluster state that the node last wrote.
     stored: Option<Bytes>,
 }
 
@@ -56,7 +56,7 @@ impl First {
         effects
     }
 
-    /// Lets the disk finish, and the time of one round of gossip pass.
+    /// Completes the pending disk writes, and advances the time by one gossip round.
     fn tick(&mut self) -> Vec<Effect<Message>> {
         let through: PersistNumber = self.node.log.last_write();
         let mut effects = self.handle(Input::Durable { through });
@@ -151,7 +151,7 @@ fn a_node_that_has_lost_an_announced_checkpoint_stops_serving_and_says_so() {
 }
 
 #[test]
-fn an_old_copy_that_another_one_confirms_sends_nothing_to_the_rest_and_does_not_catch_up() {
+fn an_old_copy_confirmed_only_by_another_old_copy_stays_silent_and_does_not_catch_up() {
     let lost = run_to_checkpoint(&mut First::start(1, None));
     let mut stored = None;
     for incarnation in 1..5 {
@@ -169,7 +169,7 @@ fn an_old_copy_that_another_one_confirms_sends_nothing_to_the_rest_and_does_not_
 }
 
 #[test]
-fn messages_that_were_held_back_follow_the_gossip_of_their_receiver() {
+fn held_back_messages_are_sent_once_gossip_from_their_receiver_arrives() {
     let mut first = First::start(1, None);
     let from = PeerId { node: NodeId(3), incarnation: Incarnation(1) };
     let message = Message::Store(OperationId(1), Vec::new());

@@ -1,7 +1,8 @@
 //! [`Notebook`]: this node's [`Notes`], and the format that all members read.
 //!
-//! Each node notes the latest format that it reads, and gossip spreads that. Once the running incarnations of all
-//! members read a format, it becomes the common one, and stays so. Until then, a node can return to an earlier build.
+//! Each node records the latest format that it supports in a note, which gossip spreads. Once the running incarnations
+//! of all members support a format, it permanently becomes the common format. Until then, a node can be downgraded to
+//! an earlier build.
 //!
 //! Notes change often, so they are written in the background: gossip does not wait for them.
 
@@ -15,7 +16,7 @@ use crate::{
     notes::{Note, Notes, UNNOTED_FORMAT},
 };
 
-/// The notes that this node has, and those of them that are on its disk.
+/// This node's current notes, and the notes that are on its disk.
 #[derive(Clone, Debug)]
 pub(super) struct Notebook {
     pub(super) latest: Notes,
@@ -38,7 +39,7 @@ impl Notebook {
         self.durable = stored;
     }
 
-    /// The notes for other nodes. They rely on checkpoints, so only durable ones are among them.
+    /// The notes to send to other nodes. Other nodes rely on checkpoints, so only durable checkpoints are included.
     pub(super) fn to_send(&self) -> Notes {
         let mut notes = self.durable.clone();
         let formats = self.latest.iter().filter(|(note, _)| !matches!(note, Note::Checkpoint(_)));
@@ -50,8 +51,8 @@ impl Notebook {
 }
 
 impl Dynamo {
-    /// The latest format that all members read. Nothing of a later format may be sent or stored. It is 9 until all
-    /// members of a new or upgraded cluster have been heard of, and does not fall while this node runs.
+    /// The latest format that all members support. Nothing in a later format may be sent or stored. It is 9 until all
+    /// members of a new or upgraded cluster have been heard from, and never decreases while this node runs.
     #[must_use]
     pub fn common_format(&self) -> FormatVersion {
         self.notebook.latest.common_format()
@@ -60,7 +61,7 @@ impl Dynamo {
     /// The format that the running incarnation of a member has noted.
     pub(super) fn noted_format(&self, node: NodeId) -> FormatVersion {
         let (incarnation, format) = self.notebook.latest.format_of(node);
-        // A later incarnation without a note runs an earlier build again.
+        // A later incarnation without a note has been downgraded to an earlier build.
         if self.members.incarnation_of(node) == incarnation { format } else { UNNOTED_FORMAT }
     }
 
@@ -71,7 +72,7 @@ impl Dynamo {
         self.notebook.latest.raise(Note::CommonFormat, u64::from(lowest.0));
     }
 
-    /// Writes what this node has about the cluster, with all notes.
+    /// Writes this node's cluster state, with all notes.
     pub(super) fn write_state(&mut self, effects: &mut Effects<Message>) -> PersistNumber {
         let notes = self.notebook.latest.clone();
         let state = ClusterState { notes, ..self.members.state().clone() };

@@ -3,13 +3,13 @@
 //! ```text
 //!   incarnation, 24 bits | count, 40 bits
 //! ```
-//! Each purpose counts by itself, so the rows, whose numbers are stored, last for 2^39 changes that one process makes:
-//! 17 years at 1,000 a second. Operations count faster, but end within seconds, so it does no harm if their count
-//! carries into the incarnation.
+//! Each purpose has its own counter. So row numbers, which are stored, last for 2^39 changes by one process: 17 years
+//! at 1,000 per second. Operation ids are used up faster, but operations end within seconds, so it is harmless if their
+//! count carries into the incarnation bits.
 
 use kernel::{Incarnation, Rng};
 
-/// Gives out rising numbers. Those of a later incarnation are higher.
+/// Generates increasing numbers. A later incarnation generates higher numbers.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Numbers {
     last: u64,
@@ -20,8 +20,8 @@ impl Numbers {
         Self { last: incarnation.0 << 40 }
     }
 
-    /// Begins at a random count. A folder that is restored from a copy repeats its incarnations, and an actor that it
-    /// used again would replace the updates of the first one.
+    /// Starts at a random count. A folder that is restored from a copy reuses incarnation numbers, and a reused actor
+    /// would replace the updates of the original actor.
     pub(super) fn from_random_count(incarnation: Incarnation, seed: u64) -> Self {
         Self { last: Self::new(incarnation).last + Rng::new(seed).fork().below(1 << 39) }
     }

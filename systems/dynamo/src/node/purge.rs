@@ -1,7 +1,7 @@
 //! Removes tombstones that nobody needs any more.
 //!
-//! A tombstone keeps a deleted value deleted, as long as any node may still have the value. So it goes only when all
-//! members have confirmed that they have no other version of the key, neither on their disks nor on the way:
+//! A tombstone keeps a value deleted for as long as any node may still store the value. So it is removed only when all
+//! members have confirmed that they hold no other version of the key, either on disk or in flight:
 //!
 //! ```text
 //!   the first replica           all members
@@ -10,9 +10,9 @@
 //!   Review, second round ───▶   nothing else came?      ─▶ Reviewed
 //!   Purge ──────────────────▶   the tombstone is removed
 //! ```
-//! A member that is away for weeks only delays that. One that was removed can bring nothing back, because nobody
+//! A member that is away for weeks only delays the purge. A removed member cannot resurrect values, because nobody
 //! accepts its objects. Neither can an old copy of a member's disk: each member raises its checkpoint in the first
-//! round, and responds in the second one only once all others have stored it (`checkpoint.rs`).
+//! round, and responds in the second round only once all other members have stored that checkpoint (`checkpoint.rs`).
 //!
 //! The wait makes a purge last over half a minute, and its keys must fit into a message. So purges of different
 //! partitions overlap while more tombstones are waiting, or a steady load of deletions would fill the disks.
@@ -42,22 +42,22 @@ use crate::{
 /// How often a node looks for tombstones, unless it is removing some.
 const PURGE_EVERY: Duration = Duration::from_secs(5);
 
-/// How often a question is repeated, because it may be lost.
+/// The interval at which a review request is resent, because it may be lost.
 const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
-/// How long a node watches tombstones for another one. The purge has ended by then, and no copy of its questions can
-/// still arrive.
+/// How long a node watches tombstones for another node's purge. By then the purge has ended, and no duplicate of its
+/// requests can still arrive.
 const REVIEW_LIFETIME: Duration = MESSAGE_LIFETIME.saturating_mul(3);
 
 /// Tombstones that this node wants to remove from all members.
 #[derive(Clone, Debug)]
 pub(super) struct Purge {
     id: OperationId,
-    /// The first round, during the second one.
+    /// During the second round, the id of the first round.
     first: Option<OperationId>,
-    /// Those that all members so far have confirmed.
+    /// The tombstones that every member that has responded so far has confirmed.
     tombstones: BTreeMap<Key, u128>,
-    /// Their partitions, which no other purge takes meanwhile.
+    /// The partitions of the tombstones. No other purge works on them meanwhile.
     partitions: BTreeSet<Partition>,
     /// True if more tombstones may have been waiting than fit into a message.
     is_full: bool,
@@ -67,16 +67,17 @@ pub(super) struct Purge {
     waits_for: BTreeSet<NodeId>,
     /// When the round fails.
     deadline: Instant,
-    /// When the questions are repeated, or the second round begins.
+    /// When the review requests are resent, or the second round begins.
     next_at: Instant,
 }
 
-/// Tombstones that another node wants to remove. Those of which another version arrives are taken out.
+/// Tombstones that another node wants to remove. A tombstone is dropped from the review if another version of its key
+/// arrives.
 #[derive(Clone, Debug)]
 pub(super) struct Review {
     id: OperationId,
     tombstones: BTreeMap<Key, u128>,
-    /// Their partitions, so that a write need not search each review.
+    /// The partitions of the tombstones, so that a write need not search every review.
     partitions: BTreeSet<Partition>,
     /// The checkpoint of this node from the first round. Earlier copies of its disk may have other versions.
     checkpoint: u64,
@@ -84,7 +85,7 @@ pub(super) struct Review {
 }
 
 impl Dynamo {
-    /// Looks for tombstones, repeats questions, and begins second rounds.
+    /// Looks for tombstones, resends review requests, and begins second rounds.
     pub(super) fn run_purges(&mut self, now: Instant, effects: &mut Effects<Message>) {
         self.reviews.retain(|_, review| now < review.expires_at);
         let is_stable = self.members.state().layout.stage == Stage::Stable;
@@ -121,8 +122,8 @@ impl Dynamo {
         }
     }
 
-    /// Purges overlap only while there is a backlog, and only one is in its first round: that fails while a member is
-    /// away.
+    /// Purges overlap only while there is a backlog. At most one purge is in its first round, because that round fails
+    /// while a member is away.
     fn may_start_purge(&self) -> bool {
         let is_past_first_round =
             |purge: &Purge| purge.first.is_some() || purge.waits_for.is_empty();
@@ -190,7 +191,7 @@ impl Dynamo {
         }
     }
 
-    /// Watches tombstones for another node, and compares them with the own objects.
+    /// Watches tombstones for another node, and compares them with this node's objects.
     pub(super) fn review(
         &mut self,
         from: NodeId,
@@ -200,7 +201,7 @@ impl Dynamo {
         effects: &mut Effects<Message>,
     ) {
         let purge = (from, first.unwrap_or(id));
-        // A copy of a first round's question, after its second round or a later purge has begun.
+        // Ignore a duplicate of a first-round request that arrives after its second round or a later purge has begun.
         let is_later = |(other, review): (&(NodeId, OperationId), &Review)| {
             other.0 == from && *other >= purge && review.id > id
         };
@@ -213,14 +214,14 @@ impl Dynamo {
                 tombstones.retain(|key, hash| review.tombstones.get(key) == Some(hash));
                 Some(review.checkpoint)
             }
-            // This node has restarted since the first round, and may have received anything before.
+            // This node has restarted since the first round, and may have received any version before the restart.
             None if first.is_some() => {
                 tombstones.clear();
                 Some(0)
             }
             None => self.announce_checkpoint(),
         };
-        // The question is repeated, so a response can wait for the gossip of the other members.
+        // The request will be resent, so the response can wait for the gossip of the other members.
         let is_safe = |number: &u64| first.is_none() || self.is_stored_by_all(*number);
         let Some(checkpoint) = checkpoint.filter(is_safe) else { return };
         let keys = tombstones.keys().cloned().collect();
@@ -230,7 +231,7 @@ impl Dynamo {
         self.ask(&Query::ReviewHashes(keys), Question::Review(from, id), effects);
     }
 
-    /// Ends the watch of keys for which this node receives something else than the tombstone.
+    /// Drops keys from all reviews when this node receives a version other than the tombstone.
     pub(super) fn end_reviews_of(&mut self, objects: &[(Key, Object)]) {
         if self.reviews.is_empty() {
             return;
@@ -251,7 +252,7 @@ impl Dynamo {
         }
     }
 
-    /// Confirms the tombstones of which this node has no other version.
+    /// Confirms the tombstones for whose keys this node stores no other version.
     pub(super) fn finish_review(
         &mut self,
         now: Instant,
@@ -281,7 +282,8 @@ impl Dynamo {
         effects.push(Effect::Send { to, message, after });
     }
 
-    /// A member has confirmed these tombstones. When all have, the next round begins, or they are removed.
+    /// Handles a member's confirmation of these tombstones. Once all members have confirmed, the next round begins, or
+    /// the tombstones are removed.
     pub(super) fn take_review(
         &mut self,
         now: Instant,
@@ -300,7 +302,7 @@ impl Dynamo {
         if purge.tombstones.is_empty() {
             self.purges.remove(index);
         } else if purge.waits_for.is_empty() && purge.first.is_none() {
-            // An operation may send what it read up to its end.
+            // An operation in progress may send the objects that it has read at any time until it ends.
             purge.next_at = now.after(MESSAGE_LIFETIME).after(2 * TIMEOUT);
             purge.deadline = purge.next_at.after(PURGE_EVERY);
         } else if purge.waits_for.is_empty() {

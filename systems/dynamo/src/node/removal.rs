@@ -1,7 +1,7 @@
 //! A removal without a context first reads a quorum.
 //!
-//! Such a removal takes away what its coordinator has, and the coordinator may have missed acknowledged writes. So it
-//! first gets the key from W nodes, and from a majority of the replicas if so many respond.
+//! Such a removal deletes what its coordinator stores, and the coordinator may have missed acknowledged writes. So the
+//! coordinator first fetches the key from W nodes, and from a majority of the replicas if that many respond.
 
 use kernel::{Effects, Instant};
 
@@ -48,7 +48,8 @@ impl Dynamo {
         self.ask_next_nodes(now, id, effects);
     }
 
-    /// Makes the removal once this node has what the quorum has. Without a quorum, nothing is removed.
+    /// Applies the removal once this node has merged the versions from the quorum. Without a quorum, nothing is
+    /// removed.
     pub(super) fn continue_removal(
         &mut self,
         now: Instant,

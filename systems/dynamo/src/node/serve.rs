@@ -28,7 +28,7 @@ impl Dynamo {
             self.handle_message_of_removed(now, from.node, message, effects);
             return;
         }
-        // Gossip may say that this node was removed, or has gone back in time. What it stores is then outdated.
+        // Gossip may reveal that this node was removed, or runs on an old copy of its disk. Its data is then outdated.
         let is_confirmed = match &message {
             Message::Gossip(state, _) => {
                 !says_removed(state, self.me.node)
@@ -67,7 +67,7 @@ impl Dynamo {
             Message::Store(id, objects) if self.lacks_space_for(&objects) => {
                 self.store_tombstones(from.node, id, objects, effects);
             }
-            // The sender counts only what is on the disk, and a full disk takes nothing.
+            // The sender counts only durable copies, and a full disk can store nothing.
             Message::Store(id, _) if self.is_disk_full => self.decline(from.node, id, effects),
             Message::Store(id, objects) => {
                 let after = self.join_objects(objects, effects);
@@ -159,7 +159,7 @@ impl Dynamo {
         }
     }
 
-    /// Makes a change in place of the node that its client has asked.
+    /// Coordinates a change that was forwarded by the node that the client contacted.
     fn take_forwarded(
         &mut self,
         now: Instant,
@@ -193,7 +193,7 @@ impl Dynamo {
         self.has_left |= self.members.is_removed(self.me.node);
         let is_asked = matches!(heartbeats, [only] if only.node == from.node)
             && self.members.state_of(from.node).is_some();
-        // A node that leaves ends when it hears that others know it.
+        // A leaving node stops only once gossip shows that other nodes have recorded its removal.
         if has_just_started || is_asked || self.members.is_removed(from.node) {
             self.send_gossip(now, from.node, effects);
         }

@@ -1,5 +1,5 @@
-//! A node whose disk is nearly full counts as full, except for deletions of whole keys. They must reach it, or it would
-//! stay full.
+//! A node whose disk is nearly full counts as full, except for deletions of whole keys. Deletions must reach the node,
+//! or its disk would stay full.
 
 use alloc::vec::Vec;
 
@@ -29,7 +29,7 @@ impl Dynamo {
         if change.change == Change::Delete { !self.is_disk_full } else { !self.refuses_growth() }
     }
 
-    /// True if a node may take a tombstone. One whose disk has no space even for that declines it.
+    /// True if a node may accept a tombstone. A node without disk space even for a tombstone declines it.
     pub(super) fn can_delete(&self, now: Instant, node: NodeId) -> bool {
         if node == self.me.node {
             !self.is_disk_full

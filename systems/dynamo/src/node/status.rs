@@ -31,7 +31,7 @@ pub struct Status {
     pub waits_for: Vec<NodeId>,
     /// True if this node has left the cluster or was removed, and the others know it: its process can end.
     pub has_left: bool,
-    /// True if this node is no member any more, whether the others have confirmed that or not.
+    /// True if this node is no longer a member, whether or not the other nodes have confirmed that.
     pub is_removed: bool,
     /// True if this node was started from an old copy of its disk. It serves nobody, and must be replaced.
     pub is_old_copy: bool,
@@ -39,13 +39,13 @@ pub struct Status {
     pub last_write_wins: Vec<Bytes>,
     /// Reads and changes in progress.
     pub operations: usize,
-    /// Partitions whose objects this node keeps for a replica that it cannot reach.
+    /// The number of partitions in which this node holds hinted objects for an unreachable replica.
     pub kept_partitions: usize,
-    /// What this node has done to make replicas equal.
+    /// This node's repair counters.
     pub repairs: RepairCounts,
 }
 
-/// What a node has done since its start to make replicas equal.
+/// Counts the repair work that a node has done since it started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RepairCounts {
     /// Replicas that had an old version during a read, and were sent the new one.
@@ -54,7 +54,7 @@ pub struct RepairCounts {
     pub handed_off_objects: u64,
     /// Objects whose receipt new replicas have confirmed while the ring changed.
     pub copied_objects: u64,
-    /// Rounds of anti-entropy in which this node compared the hashes of another one with its own.
+    /// Rounds of anti-entropy in which this node compared another node's hashes with its own.
     pub comparisons: u64,
     /// Partitions that differed in these rounds.
     pub differing_partitions: u64,
@@ -62,19 +62,20 @@ pub struct RepairCounts {
     pub anti_entropy_objects: u64,
 }
 
-/// How far a change of the ring is.
+/// The progress of a ring change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Movement {
     /// The nodes of the ring before the change.
     pub before: Ring,
-    /// The nodes of the ring after it. [`Ring::moves_to`] lists what moves.
+    /// The nodes of the ring after the change. [`Ring::moves_to`] lists what moves.
     pub after: Ring,
     /// The names of the nodes that are only in the ring after the change.
     pub joining: Vec<String>,
-    /// The names of those that are only in the ring before it. They may have been removed from the members already.
+    /// The names of the nodes that are only in the ring before the change. They may already have been removed from the
+    /// members.
     pub leaving: Vec<String>,
-    /// How many copies of partitions the new replicas have received, of `needed` ones. Each old replica of a partition
-    /// sends one, so that nothing is missing that only one of them had.
+    /// How many partition copies the new replicas have received, out of `needed`. Every old replica of a partition
+    /// sends a copy, so that data stored on only one old replica is not missed.
     pub copied: usize,
     /// How many copies the new replicas need before reads use them.
     pub needed: usize,
@@ -93,13 +94,13 @@ pub struct MemberStatus {
     pub peer_address: String,
     /// Its address for clients.
     pub client_address: String,
-    /// True if it is expected not to respond.
+    /// True if this node suspects that the member will not respond.
     pub is_suspected: bool,
-    /// Whether it responds to this node, and otherwise which signs of life there are.
+    /// Whether the member responds to this node, and if not, which signs of life it shows.
     pub contact: Contact,
     /// True if it has reported that it runs on an old copy of its disk.
     pub is_old_copy: bool,
-    /// The checkpoint of its disk that this node has stored. A copy with a lower one is recognized as old.
+    /// The member's checkpoint as stored by this node. A disk with a lower checkpoint is recognized as an old copy.
     pub checkpoint: u64,
     /// Whether it is, or will be, part of the ring.
     pub state: MemberState,

@@ -1,4 +1,4 @@
-//! One node gets requests of its administrator. What several nodes do together is tested in the simulator.
+//! Tests of admin requests on a single node. The interaction of several nodes is tested in the simulator.
 
 use alloc::{format, string::String, vec, vec::Vec};
 use core::time::Duration;
@@ -33,7 +33,7 @@ impl SingleNode {
         Self::start_as_first_of(1)
     }
 
-    /// Starts one of so many members. None of the others has sent a message.
+    /// Starts the first of `count` members. None of the other members has sent a message.
     fn start_as_first_of(count: u64) -> Self {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
         let now = Instant(0);
@@ -134,7 +134,7 @@ fn a_node_that_was_removed_while_it_was_away_reads_nothing_for_waiting_clients()
 }
 
 #[test]
-fn the_own_tables_can_be_read_without_any_other_node() {
+fn a_node_reads_its_local_tables_without_any_other_node() {
     let mut single = SingleNode::start_as_first_of(3);
     let ticket = Ticket(1);
     let request = Request::Query(Query::Discarded);
@@ -208,7 +208,7 @@ fn sent(effects: &[Effect<Message>]) -> Vec<&'static str> {
 fn a_change_is_only_forwarded_to_a_replica_that_responds() {
     let mut single = SingleNode::start_among_others();
     assert_eq!(write_elsewhere(&mut single), ["Forward"]);
-    // The others were perhaps cut off a second ago. A change that is on its way cannot be sent to another node.
+    // The other nodes may have been cut off a second ago. A change in flight cannot be retried at another node.
     single.now = single.now.after(Duration::from_secs(1));
     assert_eq!(write_elsewhere(&mut single), ["Fetch", "Fetch", "Fetch"]);
     single.now = single.now.after(Duration::from_millis(300));

@@ -4,8 +4,8 @@
 //!   Part   the bytes from an offset ─▶  NextPart   the offset that the receiver needs now
 //!   Part   the last bytes ──────────▶   the receiver handles the whole message
 //! ```
-//! Only one part of a message is on its way, so other messages pass between the parts. If a part is lost, the message
-//! is lost, as any message may be.
+//! Only one part of a message is in flight at a time, so other messages can pass between the parts. If a part is lost,
+//! the whole message is lost, as any message may be.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
@@ -22,11 +22,11 @@ use crate::{
 /// A longer message is sent in parts of this many bytes.
 const PART_BYTES: usize = 2 << 20;
 
-/// While so many bytes wait to be sent, further long messages are dropped.
+/// While this many bytes wait to be sent, further long messages are dropped.
 const WAITING_BYTES_MAX: usize = 256 << 20;
 
-/// Both nodes give up after this time. Twice as much is within the lifetime of a message, on which the removal of
-/// tombstones relies.
+/// Both nodes abandon a transfer after this time. Twice this time is still within the message lifetime, on which the
+/// removal of tombstones relies.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The long messages that this node is sending and receiving.
@@ -43,7 +43,7 @@ struct Outgoing {
     began_at: Instant,
     message: Bytes,
     sent_bytes: usize,
-    /// True if it is a repair, for which nobody waits.
+    /// True if the message is a repair, for which nobody waits.
     is_repair: bool,
 }
 
@@ -151,7 +151,7 @@ impl Dynamo {
     }
 }
 
-/// The encoded message, if it is longer than a part. Only some kinds of messages can be.
+/// The encoded message, if it is longer than a part. Only some kinds of messages can be that long.
 fn bytes_if_long(message: &Message) -> Option<Bytes> {
     let may_be_long = matches!(
         message,

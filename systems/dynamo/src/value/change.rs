@@ -15,16 +15,18 @@ use crate::{
 /// Since this format, objects have running totals and the times of deletions, and long messages are sent in parts.
 pub(crate) const FORMAT_10: FormatVersion = FormatVersion(10);
 
-/// How a change is made. The log stores that with the change, so that it has the same result after a restart.
+/// The rules by which a change is applied. The log stores them with the change, so that it has the same result after a
+/// restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
     /// True if the last write wins: then all others are discarded.
     pub is_last_write_wins: bool,
-    /// True if all members read format 10. Until then, a change adds nothing to its object that some cannot read.
+    /// True if all members support format 10. Until then, a change adds nothing to its object that some members cannot
+    /// read.
     pub is_format_10: bool,
 }
 
-/// A change while it is made.
+/// The state of a change that is being applied.
 pub(crate) struct Update<'a> {
     pub(crate) dot: Dot,
     /// What the client has seen.
@@ -36,7 +38,7 @@ pub(crate) struct Update<'a> {
     pub(crate) path: Path,
 }
 
-/// A change of a value. What it replaces or removes is what its client has seen, never more.
+/// A change to a value. It replaces or removes only updates that its client has seen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     /// Writes a register.
@@ -53,8 +55,9 @@ pub enum Change {
     Delete,
 }
 
-/// The most bytes of the paths of all fields in a change. An object can store the whole path with each field, so
-/// without this limit one long name above many fields would take gigabytes before the object's size is known.
+/// The maximum total size of the field paths in a change, in bytes. An object can store the whole path with each field,
+/// so without this limit a long map name with many nested fields would take gigabytes before the object's size is
+/// known.
 const PATHS_BYTES_MAX: usize = 4 << 20;
 
 /// Why a change is refused.
@@ -95,7 +98,7 @@ impl fmt::Display for Kind {
 }
 
 impl Change {
-    /// Checks that a value of this kind can be changed so.
+    /// Checks that this change is valid for a value of this kind.
     ///
     /// # Errors
     /// Why not.
@@ -136,7 +139,7 @@ impl Change {
         }
     }
 
-    /// Makes the change, which [`Change::check`] has accepted.
+    /// Applies the change, which [`Change::check`] has accepted.
     pub(crate) fn apply(&self, value: &mut Value, update: &mut Update<'_>) {
         let seen = &update.seen.updates;
         let dot = update.dot;
@@ -153,7 +156,8 @@ impl Change {
                 counter::add_merging(additions, dot, *number);
             }
             (Self::Insert(inserted), Value::Set(elements)) => {
-                // The new insertion replaces those that this replica has. Concurrent ones elsewhere remain.
+                // The new insertion replaces the insertions stored on this replica. Concurrent insertions on other
+                // replicas remain.
                 let inserted =
                     inserted.iter().map(|element| (element.clone(), BTreeSet::from([dot])));
                 elements.extend(inserted);

@@ -1,8 +1,8 @@
 //! The additions of a counter, and the running totals that keep it small.
 //!
-//! The first additions are kept apart, and a deletion removes those that it has seen, like the elements of a set. After
-//! them, each actor adds to a running total of its own. A deletion cannot remove a part of that, so it records how far
-//! it has read the total. The counter then has the difference:
+//! The first additions are stored separately, and a deletion removes the additions that it has seen, like the elements
+//! of a set. After that, each actor adds to its own running total. A deletion cannot remove part of a total, so it
+//! records the reading of the total that it has seen. The counter's value is then the difference:
 //!
 //! ```text
 //!   one replica adds 1      added 21, deleted  0  ─┐
@@ -17,7 +17,8 @@ use kernel::{DecodeError, Reader, Wire, Writer, tables::pair_hash};
 use super::{Path, Value};
 use crate::{context::Context, version_vector::Dot};
 
-/// How many additions are kept apart. Most items of a cart never have more, and their deletion leaves nothing behind.
+/// How many additions are stored separately. Most items in a cart never get more, so deleting them leaves nothing
+/// behind.
 const SEPARATE_ADDITIONS_MAX: usize = 16;
 
 /// The value of the counter.
@@ -45,7 +46,7 @@ pub(super) fn add_merging(additions: &mut BTreeMap<Dot, i64>, dot: Dot, number: 
 pub(crate) struct Reading {
     /// The number of the update.
     counter: u64,
-    /// The sum of all additions up to it.
+    /// The sum of all additions up to that update.
     sum: i128,
 }
 
@@ -97,7 +98,7 @@ impl Totals {
         let mut firsts = self.0.get(path).into_iter().flat_map(BTreeMap::keys);
         let own = firsts.rfind(|first| first.actor == dot.actor).copied();
         let has_room = own.is_none() && additions.len() < SEPARATE_ADDITIONS_MAX;
-        // A change may name a field twice, and an update has only one place in a counter.
+        // A change may name a field twice, but an update must appear only once in a counter.
         if has_room || additions.contains_key(&dot) {
             let here = additions.entry(dot).or_default();
             *here = here.saturating_add(number);
@@ -138,7 +139,8 @@ impl Totals {
         }
     }
 
-    /// Puts the rest of each total into its counter as one addition, so that readers need only the value.
+    /// Inserts the undeleted remainder of each total into its counter as one addition, so that readers need only the
+    /// value.
     pub(crate) fn insert_into(&self, value: &mut Value) {
         for (path, first, total) in self.iter() {
             if let Some(rest) = total.rest()
@@ -164,7 +166,7 @@ impl Totals {
         shown.map(|(path, first, total)| (id(path, first), total.added)).collect()
     }
 
-    /// The totals of which everything is deleted, each with its first update and the number of its last one.
+    /// The fully deleted totals, each with its first update and the number of its last update.
     pub(crate) fn deleted(&self) -> impl Iterator<Item = (&Path, Dot, u64)> {
         let deleted = self.iter().filter(|(.., total)| total.rest().is_none());
         deleted.map(|(path, first, total)| (path, first, total.added.counter))

@@ -1,7 +1,7 @@
 //! The rule of buckets in which the last write wins. A deletion counts as a write there.
 //!
-//! Elsewhere, a deletion removes what it has seen and leaves nothing behind. Here it must also win over an earlier
-//! write that it has not seen, so the object keeps its time.
+//! In other buckets, a deletion removes what it has seen and leaves nothing behind. Here a deletion must also win over
+//! an earlier write that it has not seen, so the object stores the time of the deletion.
 
 use alloc::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use kernel::{DecodeError, Reader, Wire, Writer};
 use super::{Path, Value};
 use crate::version_vector::{Actor, Dot};
 
-/// Orders updates by their time. The actor decides between those of the same millisecond.
+/// Orders updates by their time. The actor breaks ties within a millisecond.
 const fn time(dot: Dot) -> (u64, Actor) {
     (dot.counter, dot.actor)
 }
@@ -43,7 +43,7 @@ impl Deletions {
         self.keep_last_write_at(value, &mut Path::default(), None)
     }
 
-    /// `outer` is the last deletion of a map around the value.
+    /// `outer` is the last deletion of a map that encloses the value.
     fn keep_last_write_at(&self, value: &mut Value, path: &mut Path, outer: Option<Dot>) -> u64 {
         let deletion = self.0.get(path).map(|own| later(*own, outer)).or(outer);
         match value {

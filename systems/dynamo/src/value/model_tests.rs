@@ -1,7 +1,8 @@
 //! Compares every kind of value with a reference model, in long random histories of one key on three replicas.
 //!
-//! The model keeps all operations for ever. A replica is the set of those that it has received, and a removal lists the
-//! operations that its client has seen. It has no version vectors, no running totals and nothing to prune.
+//! The model keeps all operations for ever. A replica is the set of operations that it has received, and a removal
+//! lists the operations that its client has seen. The model has no version vectors, no running totals and nothing to
+//! prune.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -64,7 +65,8 @@ impl Model {
         }
     }
 
-    /// The operations whose additions, elements and values remain among those that a replica has received.
+    /// Among the operations that a replica has received, returns the ones whose additions, elements or values have not
+    /// been removed.
     fn remaining(&self, received: &Ids) -> Ids {
         let adds =
             |id: &usize| !matches!(self.operations[*id].change, Change::Delete | Change::Remove(_));
@@ -247,7 +249,8 @@ impl Run {
         }
     }
 
-    /// After a review, all replicas are equal and no old message is on its way. One of them may miss the result.
+    /// After a review, all replicas are equal and no old message is in flight. One replica may miss the instruction to
+    /// prune.
     fn prune(&mut self, missing: usize) {
         for (at, from) in [(0, 1), (0, 2), (1, 0), (2, 0)] {
             self.receive(at, &self.replicas[from].clone());

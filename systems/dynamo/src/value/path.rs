@@ -26,7 +26,7 @@ impl Value {
         })
     }
 
-    /// The value at a path, which is created if it is missing. Nothing if the path does not lead through maps.
+    /// The value at a path, which is created if it is missing. `None` if the path does not lead through maps.
     pub(super) fn field_or_empty(&mut self, path: &Path) -> Option<&mut Self> {
         path.0.iter().try_fold(self, |value, field| match value {
             Self::Map(fields) => {

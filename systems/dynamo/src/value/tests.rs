@@ -165,7 +165,7 @@ fn deleted_items_stay_deleted_after_any_number_of_additions() {
 }
 
 #[test]
-fn a_later_deletion_wins_where_the_last_write_does() {
+fn a_later_deletion_wins_in_a_last_write_wins_bucket() {
     let user = Field { name: Bytes::from_static(b"user"), kind: Kind::Register };
     let of_user = |change| Change::Fields(vec![(user.clone(), change)]);
     for (kind, login, logout) in [
@@ -209,7 +209,7 @@ fn a_context_stays_short_however_many_actors_have_written() {
 }
 
 #[test]
-fn a_long_name_above_many_fields_is_refused() {
+fn a_long_map_name_with_many_nested_fields_is_refused() {
     let map = |name: Vec<u8>| Field { name: name.into(), kind: Kind::Map };
     let below_long_name = |count: u32| {
         let fields = (0..count).map(|number| (map(number.to_le_bytes().into()), Change::Delete));

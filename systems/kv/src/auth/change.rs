@@ -41,7 +41,8 @@ pub enum AuthChange {
     AddUser {
         /// The name.
         name: String,
-        /// The password, or that the user has none. The roles are ignored; they are granted later.
+        /// The user's password, or the flag that the user has no password. The roles are ignored; they are granted
+        /// later.
         user: User,
     },
     /// Deletes a user.

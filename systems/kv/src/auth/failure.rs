@@ -50,7 +50,7 @@ pub(crate) const ALL: [AuthFailure; 13] = [
 ];
 
 impl AuthFailure {
-    /// The number that stands for it in responses. Those of [`Failure`](crate::Failure) come before it.
+    /// The failure's code in responses. The codes of [`Failure`](crate::Failure) come first.
     pub(crate) const fn number(self) -> u8 {
         match self {
             Self::UserEmpty => 12,

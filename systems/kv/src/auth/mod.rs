@@ -5,10 +5,10 @@
 //!               └──────▶ grants                 what the roles of the caller allow
 //! Change ─▶ state_machine/auth.rs ─▶ the tables of users and roles
 //! ```
-//! While authentication is off, every request is allowed. While it is on, a command without a caller is refused, except
-//! for those that the members themselves propose. A command is checked when it is applied, and a query on the tables
-//! that it reads. Each change of users and roles increases the auth revision, and a command that was authenticated at
-//! an earlier one is refused: its client must authenticate again. A user with the role `root` may do everything.
+//! While authentication is off, every request is allowed. While it is on, a command without a caller is refused, unless
+//! a member proposed it itself. A command is checked when it is applied, and a query is checked against the tables that
+//! it reads. Each change to users and roles increases the auth revision, and a command that was authenticated at an
+//! earlier auth revision is refused: its client must authenticate again. A user with the role `root` may do everything.
 //!
 //! Passwords arrive as hashes and the secret for tokens arrives ready-made: expensive and random work is done before a
 //! command enters the log.
@@ -63,7 +63,7 @@ pub struct User {
 pub struct Permission {
     /// The keys that it covers.
     pub keys: KeyRange,
-    /// What it allows.
+    /// The access that the permission allows.
     pub access: Access,
 }
 
@@ -125,8 +125,8 @@ pub fn user(view: &ReadView, name: &str) -> Result<Option<User>, FatalError> {
     users::user(view, name)
 }
 
-/// Whether a user may read a key, and whether they may write it. Without a key: whether there is any that they may read
-/// or write. While authentication is off, everybody may do everything.
+/// Whether a user may read a key, and whether they may write it. If no key is given: whether they may read or write any
+/// key at all. While authentication is off, everybody may do everything.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -17,9 +17,9 @@ pub(super) enum RequiredPermission<'a> {
     Authenticated,
     /// The role root.
     Root,
-    /// This user, or the role root.
+    /// The caller must be this user, or have the role root.
     IsUser(&'a str),
-    /// This role, or the role root.
+    /// The caller must have this role, or the role root.
     HasRole(&'a str),
     /// Read access to these keys.
     Read(KeyRange),

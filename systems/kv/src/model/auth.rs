@@ -1,5 +1,5 @@
-//! The model of users and roles. A range of keys is covered if its first key is, and every key inside it at which a
-//! permission ends.
+//! The model of users and roles. A range of keys is covered if its first key is covered, and so is every key inside the
+//! range at which a permission ends.
 
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 

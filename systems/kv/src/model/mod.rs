@@ -41,7 +41,7 @@ pub struct Model {
     pub compact_revision: Option<u64>,
     /// The length of each lease in seconds, and when it expires.
     pub leases: BTreeMap<LeaseId, (u64, ClusterTime)>,
-    /// The withdrawals from each key since it got its lease, by the key and the revision that created it.
+    /// The number of withdrawals from each key since it got its lease, indexed by the key and its creation revision.
     pub withdrawals: BTreeMap<(Bytes, u64), u64>,
     /// Cluster time.
     pub now: ClusterTime,
@@ -322,8 +322,8 @@ impl Model {
         }
     }
 
-    /// The reason to refuse the transaction, if there is one: puts are checked before reads, and of a put the key
-    /// before the lease.
+    /// The reason to refuse the transaction, if there is one. Puts are checked before reads, and a put's key is checked
+    /// before its lease.
     fn check_operations(&self, transaction: &Transaction) -> Option<Failure> {
         self.first_failure(transaction, &|operation| match operation {
             Operation::Put(put)

@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// The outer result is for the tables, the inner one for the client.
+/// The outer error is a storage failure; the inner error goes to the client.
 type ChangeResult = Result<Result<(), AuthFailure>, FatalError>;
 
 /// Executes the change.

@@ -31,10 +31,10 @@ use crate::{
     },
 };
 
-/// The maximum number of changes in a check of the latest ones.
+/// The maximum number of changes that a check of the latest changes covers.
 const CHANGES_MAX: usize = 256;
 
-/// One in so many checks covers everything.
+/// One in this many checks covers everything.
 const FULL_CHECK_INTERVAL: u64 = 64;
 
 /// How many revisions a check of the latest changes covers.
@@ -158,7 +158,7 @@ type ChangeMap = BTreeMap<RevisionKey, (Bytes, Option<ItemMeta>)>;
 struct ChangesByKey {
     /// The latest change of each key.
     latest: ChangeMap,
-    /// Changes that another change of the same key has followed.
+    /// Changes that were superseded by a later change of the same key.
     superseded: ChangeMap,
 }
 

@@ -1,8 +1,8 @@
 //! Leases: when one ends, the keys that are attached to it are deleted.
 //!
-//! Leases are measured in cluster time, which leaders give to log entries. When a new term begins, a lease keeps its
-//! remaining time, and may get a [grace period](kernel::lease). Before format 15 its time started again. Both are taken
-//! into account only when a lease comes due, so that a new term needs no work.
+//! Leases are measured in cluster time, which leaders stamp on log entries. When a new term begins, a lease keeps its
+//! remaining time and may get a [grace period](kernel::lease). Before format 15, a new term restarted the lease
+//! instead. Both adjustments are made lazily, when a lease comes due, so that a new term needs no work.
 
 use alloc::vec::Vec;
 use core::{cell::Cell, time::Duration};
@@ -119,8 +119,8 @@ pub(super) fn time_left(
     Ok(Response::TimeLeft { seconds, granted: lease.seconds, keys, revision })
 }
 
-/// Ends the leases that have expired at `cluster_time`, as far as the limits of a tick allow. The others follow with
-/// the next tick.
+/// Ends the leases that have expired at `cluster_time`, up to the limits of one tick. The rest are left to the next
+/// tick.
 pub(super) fn expire(
     cluster_time: ClusterTime,
     scan_start: &TimerScanStart,
@@ -156,18 +156,19 @@ pub(super) fn expire(
     Ok(())
 }
 
-/// Where scans of the lease timers start: a lower bound of their times. Each renewal deletes a timer, and a scan from
-/// the beginning would pass all that were deleted since the last flush.
+/// A lower bound on the times of the lease timers, at which scans start. Each renewal deletes a timer, so a scan from
+/// the beginning would have to skip every timer deleted since the last flush.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TimerScanStart(Cell<ClusterTime>);
 
 impl TimerScanStart {
-    /// Lowers the bound for the timer of a lease that was granted. Other timers only become later.
+    /// Lowers the bound to cover the timer of a newly granted lease. Existing timers only ever move to a later time.
     pub(super) fn lower(&mut self, granted_at: ClusterTime, seconds: u64) {
         self.0.set(self.0.get().min(add_seconds(granted_at, seconds)));
     }
 
-    /// Raises the bound to the first timer, and returns when that fires. Its lease may have been renewed since.
+    /// Raises the bound to the earliest timer, and returns when that timer fires. Its lease may have been renewed since
+    /// the timer was set.
     pub(super) fn advance(
         &self,
         view: &impl ReadTables,

@@ -124,8 +124,8 @@ impl StateMachine for KvMachine {
     }
 }
 
-/// Refuses bytes that cannot be decoded. If the kind is known, every replica refuses them alike. If it is unknown, a
-/// newer replica may execute the command, so this one must stop.
+/// Rejects a command that cannot be decoded. If its kind is known, every replica rejects it in the same way. If its
+/// kind is unknown, a newer replica may execute the command, so this replica must stop.
 fn reject_malformed(entry: &Entry) -> Result<Response, FatalError> {
     match Command::unknown_kind(entry.data()) {
         Some(kind) => Err(FatalError::unknown_command(entry.id(), kind)),

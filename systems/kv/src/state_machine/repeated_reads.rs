@@ -6,10 +6,10 @@ use bytes::Bytes;
 
 use crate::{item::Item, range::RangeResult};
 
-/// The most memory of items that a transaction returns more than once, in bytes.
+/// The memory limit for items that a transaction returns more than once, in bytes.
 const REPEATED_BYTES_MAX: usize = 128 << 20;
 
-/// The first items of a transaction, up to so many bytes, are not remembered. Most transactions have no others.
+/// Repeated reads are tracked only after a transaction has read this many bytes. Most transactions read less.
 const UNCHECKED_BYTES: usize = 16 << 20;
 
 /// Counts the items that the ranges of a transaction have returned.
@@ -21,7 +21,7 @@ pub(super) struct RepeatedReads {
 }
 
 impl RepeatedReads {
-    /// Counts the result of a range. Returns false if too much was repeated.
+    /// Counts the result of a range. Returns false if the repeated items exceed the limit.
     pub(super) fn admit(&mut self, result: &RangeResult) -> bool {
         let is_checked = self.all_bytes > UNCHECKED_BYTES;
         for item in &result.items {
@@ -35,7 +35,7 @@ impl RepeatedReads {
     }
 }
 
-/// About the memory of an item, the same on every machine.
+/// The approximate size of an item in memory. The estimate is the same on every machine.
 const fn size_of_item(item: &Item) -> usize {
     96 + item.key.len() + item.value.len()
 }

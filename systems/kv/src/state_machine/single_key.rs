@@ -1,4 +1,4 @@
-//! The commands of the HTTP interface: they change one key, if it meets an expectation.
+//! The commands of the HTTP interface. Each changes one key, provided that its precondition holds.
 
 use bytes::Bytes;
 use kernel::{FatalError, Tables};

@@ -1,5 +1,5 @@
-//! Transactions. Before anything is changed, it is decided which branches are executed and whether all their operations
-//! are possible.
+//! Transactions. Before changing anything, the state machine determines which branches will run and checks that all
+//! their operations can succeed.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -238,7 +238,8 @@ fn read_branch(
     Ok(Some(TxnResult { succeeded, results }))
 }
 
-/// True if all existing keys of the comparison meet it. If none exists, a key is compared whose numbers are 0.
+/// True if the comparison holds for every existing key in its range. If no such key exists, the comparison is evaluated
+/// against a key whose numeric fields are 0.
 fn is_met(view: &impl ReadTables, comparison: &Comparison) -> Result<bool, FatalError> {
     let mut current = Vec::new();
     range::for_each_meta(view, &comparison.keys, |_, meta| current.push(meta))?;

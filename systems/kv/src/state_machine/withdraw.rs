@@ -1,8 +1,8 @@
 //! Withdrawals from locks and elections.
 //!
-//! All calls with the same lease share one key, and a call that its client has given up may be executed before or after
-//! the one that repeats it. So the key is reference counted: each call puts it once, and it is deleted when as many
-//! calls have withdrawn as it has versions. A call that has won never withdraws.
+//! All calls with the same lease share one key, and a call that its client has abandoned may be executed before or
+//! after its retry. So the key is reference counted: each call puts it once, and it is deleted when the number of
+//! withdrawals reaches its version. A call that has won never withdraws.
 
 use bytes::Bytes;
 use kernel::{FatalError, Tables};
@@ -13,7 +13,7 @@ use crate::{
     store::{items, leases},
 };
 
-/// Takes back one put of a key, if it still is the key that revision `created` has created.
+/// Undoes one put of a key, provided that the key's create revision is still `created`.
 pub(super) fn withdraw(
     key: &Bytes,
     created: u64,

@@ -10,7 +10,7 @@ use crate::alarm::{Alarm, AlarmKind};
 /// The alarms.
 pub(crate) const ALARMS: TableId = TableId(26);
 
-/// All alarms, those of a kind together.
+/// All alarms, grouped by kind.
 pub(crate) fn all(view: &impl ReadTables) -> Result<Vec<Alarm>, FatalError> {
     let rows = view.scan(ALARMS, &[], None, usize::MAX)?;
     rows.iter().map(|(key, _)| decode(key)).collect()
@@ -24,7 +24,7 @@ pub(crate) fn raise(tables: &mut Tables, alarm: Alarm) -> Result<(), FatalError>
     tables.put(ALARMS, &key(alarm), &[])
 }
 
-/// False if the alarm was not raised.
+/// Disarms an alarm. Returns false if it was not raised.
 pub(crate) fn disarm(tables: &mut Tables, alarm: Alarm) -> Result<bool, FatalError> {
     tables.delete(ALARMS, &key(alarm))
 }

@@ -26,7 +26,7 @@ use super::{
 /// The sparse index of changes, by key and revision.
 pub(crate) const HISTORY: TableId = TableId(19);
 
-/// One in so many versions of a key has a row.
+/// The interval between the indexed versions of a key.
 const INDEX_INTERVAL: u64 = 16;
 
 /// The row keys of one key.
@@ -55,7 +55,7 @@ impl HistoryRows {
     }
 }
 
-/// Indexes the current version of `key`, if it is one that is indexed, before another change replaces it.
+/// Indexes the current version of `key` before another change replaces it, if that version belongs in the sparse index.
 pub(crate) fn archive(tables: &mut Tables, key: &[u8], current: ItemMeta) {
     if is_indexed(current.version) {
         insert_row(tables, key, current.revision_key());
@@ -120,7 +120,7 @@ pub(crate) fn last_before(
     let mut from = 0;
     let mut to = revision;
     let mut last = None;
-    // Tables are only read forwards, so the range in which the last row can be is halved until it is found.
+    // Tables can only be scanned forwards, so the last row is found by binary search.
     while from < to {
         let middle = from + (to - from) / 2;
         let found = view.scan(HISTORY, &rows.at(middle), Some(&rows.at(revision)), 1)?;

@@ -31,7 +31,7 @@ pub(crate) struct ItemMeta {
 }
 
 impl ItemMeta {
-    /// Adds the key and the value.
+    /// Builds the full item from this metadata, a key and a value.
     pub(crate) const fn item(self, key: Bytes, value: Bytes) -> Item {
         let Self { create_revision, mod_revision, version, lease, .. } = self;
         Item { key, value, create_revision, mod_revision, version, lease }

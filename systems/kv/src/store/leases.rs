@@ -76,7 +76,8 @@ pub(crate) fn set_deadline(
     put_with_timer(tables, id, lease)
 }
 
-/// Moves the timer of a lease to the end of its grace period. The deadline stays, because it limits that period.
+/// Moves the timer of a lease to the end of its grace period. The deadline is left unchanged, because it bounds the
+/// grace period.
 pub(crate) fn set_grace(
     tables: &mut Tables,
     id: LeaseId,
@@ -123,7 +124,7 @@ pub(crate) fn withdrawals(
     }
 }
 
-/// Sets that number. It is deleted with the attachment.
+/// Sets the withdrawal count of a key. The count is deleted when the key is detached from the lease.
 pub(crate) fn set_withdrawals(
     tables: &mut Tables,
     id: LeaseId,

@@ -13,8 +13,8 @@
 //! 25 roles            role's name              permissions
 //! 26 alarms           kind, member             nothing
 //! ```
-//! A value is stored once, with the change that put it, until a compaction removes that change. So it is written once,
-//! at the end of a table that only grows there. The other tables refer to it.
+//! A value is stored only with the change that put it, until a compaction removes that change. So it is written once,
+//! appended to the table of changes. The other tables refer to it.
 
 pub(crate) mod alarms;
 pub(crate) mod changes;

@@ -74,10 +74,11 @@ pub struct Delete {
     pub return_previous: bool,
 }
 
-/// A condition that each of some keys must meet.
+/// A condition that every key in a range must meet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Comparison {
-    /// The keys. If none of them exists, a key is compared whose numbers are 0 and which has no value.
+    /// The keys to compare. If none exists, the comparison is evaluated against a key with no value and with numeric
+    /// fields of 0.
     pub keys: KeyRange,
     /// The required relation between the stored field and the expected one.
     pub relation: Relation,
@@ -126,7 +127,7 @@ impl Transaction {
 }
 
 impl Operation {
-    /// A transaction of this operation alone, without conditions.
+    /// Wraps this operation in an unconditional transaction.
     #[must_use]
     pub fn into_transaction(self) -> Transaction {
         Transaction { comparisons: Vec::new(), success: alloc::vec![self], failure: Vec::new() }

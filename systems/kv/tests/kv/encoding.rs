@@ -39,7 +39,7 @@ fn item() -> Item {
 }
 
 #[test]
-fn commands_keep_their_bytes() {
+fn the_encoding_of_commands_is_stable() {
     let put = |expect| Command::Put { key: KEY, value: VALUE, expect };
     assert_encoding(&put(Expect::Any), "01010000006b02000000767700");
     assert_encoding(&put(Expect::Absent), "01010000006b02000000767701");
@@ -61,7 +61,7 @@ fn queries_keep_their_bytes() {
 }
 
 #[test]
-fn responses_keep_their_bytes() {
+fn the_encoding_of_responses_is_stable() {
     let put = |previous_revision| Response::Put { revision: 5, version: 2, previous_revision };
     assert_encoding(&put(None), "010500000000000000020000000000000000");
     assert_encoding(&put(Some(4)), "0105000000000000000200000000000000010400000000000000");
@@ -82,7 +82,7 @@ fn responses_keep_their_bytes() {
 }
 
 #[test]
-fn transactions_keep_their_bytes() {
+fn the_encoding_of_transactions_is_stable() {
     let comparison =
         |target| Comparison { keys: KeyRange::One(KEY), relation: Relation::Greater, target };
     assert_encoding(&comparison(Target::Version(1)), "01010000006b01020100000000000000");
@@ -135,7 +135,7 @@ fn transactions_keep_their_bytes() {
 }
 
 #[test]
-fn leases_and_compaction_keep_their_bytes() {
+fn the_encoding_of_leases_and_compaction_is_stable() {
     let lease = LeaseId(-2);
     let id = "feffffffffffffff";
     assert_encoding(&Command::Compact { revision: 258 }, "040201000000000000");
@@ -167,7 +167,7 @@ fn leases_and_compaction_keep_their_bytes() {
 }
 
 #[test]
-fn replies_keep_their_bytes() {
+fn the_encoding_of_replies_is_stable() {
     let row =
         "010000006b0200000076770100000000000000030000000000000002000000000000000500000000000000";
     let reply = |kind| OpResult { revision: 9, kind };
@@ -210,7 +210,7 @@ fn replies_keep_their_bytes() {
 }
 
 #[test]
-fn users_and_roles_keep_their_bytes() {
+fn the_encoding_of_users_and_roles_is_stable() {
     let name = String::from("u");
     let role = String::from("r");
     let u = "0100000075";
@@ -263,7 +263,7 @@ fn users_and_roles_keep_their_bytes() {
 }
 
 #[test]
-fn alarms_and_their_failures_keep_their_bytes() {
+fn the_encoding_of_alarms_and_their_failures_is_stable() {
     let no_space = Alarm { kind: AlarmKind::NoSpace, member: 258 };
     let corrupt = Alarm { kind: AlarmKind::Corrupt, member: 258 };
     let member = "0201000000000000";

@@ -95,13 +95,13 @@ impl Generator {
     fn permission(&mut self) -> Permission {
         let accesses = [Access::Read, Access::Write, Access::ReadWrite];
         let access = *self.rng.pick(&accesses).expect("some accesses");
-        // Sometimes nearly all keys, otherwise the role could hardly do anything.
+        // Sometimes the permission covers nearly all keys; otherwise the role could hardly do anything.
         let keys =
             if self.rng.ratio(1, 3) { KeyRange::From(Bytes::from("a")) } else { self.keys() };
         Permission { keys, access }
     }
 
-    /// A name for a user or a role. It is rarely empty, which is refused.
+    /// A name for a user or a role. Occasionally the name is empty, which the store refuses.
     fn name(&mut self) -> String {
         let names = ["root", "anna", "bert", "root", "anna", "bert", "root", "anna", "bert", ""];
         String::from(*self.rng.pick(&names).expect("some names"))
@@ -135,7 +135,7 @@ impl Generator {
         }
     }
 
-    /// Mostly from a key with a lease, because others are left alone.
+    /// A withdrawal, usually from a key with a lease, because it has no effect on other keys.
     fn withdrawal(&mut self, model: &Model) -> Command {
         let is_any = self.rng.ratio(1, 4);
         let items: Vec<_> =
@@ -285,7 +285,7 @@ impl Generator {
     }
 
     fn key(&mut self) -> Bytes {
-        // Rarely the empty key, because it is refused before anything else is checked.
+        // The empty key is rarely chosen, because it is refused before anything else is checked.
         let first = usize::from(!self.rng.ratio(1, 50));
         Bytes::from_static(self.rng.pick(&KEYS[first..]).expect("there are keys"))
     }

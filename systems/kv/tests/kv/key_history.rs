@@ -1,4 +1,4 @@
-//! The history of a key has the changes that the store still has.
+//! The history of a key lists all its changes that the store still retains.
 
 use kv::{Event, events::events_since, key_changes};
 
@@ -10,8 +10,8 @@ use crate::{
 const SEEDS: u64 = 60;
 const STEPS: u64 = 600;
 
-/// Random commands write, delete and compact. The pages of a key's history, of any length, are the events of the key in
-/// reverse order.
+/// Random commands write, delete and compact. Whatever the page size, the history of a key lists its events in reverse
+/// order.
 #[test]
 fn the_history_of_a_key_is_its_events_backwards() {
     let mut pages = 0;

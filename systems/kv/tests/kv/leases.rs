@@ -1,4 +1,4 @@
-//! Leases while leaders change.
+//! How leases behave across leader changes.
 
 use kernel::{EntryKind, FormatVersion};
 use kv::{Command, LeaseId, Response};
@@ -33,7 +33,7 @@ fn a_lease_ends_after_one_grace_period_however_often_the_leader_changes() {
 }
 
 #[test]
-fn a_renewal_in_the_grace_period_earns_another_one() {
+fn a_renewal_in_the_grace_period_earns_another_grace_period() {
     for renewal in
         [Command::KeepAlive { lease: LEASE }, Command::KeepAliveMany { leases: vec![LEASE] }]
     {

@@ -55,7 +55,7 @@ fn state_machine_and_model_always_agree() {
     }
 }
 
-/// A user's requests are allowed as far as the role permits, which changes now and then.
+/// A user's requests are limited by the permissions of the user's role, which change now and then.
 #[test]
 fn a_user_may_do_what_the_roles_allow_and_root_everything() {
     for seed in 0..100 {
@@ -144,7 +144,7 @@ fn await_removal(store: &mut Store, model: &mut Model) {
 
 /// Each revision can be read exactly as it was, until it is compacted.
 #[test]
-fn every_revision_is_read_as_it_was() {
+fn every_revision_stays_readable_until_it_is_compacted() {
     for seed in 0..50 {
         let (mut generator, mut store, model) = populated(seed);
         store.run_ticks();
@@ -159,7 +159,7 @@ fn every_revision_is_read_as_it_was() {
 
 /// Searches in the history of a key start at an index row, and cross indexed versions and deletions.
 #[test]
-fn a_key_that_is_written_often_is_read_as_it_was() {
+fn old_revisions_of_a_frequently_written_key_are_read_correctly() {
     let mut store = Store::new();
     let mut model = Model::default();
     let key = Bytes::from_static(b"often");
@@ -245,7 +245,7 @@ fn deletions_at_the_compacted_revision_stay_until_the_next_compaction() {
     assert_eq!(deletions_after(FormatVersion::LATEST, &[deleted_at]), KEYS);
     assert_eq!(deletions_after(FormatVersion::LATEST, &[deleted_at - 5, deleted_at]), KEYS);
     assert_eq!(deletions_after(FormatVersion::LATEST, &[deleted_at, deleted_at + 1]), 0);
-    // Earlier formats remove them at once.
+    // Earlier formats remove the tombstones at once.
     assert_eq!(deletions_after(FormatVersion(5), &[deleted_at]), 0);
 }
 

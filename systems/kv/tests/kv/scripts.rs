@@ -102,7 +102,7 @@ enum Line {
     Revision,
     /// raw BYTES: applies a command with these bytes, in hexadecimal
     Raw { bytes: Option<String> },
-    /// entry noop|tick: applies an entry that is no command
+    /// entry noop|tick: applies an entry that is not a command
     Entry { kind: String },
     /// flush: moves all writes to the durable part of the tables
     Flush,
@@ -186,7 +186,7 @@ impl goldenscript::Runner for Script {
 }
 
 impl Script {
-    /// Runs the lines that only etcd's interface has.
+    /// Runs the script lines that are specific to the etcd API.
     fn run_etcd(&mut self, line: &Line) -> Result<String, Box<dyn Error>> {
         Ok(match line {
             Line::Range { first, end, revision, limit, descending, count_only } => {

@@ -26,7 +26,7 @@ pub(crate) fn parse_bytes(text: &str) -> Parsed<Bytes> {
     }
 }
 
-/// One key, or a range of keys without its end; the end `rest` means no end.
+/// Parses a single key, or a range of keys with an exclusive end. The end `rest` makes the range unbounded.
 pub(crate) fn parse_keys(first: &str, end: Option<&str>) -> Parsed<KeyRange> {
     Ok(match end {
         None => KeyRange::One(parse_bytes(first)?),

@@ -30,7 +30,7 @@ fn filled_store(lease: LeaseId) -> Store {
     store
 }
 
-/// How many keys such a command could change before it reaches the limit.
+/// How many keys a command like the last one applied could change before it reaches the work limit.
 fn keys_max(store: &Store) -> u64 {
     WORK_MAX / (store.tables.work() / KEYS + 1)
 }
@@ -89,7 +89,7 @@ fn a_transaction_that_reads_the_same_keys_too_often_is_refused() {
 }
 
 #[test]
-fn a_renewal_does_not_read_the_timers_of_earlier_ones() {
+fn a_renewal_does_not_scan_the_timers_of_earlier_renewals() {
     const LEASES: i64 = 1_000;
     let mut store = Store::new();
     for id in 1..=LEASES {
@@ -104,7 +104,7 @@ fn a_renewal_does_not_read_the_timers_of_earlier_ones() {
         assert_eq!(store.deadline(), Some(ClusterTime((60_001 + id.cast_unsigned()) * 1_000_000)));
         assert!(store.reads() - before < 30, "{} reads", store.reads() - before);
     }
-    // A shorter lease has its timer before all others.
+    // The timer of a shorter lease fires before all the others.
     store.apply(&Command::Grant { lease: LeaseId(-1), seconds: 5 });
     assert_eq!(store.deadline(), Some(ClusterTime(7_000_000_000)));
 }

@@ -23,11 +23,11 @@ fn run<const IS_ATOMIC: bool>(folder: &str) {
 }
 
 #[test]
-fn with_an_outbox_shop_and_bank_always_agree_in_the_end() {
+fn with_an_outbox_the_shop_and_the_bank_eventually_agree() {
     run::<false>("outbox");
 }
 
 #[test]
-fn in_one_log_an_order_is_paid_by_its_own_entry() {
+fn with_a_shared_log_an_order_is_placed_and_paid_in_one_entry() {
     run::<true>("one_log");
 }

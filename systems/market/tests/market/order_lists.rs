@@ -1,4 +1,4 @@
-//! Lists of orders, compared with a filter over all orders. Some are from before the shop had a list for each customer.
+//! Compares the order lists with a filter over all orders. Some orders predate the per-customer lists.
 
 use kernel::{Bytes, EntryKind, FormatVersion, Rng, Wire};
 use market::OutboxMarket;
@@ -8,7 +8,7 @@ use shop::{
 };
 use standalone::SingleReplica;
 
-/// One name begins with another, which must not mix their orders.
+/// One name is a prefix of others. The orders of these customers must not get mixed up.
 const NAMES: [&str; 4] = ["ann", "anna", "ann\0", "bob"];
 
 /// More orders than are read at a time.
@@ -32,7 +32,7 @@ impl Shop {
         self.apply(&Command::AddCustomer { customer, password_hash: Bytes::new(), secret });
     }
 
-    /// Orders an animal, which nobody pays.
+    /// Places an order for an animal and leaves it unpaid.
     fn order(&mut self, name: &str) -> OrderId {
         let customer = Bytes::copy_from_slice(name.as_bytes());
         self.apply(&Command::AddAnimal(Animal { price: 5, ..Animal::default() }));
@@ -86,7 +86,7 @@ fn the_orders_of_a_customer_are_complete_on_every_page() {
             let name = *rng.pick(&NAMES).expect("some names");
             placed.push((shop.order(name), name));
         }
-        // Baskets are not ordered in the order of their ids.
+        // Baskets are not checked out in the order of their ids.
         placed.sort_unstable();
         shop.replica.check();
         let view = shop.replica.read_view();

@@ -1,4 +1,4 @@
-//! What shop and bank store for a payment is small, and the shop deletes its part when the order ends.
+//! The shop and the bank store little data per payment, and the shop deletes its share when the order ends.
 
 use bank::CardToken;
 use kernel::{
@@ -41,7 +41,7 @@ fn order(replica: &mut Replica, number: u64) {
 }
 
 #[test]
-fn orders_pile_up_while_the_bank_is_away_and_leave_only_their_records_when_it_returns() {
+fn orders_pile_up_during_a_bank_outage_and_leave_only_their_records_afterwards() {
     let replica = &mut Replica::of_format(FormatVersion::LATEST);
     replica.applies_twice = false;
     let card = bank::Command::OpenCard { card: CardToken(1), last_four: 1, balance: 5000 };
@@ -77,7 +77,7 @@ fn orders_pile_up_while_the_bank_is_away_and_leave_only_their_records_when_it_re
 }
 
 #[test]
-fn a_full_disk_lets_orders_end_and_takes_nothing_new() {
+fn a_full_disk_lets_orders_finish_but_refuses_new_data() {
     let admitted = |command: Bytes| {
         let growth = OutboxMarket::admission_growth(&command);
         [DiskSpace::Low, DiskSpace::Scarce].map(|space| space.admits(growth))

@@ -24,8 +24,8 @@
 //!  19 SetClock   wall ms u64
 //! schedule: 1 at once · 2 after ms u64 · 3 at u64, in cluster time
 //! ```
-//! Bytes are preceded by their length as a u32, and lists by their number of elements. A number is never used again and
-//! a layout never changes: each addition gets a new number.
+//! Byte strings are prefixed with their length as a u32, and lists with their element count. The number of a kind is
+//! never reused and a layout never changes: each addition gets a new number.
 
 mod codec;
 
@@ -67,9 +67,9 @@ pub enum Command {
     TakeTask {
         /// The task.
         task: TaskId,
-        /// The length of the lease, in milliseconds; `None` for that of the task.
+        /// The length of the lease, in milliseconds; `None` to use the task's lease length.
         lease_ms: Option<u64>,
-        /// The connection that shall own the lease, if it is not owned by its token.
+        /// The connection that will own the lease; `None` if the token proves ownership.
         holder: Option<ConnectionId>,
     },
     /// Completes a task: [`Response::NewState`](crate::Response::NewState), or
@@ -123,7 +123,7 @@ pub enum Command {
         error: Bytes,
     },
     /// Makes dead letters or delayed tasks of a queue ready: [`Response::Kicked`](crate::Response::Kicked). To kick
-    /// more than one entry can, repeat the command with the source that the response names.
+    /// more tasks than one entry allows, repeat the command with the source given in the response.
     Kick {
         /// The queue.
         queue: Bytes,
@@ -142,13 +142,13 @@ pub enum Command {
     Delete {
         /// The task.
         task: TaskId,
-        /// The proof that the caller owns the lease, if the task is reserved. For a connection, completed and expired
-        /// tasks do not exist.
+        /// The proof that the caller owns the lease, if the task is reserved. If the caller is a connection, completed
+        /// and expired tasks are treated as missing.
         claim: Option<LeaseOwner>,
     },
-    /// Releases all tasks that are leased to a closed connection: [`Response::Count`](crate::Response::Count). Those
-    /// for which this entry has no room are released with the next ticks. All takes of the connection must have ended
-    /// before; a task that is delivered to it later is blocked until its lease expires.
+    /// Releases all tasks that are leased to a closed connection: [`Response::Count`](crate::Response::Count). Tasks
+    /// beyond the limit of one entry are released by the next ticks. All of the connection's takes must have finished
+    /// first: a task that is delivered to it later is blocked until its lease expires.
     ReleaseConnection {
         /// The connection.
         holder: ConnectionId,
@@ -193,8 +193,8 @@ pub enum Command {
 pub struct Put {
     /// The queue, which is created if it does not exist.
     pub queue: Bytes,
-    /// What the task keeps unchanged, such as its type. If the queue already has a task with the same deduplication
-    /// key, this one is not put.
+    /// The task's immutable attributes, such as its type. If the queue already contains a task with the same
+    /// deduplication key, the new task is not added.
     pub attributes: TaskAttributes,
     /// The payload.
     pub payload: Bytes,
@@ -202,7 +202,7 @@ pub struct Put {
     pub priority: u32,
     /// When it becomes ready.
     pub schedule: Schedule,
-    /// The length of a lease, in milliseconds; `None` for that of the queue.
+    /// The length of a lease, in milliseconds; `None` to use the queue's setting.
     pub lease_ms: Option<u64>,
     /// How failed attempts are retried; `None` for the settings of the queue.
     pub retry: Option<Retry>,
@@ -215,7 +215,7 @@ pub struct Put {
 pub enum Schedule {
     /// Immediately.
     AtOnce,
-    /// After so many milliseconds.
+    /// After this many milliseconds.
     AfterMs(u64),
     /// At this cluster time, or immediately if it has passed.
     At(ClusterTime),
@@ -231,9 +231,9 @@ pub struct Take {
     /// The maximum number of tasks. One entry delivers up to [`TASKS_PER_ENTRY_MAX`](crate::TASKS_PER_ENTRY_MAX) tasks
     /// and [`TAKE_BYTES_MAX`](crate::TAKE_BYTES_MAX) bytes.
     pub count: u32,
-    /// The length of each lease, in milliseconds; `None` for that of the task.
+    /// The length of each lease, in milliseconds; `None` to use each task's lease length.
     pub lease_ms: Option<u64>,
-    /// The connection that shall own the leases, if they are not owned by their tokens.
+    /// The connection that will own the leases; `None` if the tokens prove ownership.
     pub holder: Option<ConnectionId>,
 }
 
@@ -309,7 +309,7 @@ pub fn check_queue(queue: &Bytes) -> Result<(), Invalid> {
     if queue.is_empty() { None } else { at_most(queue, NAME_BYTES_MAX) }.ok_or(Invalid::QueueName)
 }
 
-/// Some if there are at most `bytes_max` bytes.
+/// Returns `Some` if `bytes` is at most `bytes_max` long.
 pub(crate) fn at_most(bytes: &Bytes, bytes_max: usize) -> Option<()> {
     if bytes.len() > bytes_max {
         return None;

@@ -1,5 +1,5 @@
 //! The model: a simple implementation of the queues, without tables, bytes or replicas. Tests compare the state machine
-//! with it, and readers can look up here what is correct. It searches through all tasks for everything.
+//! with it, and readers can use it as the specification. Every search is a scan of all tasks.
 
 mod query;
 mod time;
@@ -30,9 +30,9 @@ pub struct Model {
     pub wall_ms: u64,
     /// True if the group writes format 15: a new term sets the wall clock, and leases keep their remaining time.
     pub carries_time_over: bool,
-    /// When the last term began before that.
+    /// The start of the latest term that began before format 15.
     pub term_start: ClusterTime,
-    /// When the last term began after that.
+    /// The start of the latest term that began in format 15 or later.
     pub grace_start: ClusterTime,
     /// The id of the task that was put last.
     pub last_task: TaskId,
@@ -46,9 +46,9 @@ pub struct Model {
     pub keys: BTreeMap<(Bytes, Bytes), TaskId>,
     /// How far the wall clock is ahead of cluster time, in nanoseconds; `None` until somebody has set it.
     pub wall_clock_offset_ns: Option<u64>,
-    /// True if the next [`Command::SetClock`] also adds the delays that began before the first one.
+    /// True if the next [`Command::SetClock`] also adds the delays that began before the clock was first set.
     pub has_early_delays: bool,
-    /// Delays by the wall clock: when they end, their tasks, and when they end in cluster time.
+    /// The wall-clock delays, each with its end by the wall clock, its task, and its end in cluster time.
     pub wall_clock_delays: BTreeSet<(ClusterTime, TaskId, ClusterTime)>,
 }
 
@@ -76,7 +76,7 @@ pub struct Queue {
     pub idle_check_at: Option<ClusterTime>,
     /// The position of the next dead letter.
     pub next_buried_position: u64,
-    /// The totals. The numbers of existing tasks are counted when they are needed.
+    /// The lifetime totals. Existing tasks are counted on demand.
     pub lifetime_counts: Counts,
 }
 

@@ -16,7 +16,7 @@ use crate::{
 /// How long a queue must be empty before it is deleted, in milliseconds.
 const IDLE_QUEUE_MS: u64 = 600_000;
 
-/// The timers, in the order in which those of the same moment fire.
+/// The kinds of timers. Timers that are due at the same time fire in this order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
     /// A delay or a retention ends.
@@ -85,7 +85,7 @@ impl Model {
         tasks.chain(self.queues.iter().filter_map(of_queue)).chain(wall_clock_delay).min()
     }
 
-    /// Sets the wall clock, and adds the delays that began before the queue knew it.
+    /// Sets the wall clock, and adds the delays that began before the clock was first set.
     pub(super) fn set_offset(&mut self, offset_ns: u64) {
         self.wall_clock_offset_ns = Some(offset_ns);
         if !core::mem::take(&mut self.has_early_delays) {

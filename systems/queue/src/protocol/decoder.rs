@@ -23,9 +23,9 @@ pub struct Decoder {
 enum State {
     /// Waits for a line.
     Line,
-    /// Waits for the body of a job, which has so many bytes.
+    /// Waits for a job body of this many bytes.
     Body(Job, usize),
-    /// Discards the rest of a refused body, which has so many bytes, and then returns this error.
+    /// Discards this many remaining bytes of a refused body, then returns this error.
     Skipping(u64, ParseError),
     /// Discards the rest of a line that is too long.
     LongLine,
@@ -53,7 +53,7 @@ impl Decoder {
         !self.received.is_empty() || matches!(self.state, State::Body(..))
     }
 
-    /// Discards the body that is being received. After its end, the result is [`ParseError::OutOfMemory`].
+    /// Discards the body that is being received. Once the body ends, the decoder returns [`ParseError::OutOfMemory`].
     pub fn discard_body(&mut self) {
         if let State::Body(_, bytes) = &self.state {
             let remaining = bytes + CRLF.len() - self.received.len();
@@ -138,7 +138,7 @@ impl Decoder {
             self.received.advance(end + CRLF.len());
             return Some(Err(ParseError::BadFormat));
         }
-        // The last byte may be the first half of the line's end.
+        // The last byte may be the CR of the line's CR LF.
         let may_end = self.received.last() == Some(&CRLF[0]);
         self.received.advance(self.received.len() - usize::from(may_end));
         self.state = State::LongLine;

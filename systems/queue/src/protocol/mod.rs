@@ -4,9 +4,9 @@
 //!   bytes ─▶ Decoder ─▶ Request  or  ParseError       Reply ─▶ bytes
 //!            decoder.rs  request.rs, tokens.rs        reply.rs, yaml.rs
 //! ```
-//! A request is a line of up to 224 bytes that ends with CR LF. Only `put` has a body after its line, and the line has
-//! its length. Clients can pipeline requests; replies come in the order of the requests. The source is doc/protocol.txt
-//! of beanstalkd. Where it does not say enough, the parser does what beanstalkd 1.12 does.
+//! A request is a line of up to 224 bytes that ends with CR LF. Only `put` is followed by a body, whose length is given
+//! in the line. Clients can pipeline requests; replies come in request order. The specification is beanstalkd's
+//! doc/protocol.txt. Where it is silent, the parser behaves like beanstalkd 1.12.
 
 mod decoder;
 mod reply;

@@ -36,7 +36,7 @@ pub const COMMAND_NAMES: [(&str, CommandName); 26] = [
     ("list-tubes", CommandName::ListTubes),
     ("quit", CommandName::Quit),
     ("pause-tube", CommandName::PauseTube),
-    // This is no command of beanstalkd. It matches every other line.
+    // This is not a beanstalkd command, but a catch-all for every other line.
     ("", CommandName::Unknown),
 ];
 
@@ -131,15 +131,15 @@ pub enum Request {
     PeekDelayed,
     /// Reads the job of the used tube that was buried first.
     PeekBuried,
-    /// Kicks so many buried jobs of the used tube, or delayed ones if no job is buried.
+    /// Kicks up to this many buried jobs of the used tube, or delayed jobs if none is buried.
     Kick(u32),
     /// Kicks a buried or delayed job.
     KickJob(u64),
-    /// Reads the data of a job.
+    /// Reads the statistics of a job.
     StatsJob(u64),
-    /// Reads the numbers of a tube.
+    /// Reads the statistics of a tube.
     StatsTube(Bytes),
-    /// Reads the numbers of the server.
+    /// Reads the statistics of the server.
     Stats,
     /// Lists all tubes.
     ListTubes,
@@ -166,7 +166,7 @@ pub(super) enum Line {
     Job(Job, u32),
 }
 
-/// Parses a line, which is given without its end.
+/// Parses a line without its trailing CR LF.
 pub(super) fn parse_line(line: &[u8]) -> Result<Line, ParseError> {
     if line.contains(&0) {
         return Err(ParseError::BadFormat);

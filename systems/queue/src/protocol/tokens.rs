@@ -6,7 +6,7 @@ use super::ParseError;
 pub(super) struct Tokens<'a>(pub(super) &'a [u8]);
 
 impl<'a> Tokens<'a> {
-    /// Parses a number up to `max`, after any spaces. It can only have digits.
+    /// Skips leading spaces and parses a number up to `max`. Only digits are allowed.
     pub(super) fn number(&mut self, max: u64) -> Result<u64, ParseError> {
         self.skip_while(|byte| byte == b' ');
         let digits = self.take_while(|byte| byte.is_ascii_digit());
@@ -39,7 +39,7 @@ impl<'a> Tokens<'a> {
         taken
     }
 
-    /// Parses a number with a sign like C's `strtol`: anything can follow it. `None` if there are no digits.
+    /// Parses a signed number like C's `strtol`, allowing any trailing text. Returns `None` if there are no digits.
     pub(super) fn signed(&mut self) -> Result<Option<i128>, ParseError> {
         self.skip_while(|byte| byte == b' ' || (b'\t'..=b'\r').contains(&byte));
         let is_negative = self.0.first() == Some(&b'-');
@@ -61,7 +61,7 @@ fn parse_digits(digits: &[u8]) -> Option<u64> {
     })
 }
 
-/// The lowest 32 bits, as a conversion in C gives them.
+/// Truncates to the lowest 32 bits, like a cast in C.
 pub(super) fn truncate_to_u32(number: i128) -> u32 {
     let low = number.rem_euclid(1 << 32);
     u32::try_from(low).expect("a remainder is below its divisor")

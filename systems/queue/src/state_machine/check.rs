@@ -31,7 +31,7 @@ use crate::{
     task::{State, Task, TaskId},
 };
 
-/// One in so many checks covers everything.
+/// One in this many checks is a full check.
 const FULL_CHECK_INTERVAL: u64 = 16;
 
 type Tasks = BTreeMap<TaskId, Task>;

@@ -60,7 +60,7 @@ pub(super) fn release_some(
     let mut count = 0;
     for id in tasks.into_iter().take(limit) {
         let task = task_at(tables, id, cluster_time)?;
-        // The lease may have expired before.
+        // The lease may have expired already.
         if let Some(task) = task
             && matches!(task.state, State::Reserved { holder: Some(holder), .. } if connections.contains(&holder))
         {

@@ -36,10 +36,10 @@ use crate::{
 
 pub(crate) use put_take::ready_queues;
 
-/// How much work for due timers an entry does before its command.
+/// The limit on the work that an entry does for due timers before it executes its command.
 const TIMERS_BEFORE_COMMAND: usize = 64;
 
-/// How much work for due timers a tick does.
+/// The limit on the work that a tick does for due timers.
 const TIMERS_PER_TICK: usize = 256;
 
 /// The state machine of the work queue.
@@ -114,8 +114,8 @@ impl QueueMachine {
     }
 }
 
-/// Refuses bytes that cannot be decoded. If the kind is known, every replica refuses them alike. If it is unknown, a
-/// newer replica may execute the command, so this one must stop.
+/// Rejects a command that cannot be decoded. If its kind is known, every replica rejects it in the same way. If its
+/// kind is unknown, a newer replica may execute the command, so this replica must stop.
 fn reject_malformed(entry: &Entry) -> Result<Response, FatalError> {
     match command::unknown_kind(entry.data()) {
         Some(kind) => Err(FatalError::unknown_command(entry.id(), kind)),

@@ -96,7 +96,7 @@ pub(super) fn take(
     let count_max = take.count.min(TASKS_PER_ENTRY_MAX);
     let mut deliveries: Vec<Delivery> = Vec::new();
     let mut bytes = 0;
-    // Some ready tasks may have expired since the last tick. They are skipped, but only so many.
+    // Some ready tasks may have expired since the last tick. A bounded number of them are skipped.
     for _ in 0..count_max.saturating_mul(2) {
         let ready =
             (0_usize..).zip(&next_tasks).filter_map(|(index, first)| Some(((*first)?, index)));
@@ -129,7 +129,7 @@ pub(super) fn take(
     Ok(Response::Delivered { cluster_time, tasks: deliveries })
 }
 
-/// The sources for a take of these queues and types at `cluster_time`, each of them once.
+/// The ready queues from which a take with these queues and types draws at `cluster_time`, without duplicates.
 pub(crate) fn ready_queues(
     view: &impl ReadTables,
     cluster_time: ClusterTime,

@@ -1,4 +1,4 @@
-//! Numbers of the whole queue system, by name. One more row belongs to `early_delays.rs`.
+//! Named counters that are shared by all queues. `early_delays.rs` keeps one more row in this table.
 
 use bytes::Bytes;
 use kernel::{DecodeError, FatalError, TableId, Tables};
@@ -11,10 +11,10 @@ pub(crate) const COUNTERS: TableId = TableId(32);
 /// The id of the task that was put last.
 pub(crate) const LAST_TASK: &[u8] = b"last task";
 
-/// How many fencing tokens restores have skipped, see `backup.rs`.
+/// The number of fencing tokens skipped by restores; see `backup.rs`.
 pub(crate) const TOKEN_OFFSET: &[u8] = b"token offset";
 
-/// The cluster time at which the last term began that restarted leases, as all did before format 15.
+/// The start, in cluster time, of the latest term that restarted leases. Before format 15, every term restarted them.
 pub(crate) const TERM_START: &[u8] = b"term began";
 
 /// The cluster time at which the current term began, if leases kept their remaining time then.

@@ -1,6 +1,6 @@
-//! Delays that began before the queue knew the wall clock: in the first moments of a cluster, or before an upgrade from
-//! the first release. They have no timer by the wall clock, so an outage would prolong them. Each time the wall clock
-//! is set, and since format 15 with each tick, some of them get one.
+//! Delays that began before the queue's wall clock was set: in the first moments of a cluster, or before an upgrade
+//! from the first release. They have no wall-clock timer, so an outage would prolong them. A batch of them gets timers
+//! each time the wall clock is set and, since format 15, on each tick.
 
 use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::successor, wall_clock};
 
@@ -13,13 +13,13 @@ use super::{
 };
 use crate::{TIMES_EARLY_DELAYS, task::TaskId};
 
-/// The row of [`COUNTERS`] with the key of the last delay that was checked; empty if all were.
+/// The row of [`COUNTERS`] that stores the key of the last delay checked; empty once all delays are checked.
 const CHECKED: &[u8] = b"early delays checked";
 
 /// How many delays one entry checks.
 const DELAYS_AT_ONCE: usize = 1000;
 
-/// True if there may be delays without a timer by the wall clock, and all members can add them.
+/// True if some delays may lack a wall-clock timer, and all members support adding these timers.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -1,4 +1,4 @@
-//! The queues: their settings, numbers and pauses.
+//! The queues: their settings, statistics and pauses.
 //!
 //! ```text
 //! queue ─▶ settings
@@ -27,7 +27,7 @@ const LAYOUT: u8 = 1;
 /// The state of a queue, except for its settings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Queue {
-    /// The numbers of its tasks.
+    /// The queue's task counts.
     pub(crate) counts: Counts,
     /// The position of the next dead letter.
     pub(crate) next_buried_position: u64,
@@ -35,7 +35,7 @@ pub(crate) struct Queue {
     pub(crate) first_buried_position: u64,
     /// When the pause ends.
     pub(crate) paused_until: Option<ClusterTime>,
-    /// When it is checked whether the queue is still empty.
+    /// When to check whether the queue is still empty.
     pub(crate) idle_check_at: Option<ClusterTime>,
 }
 

@@ -154,7 +154,7 @@ fn queues_of(task: &Task) -> impl Iterator<Item = ReadyQueue> {
     core::iter::once(ReadyQueue::of_queue(&task.queue)).chain(typed)
 }
 
-/// The row key of a queue's ready task with this priority. A priority that is too large is after all others.
+/// The row key of a queue's ready task with this priority. An out-of-range priority sorts after all others.
 pub(crate) fn row_key_of(queue: &[u8], priority: u64, id: TaskId) -> Vec<u8> {
     match u32::try_from(priority) {
         Ok(priority) => ReadyQueue::of_queue(queue).row_key(priority, id.0 / BLOCK),

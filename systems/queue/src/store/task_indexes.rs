@@ -182,7 +182,7 @@ fn count_events(before: &Task, after: &Task, counts: &mut Counts) {
     }
 }
 
-/// Changes the numbers in which the state of a task is counted.
+/// Applies `change` to each counter that includes the task in its current state.
 fn update_counts(task: &Task, queue: &mut Queue, change: impl Fn(&mut u64)) {
     let counts = &mut queue.counts;
     match task.state {

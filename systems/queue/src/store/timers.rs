@@ -9,11 +9,11 @@
 //!    2    | time                 |    1     | task                             a lease or a time to live ends
 //!    3    | wall clock           |    5     | task | end in cluster time u64   a delay ends
 //! ```
-//! Timers that usually fire and timers that are usually cancelled, because their task is completed before, are stored
-//! separately. Timers of kind 3 use the wall clock, and are cancelled only for long delays; when they fire, their task
-//! is usually ready already. For each kind, a counter has a lower bound for its first timer. So an entry reads one
-//! number for each kind to see that no timer is due, and a scan can start behind deleted timers. The many cancelled
-//! timers are skipped only once, and never in the search for a delay.
+//! Timers that usually fire are stored apart from timers that are usually cancelled because their task completes first.
+//! Timers of kind 3 use the wall clock and are cancelled only for long delays; by the time they fire, their task is
+//! usually ready. For each kind, a counter stores a lower bound on the earliest timer. So an entry reads one number per
+//! kind to see that no timer is due, and a scan can start after the deleted timers. The many cancelled timers are
+//! skipped only once, and never while searching for a delay.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -54,11 +54,11 @@ pub(crate) enum TimerEvent {
     Task(TaskId),
     /// The pause of a queue ends.
     PauseEnds(Bytes),
-    /// It is checked whether a queue is still empty.
+    /// Checks whether a queue is still empty.
     IdleCheck(Bytes),
     /// More tasks of these closed connections are released.
     ReleaseConnections(Range<ConnectionId>),
-    /// The delay of a task ends by the wall clock. In cluster time, it would end at this moment.
+    /// The delay of a task ends by the wall clock. The second field is when the delay would end in cluster time.
     WallClockDelay(TaskId, ClusterTime),
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn remove(
     Ok(())
 }
 
-/// Removes a timer by the wall clock, unless it is gone: it can be cancelled by the same entry in which it fires.
+/// Removes a wall-clock timer if it still exists: the entry in which a timer fires can also cancel it.
 pub(crate) fn remove_by_wall_clock(
     tables: &mut Tables,
     fires_at: ClusterTime,
@@ -189,8 +189,8 @@ pub(crate) fn due_timers(
     Ok(found.into_iter().map(|(_, fires_at, event)| (fires_at, event)).collect())
 }
 
-/// When the delay of a task ends, if that is before `until` because of the wall clock. At most `limit` timers are
-/// searched: others end within the same time if there was an outage since the delay began.
+/// When the delay of a task ends, if the wall clock ends it before `until`. At most `limit` timers are searched,
+/// because other timers fall into the searched interval if there has been an outage since the delay began.
 pub(crate) fn earlier_end(
     view: &ReadView,
     id: TaskId,
@@ -207,12 +207,12 @@ pub(crate) fn earlier_end(
     Ok(timer.map(|(fires_at, _)| ClusterTime(fires_at.0.saturating_sub(offset_ns))))
 }
 
-/// A time before which there are no timers of this kind; the maximum if there is none.
+/// A lower bound on the timers of this kind; the maximum time if there are no such timers.
 pub(crate) fn lower_bound(view: &impl ReadTables, kind: TimerKind) -> Result<u64, FatalError> {
     Ok(counters::find(view, kind.bound_counter())?.unwrap_or(u64::MAX))
 }
 
-/// The first timer of a kind from a time on; the maximum time if there is none.
+/// The first timer of a kind at or after `from`; the maximum time if there is none.
 fn first_from(
     view: &impl ReadTables,
     kind: TimerKind,

@@ -22,7 +22,7 @@ use crate::{
     task::{TaskId, add_ms},
 };
 
-/// The wall-clock timer of a delay up to this length is never cancelled, because it soon fires. In milliseconds.
+/// The longest delay whose wall-clock timer is never cancelled, in milliseconds. Such a timer fires soon anyway.
 const SHORT_DELAY_MS: u64 = 3_600_000;
 
 /// The delayed tasks of each queue.
@@ -56,7 +56,8 @@ pub(crate) fn add_delayed(
     })
 }
 
-/// Removes the row of a delayed task. The timer of a long delay goes too, or it could outlast its task by years.
+/// Removes the row of a delayed task. The timer of a long delay is removed too; otherwise it could outlive its task by
+/// years.
 pub(crate) fn remove_delayed(
     tables: &mut Tables,
     queue: &[u8],

@@ -10,7 +10,8 @@ use crate::{
     store::Store,
 };
 
-/// Puts, takes and completes a task, and an urgent one that fails twice before.
+/// Each round puts a normal task and an urgent task, and takes two tasks. Normal tasks complete at once; urgent tasks
+/// fail twice first.
 fn run_rounds(store: &mut Store, count: u32) {
     let retry = Retry { attempts_max: 3, backoff_ms: 5, backoff_limit_ms: 5, jitter_percent: 0 };
     for _ in 0..count {
@@ -43,7 +44,7 @@ fn filled_store(tasks: u32) -> Store {
 
 /// A round needs as many reads with a hundred tasks as with ten thousand.
 #[test]
-fn a_round_reads_as_much_however_many_tasks_there_are() {
+fn the_reads_per_round_do_not_depend_on_the_number_of_tasks() {
     let reads = [100, 10_000].map(|tasks| {
         let mut store = filled_store(tasks);
         let before = store.reads();
@@ -55,9 +56,9 @@ fn a_round_reads_as_much_however_many_tasks_there_are() {
     assert!(many <= few + few / 10, "{few} reads with few tasks, {many} with many");
 }
 
-/// Even if many timers are due or many tasks are to be deleted, one entry does only a bounded part of it.
+/// Even if many timers are due or many tasks are to be deleted, one entry does only a bounded part of the work.
 #[test]
-fn large_entries_are_far_below_the_bound() {
+fn large_entries_stay_far_below_the_work_limit() {
     let mut store = Store::new();
     for _ in 0..5_000 {
         store.apply(&Command::Put(Put { schedule: Schedule::AfterMs(1000), ..put("q") }));
@@ -80,11 +81,11 @@ fn large_entries_are_far_below_the_bound() {
     assert!(tick.max(purge) < WORK_MAX / 1000, "{tick} for a tick, {purge} for a purge");
 }
 
-/// A busy queue leaves deleted rows at its server until the next flush, which must not slow it down. This test measures
-/// time, so it runs only on request: `cargo test --release -- --ignored`.
+/// A busy queue accumulates deleted rows at its front until the next flush, and they must not slow it down. This test
+/// measures time, so it runs only on request: `cargo test --release -- --ignored`.
 #[test]
 #[ignore = "measures time: `cargo xtask soak` runs it"]
-fn benchmark_a_round_takes_as_long_after_many_rounds_without_a_flush() {
+fn benchmark_rounds_do_not_slow_down_between_flushes() {
     for tasks in [1000, 100_000, 1_000_000] {
         let mut store = filled_store(tasks);
         for part in 0..4 {

@@ -90,7 +90,7 @@ fn task(state: State) -> Task {
 }
 
 #[test]
-fn puts_and_takes_keep_their_bytes() {
+fn the_encoding_of_puts_and_takes_is_stable() {
     let put = Put {
         queue: QUEUE,
         attributes: attributes(),
@@ -151,7 +151,7 @@ fn puts_and_takes_keep_their_bytes() {
 }
 
 #[test]
-fn lease_commands_keep_their_bytes() {
+fn the_encoding_of_lease_commands_is_stable() {
     let task = TASK;
     let claim = TOKEN;
     assert_encoding(
@@ -193,7 +193,7 @@ fn lease_commands_keep_their_bytes() {
 }
 
 #[test]
-fn other_commands_keep_their_bytes() {
+fn the_encoding_of_other_commands_is_stable() {
     let kick = |source| Command::Kick { queue: QUEUE, source, count: 2 };
     assert_encoding(&kick(KickSource::Any), "0901000000710102000000");
     assert_encoding(&kick(KickSource::Buried), "0901000000710202000000");
@@ -254,7 +254,7 @@ fn queries_keep_their_bytes() {
 }
 
 #[test]
-fn responses_to_commands_keep_their_bytes() {
+fn the_encoding_of_command_responses_is_stable() {
     assert_encoding(&Response::Put { task: TASK, is_duplicate: true }, "01020100000000000001");
     let taken = Delivery {
         task: TASK,
@@ -301,7 +301,7 @@ fn responses_to_commands_keep_their_bytes() {
 
 /// A state is part of responses and of the rows of tasks.
 #[test]
-fn states_keep_their_bytes() {
+fn the_encoding_of_states_is_stable() {
     let at = ClusterTime(1);
     let delete_at = ClusterTime(2);
     let reserved = |holder| State::Reserved {
@@ -338,7 +338,7 @@ fn attempt(outcome: AttemptEnd) -> Attempt {
 }
 
 #[test]
-fn attempts_keep_their_bytes() {
+fn the_encoding_of_attempts_is_stable() {
     let ends = [
         AttemptEnd::Failed,
         AttemptEnd::TimedOut,
@@ -357,7 +357,7 @@ fn attempts_keep_their_bytes() {
 }
 
 #[test]
-fn responses_to_queries_keep_their_bytes() {
+fn the_encoding_of_query_responses_is_stable() {
     let details = TaskDetails {
         id: TASK,
         cluster_time: ClusterTime(9),

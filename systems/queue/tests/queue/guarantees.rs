@@ -1,5 +1,5 @@
-//! Random workers use the state machine, and the checker of the work queue judges their history. It shares no code with
-//! the model.
+//! Random workers use the state machine, and the work queue's history checker verifies their history. The checker
+//! shares no code with the model.
 
 use std::collections::BTreeMap;
 

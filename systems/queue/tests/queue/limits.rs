@@ -1,4 +1,4 @@
-//! An entry does a bounded amount of work, and the state is correct before the rest of the work is done.
+//! An entry does a bounded amount of work, and the state is correct even while the remaining work is pending.
 
 use bytes::Bytes;
 use kernel::{DiskSpace, EntryKind, FormatVersion, Growth, StateMachine, Wire};
@@ -168,8 +168,8 @@ fn a_nearly_spent_reserve_lets_workers_finish_but_takes_no_long_result_and_grant
     assert_eq!(admitted(&Command::Put(put("q"))), [false, false]);
 }
 
-/// A newer replica may know a command that this build does not, so this one must stop. A malformed command of a known
-/// kind is refused by every replica.
+/// A newer replica may support a command that this build does not, so this replica must stop. A malformed command of a
+/// known kind is refused by every replica.
 #[test]
 fn malformed_bytes_are_refused_and_an_unknown_kind_is_fatal() {
     let mut store = Store::new();
@@ -179,9 +179,10 @@ fn malformed_bytes_are_refused_and_an_unknown_kind_is_fatal() {
     assert_eq!(store.query_bytes(Bytes::from_static(&[9])), Response::Invalid(Invalid::Malformed));
 }
 
-/// Each task has its own queue, key and connection, leaves a delay early, and fails more often than is stored.
+/// Each task uses its own queue, key and connection, ends a delay early, and fails more times than the stored attempts
+/// cover.
 #[test]
-fn a_steady_load_stops_growing_and_leaves_nothing_behind() {
+fn storage_stops_growing_under_a_steady_load_and_nothing_leaks() {
     let mut store = Store::of_format(FormatVersion::LATEST);
     let wall_ms = store.wall_ms();
     store.apply(&Command::SetClock { wall_ms });

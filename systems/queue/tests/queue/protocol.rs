@@ -16,7 +16,7 @@ fn decode(bytes: &[u8], piece: usize) -> Vec<Result<Request, ParseError>> {
     requests
 }
 
-/// Decodes these lines, which are given without their ends.
+/// Decodes these lines, which are given without CR LF.
 fn decode_lines(lines: &[&str]) -> Vec<Result<Request, ParseError>> {
     let bytes: String = lines.iter().map(|line| format!("{line}\r\n")).collect();
     decode(bytes.as_bytes(), bytes.len())
@@ -27,7 +27,7 @@ fn job(priority: u32, delay_s: u32, lease_s: u32, body: &'static str) -> Request
 }
 
 #[test]
-fn requests_are_the_same_however_they_arrive() {
+fn decoding_does_not_depend_on_how_the_bytes_are_split() {
     let bytes = b"put 1 2 3 5\r\nab\r\nc\r\nuse a\r\nput 0 0 0 0\r\n\r\nreserve\r\n\
         put 1 1 1 21\r\n123456789012345678901\r\nquit\r\n";
     let expected = vec![
@@ -44,7 +44,7 @@ fn requests_are_the_same_however_they_arrive() {
 }
 
 #[test]
-fn every_request_has_its_line() {
+fn every_kind_of_request_is_parsed() {
     let all = decode_lines(&[
         "reserve-with-timeout 5",
         "reserve-job 7",
@@ -145,7 +145,7 @@ fn numbers_are_read_as_in_c() {
 }
 
 #[test]
-fn a_line_that_is_too_long_is_one_error() {
+fn an_overlong_line_causes_a_single_error() {
     for length in [223, 224, 225, 500] {
         let text = format!("{}\r\nstats\r\n", "x".repeat(length));
         for piece in [1, 100, 224, 1000] {

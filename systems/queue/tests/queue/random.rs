@@ -16,7 +16,7 @@ fn state_machine_and_model_always_agree() {
         let mut store = Store::new();
         store.applies_twice = seed % 2 == 0;
         let mut model = Model { wall_ms: store.wall_ms(), ..Model::default() };
-        // In some runs the group is upgraded, so that the queue knows the wall clock only later.
+        // Some runs upgrade the group midway, so that the queue's wall clock is set late.
         let upgrade_at = generator.rng.below(2 * STEPS);
         for step in 0..STEPS {
             if step == upgrade_at {
@@ -76,7 +76,7 @@ fn pass_time(generator: &mut Generator, store: &mut Store, model: &mut Model) {
     }
 }
 
-/// Applies a tick to both, so that a query sees them at the same time.
+/// Applies a tick to the store and the model, so that a query sees both at the same cluster time.
 fn tick(store: &mut Store, model: &mut Model) {
     store.apply_entry(EntryKind::Tick, &[]).expect("a tick may not fail");
     store.run_ticks();

@@ -116,7 +116,7 @@ fn render_queue(stats: &QueueStats) -> String {
     )
 }
 
-/// The numbers that are not 0.
+/// Renders the nonzero counts.
 fn render_counts(counts: &Counts) -> String {
     let fields = [
         ("ready", counts.ready),

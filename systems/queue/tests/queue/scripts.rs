@@ -139,7 +139,7 @@ enum Line {
     Queue { queue: String },
     /// queues: lists the names of all queues
     Queues,
-    /// totals: shows the numbers of all queues together
+    /// totals: shows the combined statistics of all queues
     Totals,
     /// held CONNECTION: lists the tasks that are leased to a connection
     Held { connection: u64 },

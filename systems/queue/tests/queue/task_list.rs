@@ -1,4 +1,4 @@
-//! The pages of a list contain each task of the queue and the state once.
+//! Together, the pages of a list contain each task in the given queue and state exactly once.
 
 use std::collections::BTreeSet;
 
@@ -90,7 +90,7 @@ fn each_task_is_listed_once_in_its_state() {
     assert!(listed > 500, "{listed} tasks");
 }
 
-/// The few leased tasks of a queue are found although another one has many tasks with a time to live.
+/// The few leased tasks of a queue are found even though another queue contains many tasks with a time to live.
 #[test]
 fn a_page_searches_a_limited_number_of_tasks() {
     let mut store = Store::new();

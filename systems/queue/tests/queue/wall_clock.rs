@@ -24,7 +24,7 @@ fn put(schedule: Schedule, priority: u32) -> Command {
     })
 }
 
-/// Sets the wall clock after the nodes were down for so long.
+/// Sets the wall clock as if the nodes had been down for `down_ms`.
 fn set_clock(store: &mut Store, down_ms: u64) {
     let command = Command::SetClock { wall_ms: store.wall_ms() + down_ms };
     assert_eq!(store.apply(&command), Response::Done);
@@ -48,9 +48,9 @@ fn ready_in_ms(store: &Store, task: u64) -> u64 {
     (until.0 - store.now.0) / 1_000_000
 }
 
-/// The first release did not know the wall clock, and a new cluster does not in its first moments.
+/// The wall clock was never set in the first release, and is not yet set in the first moments of a new cluster.
 #[test]
-fn a_delay_from_before_the_first_clock_ends_in_time_after_an_outage() {
+fn a_delay_that_began_before_the_clock_was_set_ends_on_time_after_an_outage() {
     let mut store = Store::new();
     store.apply(&put(Schedule::AfterMs(60_000), PRIORITY_NORMAL));
     store.wait_ms(10_000);
@@ -84,7 +84,7 @@ fn a_long_delay_leaves_no_timer_behind() {
     store.wait_ms(DAY_MS);
     store.run_ticks();
     assert_eq!(ready(&store), 1);
-    // After an outage, the time of the timer no longer follows from the clock.
+    // After an outage, the timer's time can no longer be derived from the current wall clock.
     set_clock(&mut store, 20_000);
     store.apply(&Command::Delete { task: TaskId(2), claim: None });
     assert_eq!(store.read_view().scan(kernel::TableId(45), &[], None, 9).unwrap(), []);
@@ -92,7 +92,7 @@ fn a_long_delay_leaves_no_timer_behind() {
 }
 
 #[test]
-fn many_early_delays_are_timed_in_steps() {
+fn many_early_delays_get_their_timers_in_batches() {
     const TASKS: u32 = 2500;
     let mut store = Store::new();
     for number in 0..TASKS {
@@ -156,7 +156,7 @@ fn the_oldest_ready_task_of_all_priorities_is_found() {
 
 const YEAR_MS: u64 = 365 * 86_400_000;
 
-/// The log of an earlier version can contain such a time.
+/// A log written by an earlier version can contain a wall-clock time that is centuries ahead.
 #[test]
 fn a_clock_that_is_centuries_ahead_neither_stops_the_queue_nor_ends_delays() {
     for format in [FormatVersion(13), FormatVersion(14)] {
@@ -170,7 +170,7 @@ fn a_clock_that_is_centuries_ahead_neither_stops_the_queue_nor_ends_delays() {
             store.apply(&put(Schedule::AfterMs(90_000), PRIORITY_NORMAL));
         }
         assert_eq!((ready(&store), ready_in_ms(&store, 1)), (0, 58_000));
-        // The right clock shows that the nodes were down for a minute.
+        // The corrected clock shows that the nodes were down for a minute.
         set_clock(&mut store, 60_000);
         store.run_ticks();
         assert_eq!(ready(&store), 1);
@@ -192,7 +192,7 @@ fn a_delay_that_began_without_a_plausible_clock_does_not_end_when_the_clock_is_s
     assert_eq!((ready(&store), ready_in_ms(&store, 1)), (0, 60_000));
 }
 
-/// A term begins after the nodes were down for so long.
+/// Begins a term as if the nodes had been down for `down_ms`.
 fn begin_term(store: &mut Store, down_ms: u64) {
     store.wall_start_ms += down_ms;
     store.apply_entry(EntryKind::Noop, &[]).expect("memory can be written");

@@ -14,7 +14,7 @@ pub enum Error {
     TooMuchMemory,
     /// Calls were nested deeper than [`Limits::depth`].
     TooDeep,
-    /// A coroutine pauses. This never leaves a run.
+    /// A coroutine yields. This error never propagates out of a run.
     #[doc(hidden)]
     Yielded,
 }

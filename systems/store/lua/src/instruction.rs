@@ -1,8 +1,8 @@
 //! The instructions of the virtual machine. Each has eight bytes and works on registers.
 //!
-//! A function has up to 250 registers, which hold its locals and temporary values. `a` is the register of the result,
-//! `b` and `c` are those of the operands, `k` is the index of a constant of the function, and `key` is an interned
-//! string. A test and the jump behind it are one instruction; `to` is the target of the jump.
+//! A function has up to 250 registers, which hold its locals and temporary values. `a` is the result register, `b` and
+//! `c` are the operand registers, `k` is the index of a constant of the function, and `key` is an interned string. A
+//! test and the jump that follows it are one instruction; `to` is the target of the jump.
 
 use crate::value::StringId;
 
@@ -21,7 +21,7 @@ pub(crate) enum Instruction {
         a: u8,
         text: StringId,
     },
-    /// Sets `a` up to `b` to `nil`.
+    /// Sets the registers from `a` to `b` to `nil`.
     Nil {
         a: u8,
         b: u8,
@@ -95,7 +95,8 @@ pub(crate) enum Instruction {
         items: u16,
         fields: u16,
     },
-    /// Stores the `count` registers behind `a` in the table, from the item `first` on; if `is_open`, all up to the top.
+    /// Stores the `count` registers after `a` in the table, starting at item `first`. If `is_open`, stores all
+    /// registers up to the top.
     Items {
         a: u8,
         count: u8,
@@ -184,7 +185,7 @@ pub(crate) enum Instruction {
         when: bool,
         to: u32,
     },
-    /// Does the same, and copies `b` to `a` if it jumps: the tested value is then the value of the expression.
+    /// Like `Test`, but also copies `b` to `a` if it jumps: the tested value is then the value of the expression.
     TestValue {
         a: u8,
         b: u8,
@@ -241,8 +242,8 @@ pub(crate) enum Instruction {
         when: bool,
         to: u32,
     },
-    /// Calls the function in `a` with the arguments behind it. `arguments` and `results` are one more than their
-    /// number; 0 means all up to the top.
+    /// Calls the function in `a` with the arguments in the following registers. `arguments` and `results` are each a
+    /// count plus one; 0 means all values up to the top.
     Call {
         a: u8,
         arguments: u8,

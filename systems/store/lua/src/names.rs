@@ -19,7 +19,7 @@ const SLOTS: usize = 1024;
 struct Static {
     texts: [&'static str; STATIC_MAX],
     count: usize,
-    /// A hash table with linear probing: one more than an index in `texts`, 0 for an empty slot.
+    /// A hash table with linear probing. Each slot holds an index into `texts` plus one, or 0 if it is empty.
     slots: [u16; SLOTS],
 }
 
@@ -145,7 +145,7 @@ impl Names {
         }
     }
 
-    /// The first id behind those of the script.
+    /// The first id after the ids of the script's strings.
     pub(crate) fn end(&self) -> u32 {
         STATIC_COUNT + self.texts.len() as u32
     }

@@ -4,7 +4,7 @@ use alloc::{format, string::String, vec::Vec};
 
 /// The number of digits that `tostring` writes.
 const DIGITS: usize = 14;
-/// `%.14g` writes numbers from this one on with an exponent.
+/// The smallest number that `%.14g` writes with a positive exponent.
 const PLAIN_MAX: f64 = 1e14;
 
 /// Writes a number as `tostring` does.
@@ -151,7 +151,7 @@ fn decimal(text: &[u8]) -> Option<(f64, usize)> {
     text.parse().ok().map(|number| (number, length))
 }
 
-/// Parses the digits behind `0x`, with an optional point and binary exponent.
+/// Parses the digits after `0x`, with an optional point and binary exponent.
 fn hexadecimal(text: &[u8]) -> Option<(f64, usize)> {
     let mut mantissa = 0_u64;
     let mut exponent = 0_i32;
@@ -196,7 +196,8 @@ fn hexadecimal(text: &[u8]) -> Option<(f64, usize)> {
 
 /// Adding this to a number below 2^51 leaves no bits for a fraction, and the lower bits of the sum are the integer.
 const ROUNDING: f64 = 6_755_399_441_055_744.0;
-/// The trick with `ROUNDING` works below 2^51. From 2^52 on there are no fractions, and between the two no halves.
+/// The trick with `ROUNDING` works below 2^51. From 2^52 on, every float is an integer; in between, the only possible
+/// fraction is one half.
 const FRACTIONS_MAX: f64 = 2_251_799_813_685_248.0;
 
 /// Rounds down.
@@ -225,7 +226,7 @@ pub(crate) const fn low_bits(number: f64) -> u32 {
     (number + ROUNDING).to_bits() as u32
 }
 
-/// Converts a number to C's `long` by truncating it. A number that does not fit becomes the smallest one, as on x86-64.
+/// Converts a number to C's `long` by truncating it. An out-of-range number becomes the minimum `long`, as on x86-64.
 pub(crate) fn to_integer(number: f64) -> i64 {
     let fits = (-9_223_372_036_854_775_808.0..9_223_372_036_854_775_808.0).contains(&number);
     if fits { number as i64 } else { i64::MIN }

@@ -13,7 +13,7 @@ pub struct TableId(pub(crate) u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClosureId(pub(crate) u32);
 
-/// The id of a library function: its index in the list of all.
+/// The id of a library function: its index among all library functions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LibraryId(pub(crate) u16);
 

@@ -1,4 +1,4 @@
-//! The CRC-64 of Redis, which is the one by Jones: reflected, and 0 at the beginning.
+//! The CRC-64 that Redis uses: the Jones polynomial, reflected, with an initial value of 0.
 
 /// The polynomial 0xad93d23594c935a9, reflected.
 const POLYNOMIAL: u64 = 0x95ac_9329_ac4b_c9b5;
@@ -32,7 +32,7 @@ static TABLES: [[u64; 256]; LANES] = {
     tables
 };
 
-/// Continues a checksum with more bytes. It begins with 0.
+/// Updates a checksum with more bytes. The initial value is 0.
 #[must_use]
 pub fn crc64(mut crc: u64, bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks::<LANES>();

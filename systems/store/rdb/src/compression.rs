@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::Error;
 
-/// A reference of three bytes can stand for this many.
+/// The maximum number of bytes to which a three-byte back reference expands.
 const REFERENCE_BYTES_MAX: usize = 264;
 
 const WRONG: Error =

@@ -27,7 +27,7 @@ pub(crate) enum StoredString {
 
 enum Length {
     Plain(u64),
-    /// The kind of a string that is stored in another way.
+    /// Not a length, but the tag of a special string encoding.
     Special(u8),
 }
 

@@ -38,10 +38,10 @@ pub(crate) const STREAM_5: u8 = 27;
 pub(crate) const ARRAY: u8 = 28;
 pub(crate) const VALKEY_HASH_EXPIRING: u8 = 22;
 
-/// In Redis, precedes what modules have attached to a key.
+/// The opcode with which Redis introduces the metadata that modules have attached to a key.
 pub(crate) const KEY_METADATA: u8 = 243;
 
-/// Precedes a library of functions.
+/// The opcode that introduces a function library.
 pub(crate) const FUNCTION: u8 = 245;
 
 /// The memory that an item needs besides its bytes.
@@ -156,13 +156,13 @@ impl Decoder<'_> {
         }
     }
 
-    /// A number of items, each of which takes at least `bytes_min` bytes.
+    /// Reads an item count. Each item takes at least `bytes_min` bytes.
     pub(crate) fn item_count(&mut self, bytes_min: usize) -> Result<usize, Error> {
         let count = usize::try_from(self.cursor.length()?).map_err(|_| Error::Incomplete)?;
         if count > self.cursor.remaining() / bytes_min { Err(Error::Incomplete) } else { Ok(count) }
     }
 
-    /// A counted list of items, each of which has some strings.
+    /// Reads a length-prefixed list of items, each made of `per_item` strings.
     fn strings(&mut self, per_item: usize) -> Result<Vec<Bytes>, Error> {
         let count = self.item_count(per_item)?;
         (0..count * per_item).map(|_| self.string()).collect()
@@ -210,7 +210,8 @@ impl Decoder<'_> {
         Ok(found)
     }
 
-    /// A list as a sequence of packed lists. An item that is too long for one is stored by itself.
+    /// Reads a quicklist: a list stored as a sequence of packed lists. An item that is too long to be packed is stored
+    /// on its own.
     fn quicklist(&mut self, kind: u8) -> Result<Vec<Bytes>, Error> {
         let mut items = Vec::new();
         for _ in 0..self.item_count(1)? {

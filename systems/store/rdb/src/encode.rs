@@ -7,7 +7,7 @@ use crate::{
     packed::length_bytes,
 };
 
-/// Writes a payload: first the type, then a length and so many items.
+/// Writes a payload: first the type, then a length and that many items.
 #[derive(Clone, Debug)]
 pub struct Encoder {
     /// What is written so far.
@@ -62,7 +62,7 @@ impl Encoder {
         }
     }
 
-    /// Writes a string. One that is a number of up to 32 bits is stored as such, as in Redis.
+    /// Writes a string. As in Redis, a string that represents an integer of up to 32 bits is stored as an integer.
     pub fn string(&mut self, text: &[u8]) {
         match parse_number(text).and_then(|number| i32::try_from(number).ok()) {
             Some(number) => {
@@ -133,7 +133,8 @@ impl Listpack {
     fn finish_item(&mut self, start: usize) {
         let length = self.bytes.len() - start;
         let groups = length_bytes(length);
-        // Seven bits a byte, the highest first. It is read backwards, so all but the first byte are marked.
+        // The length is stored in seven bits per byte, most significant first. It is read backwards, so every byte but
+        // the first has the continuation bit set.
         for group in (0..groups).rev() {
             let bits = (length >> (7 * group) & 0x7f).to_le_bytes()[0];
             self.bytes.push(if group == groups - 1 { bits } else { bits | 0x80 });

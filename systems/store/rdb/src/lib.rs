@@ -14,8 +14,8 @@
 //!   version.rs  footers of payloads  hash.rs     hashes, whose fields may expire
 //!   snapshot.rs  records of a snapshot; an object is not decoded, only measured
 //! ```
-//! Nothing that a payload claims is believed: lengths are checked against the bytes that remain, and the memory of the
-//! decoded value has a limit.
+//! Payloads are untrusted: lengths are checked against the remaining bytes, and the memory of the decoded value is
+//! limited.
 #![no_std]
 
 extern crate alloc;
@@ -50,7 +50,7 @@ pub use version::{Dialect, Versions, seal, unseal};
 pub enum Error {
     /// More bytes are needed.
     Incomplete,
-    /// The bytes contradict each other. The text describes the fault.
+    /// The data is inconsistent. The text describes the problem.
     Malformed(&'static str),
     /// Something valid that this build does not support.
     Unsupported(&'static str),

@@ -63,7 +63,7 @@ fn check_header(bytes: &Bytes, size: u32, count: u16, items: u64) -> Result<(), 
     if count != u16::MAX && u64::from(count) != items { Err(WRONG_COUNT) } else { Ok(()) }
 }
 
-/// The number of bytes in which the length of a listpack's item is stored behind it.
+/// The size in bytes of the length field that follows a listpack item.
 pub(crate) const fn length_bytes(length: usize) -> u64 {
     match length {
         0..=127 => 1,

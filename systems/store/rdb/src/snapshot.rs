@@ -40,20 +40,20 @@ pub enum Record {
         name: Bytes,
         /// When it expires, in milliseconds since 1970.
         expires_ms: Option<u64>,
-        /// Where the content of its payload is: the type and the object. The type is in front of the name, so it is not
-        /// part of the range.
+        /// The byte range of the object. A payload consists of the type and the object, but here the type precedes the
+        /// key's name, so it is not part of the range.
         object: Range<usize>,
         /// The type.
         kind: u8,
     },
-    /// How many keys the database has, for progress.
+    /// The number of keys in the database, for progress reporting.
     Sizes {
         /// The number of keys.
         keys: u64,
     },
     /// Data of a module that belongs to no key, such as a search index: the id for [`module_name`].
     Module(u64),
-    /// Something that says nothing about the data.
+    /// A record that does not affect the data.
     Other,
     /// The end: the checksum follows.
     End,
@@ -69,11 +69,11 @@ pub struct Header {
 impl Header {
     /// For strings, lists, sets, sorted sets and plain hashes.
     pub const REDIS_5: Self = Self { version: REDIS_5 };
-    /// Also for functions, and streams with their counters.
+    /// Adds functions, and streams with their counters.
     pub const REDIS_7_0: Self = Self { version: REDIS_7_0 };
-    /// Also for hash fields that expire, in the encoding of Redis.
+    /// Adds expiring hash fields, in the encoding of Redis.
     pub const REDIS_7_4: Self = Self { version: REDIS_7_4 };
-    /// Also for hash fields that expire, in the encoding of Valkey.
+    /// Adds expiring hash fields, in the encoding of Valkey.
     pub const VALKEY_9: Self = Self { version: VALKEY_9 };
 
     /// Reads the first bytes of a snapshot of any version; `None` if they are something else.
@@ -85,13 +85,13 @@ impl Header {
         (header.version > 0 && Encoder::of_snapshot(header).bytes == start).then_some(header)
     }
 
-    /// What the types of its values mean.
+    /// The dialect, which determines what the snapshot's value types mean.
     #[must_use]
     pub const fn dialect(self) -> Dialect {
         if self.version >= VALKEY_9 { Dialect::Valkey } else { Dialect::Redis }
     }
 
-    /// True if a checksum follows the last record, as since Redis 2.6.
+    /// True if a checksum follows the last record, which is the case since Redis 2.6.
     #[must_use]
     pub const fn has_checksum(self) -> bool {
         self.version >= 5
@@ -109,7 +109,7 @@ impl Encoder {
         Self { bytes: text.into_bytes() }
     }
 
-    /// Begins a database with about so many keys.
+    /// Begins a database with approximately `keys` keys.
     pub fn database(&mut self, number: u8, keys: u64) {
         self.bytes.push(DATABASE);
         self.length(number.into());
@@ -118,7 +118,7 @@ impl Encoder {
         self.length(0);
     }
 
-    /// Begins a key. `value` is the beginning of its payload, whose rest follows.
+    /// Begins a key. `value` holds the start of its payload; the caller writes the rest.
     pub fn key(&mut self, name: &[u8], expires_ms: Option<u64>, value: &Self) {
         if let Some(ms) = expires_ms {
             self.bytes.push(EXPIRES_MS);
@@ -129,7 +129,7 @@ impl Encoder {
         self.bytes.extend_from_slice(&value.bytes[1..]);
     }
 
-    /// Ends a snapshot. `checksum` is that of the bytes that were taken out of the encoder.
+    /// Ends a snapshot. `checksum` covers the bytes that were already taken out of the encoder.
     pub fn end_snapshot(&mut self, checksum: u64) {
         self.bytes.push(END);
         let checksum = crate::crc64(checksum, &self.bytes);
@@ -144,7 +144,7 @@ pub fn module_name(id: u64) -> String {
     (0..9).map(|index| char::from(LETTERS[(id >> (58 - 6 * index) & 63) as usize])).collect()
 }
 
-/// The id of the module's type, if this is the content of a payload with such a value.
+/// The module type id, if `content` is the content of a payload that holds a module value.
 #[must_use]
 pub fn module_of(content: &[u8]) -> Option<u64> {
     Cursor::new(content.strip_prefix(&[7])?, 0).length().ok()
@@ -159,7 +159,7 @@ pub fn next_record(bytes: &[u8], dialect: Dialect) -> Result<(Record, usize), Er
     let mut expires_ms = None;
     loop {
         let record = match cursor.byte()? {
-            // How long a key was not used, or how often it was: it belongs to the next key.
+            // The idle time or the access frequency of the next key.
             248 => {
                 cursor.length()?;
                 continue;
@@ -232,7 +232,7 @@ fn read_string(bytes: &[u8], cursor: &mut Cursor<'_>) -> Result<Bytes, Error> {
     })
 }
 
-/// Moves behind an object of a type that only Valkey has.
+/// Skips an object of a Valkey-specific type.
 fn skip_valkey_object(cursor: &mut Cursor<'_>, kind: u8) -> Result<(), Error> {
     if kind != decode::VALKEY_HASH_EXPIRING {
         return Err(UNKNOWN_TYPE);
@@ -245,7 +245,7 @@ fn skip_valkey_object(cursor: &mut Cursor<'_>, kind: u8) -> Result<(), Error> {
     Ok(())
 }
 
-/// Moves behind an object.
+/// Skips an object.
 fn skip_object(cursor: &mut Cursor<'_>, kind: u8) -> Result<(), Error> {
     let strings = |cursor: &mut Cursor<'_>, per_item: u64| {
         let count = cursor.length()?;
@@ -342,7 +342,7 @@ fn skip_stream(cursor: &mut Cursor<'_>, kind: u8) -> Result<(), Error> {
     Ok(())
 }
 
-/// Moves behind an array: its next index if it has one, then each item with its index and encoding.
+/// Skips an array: its optional next index, then each item with its index and encoding.
 fn skip_array(cursor: &mut Cursor<'_>) -> Result<(), Error> {
     let count = cursor.length()?;
     let has_next_index = cursor.length()? != 0;
@@ -358,7 +358,7 @@ fn skip_array(cursor: &mut Cursor<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Moves behind what modules have attached to a key: for each its class, then its values.
+/// Skips the metadata that modules have attached to a key. Each piece is a class followed by its values.
 pub(crate) fn skip_key_metadata(cursor: &mut Cursor<'_>) -> Result<(), Error> {
     for _ in 0..cursor.length()? {
         cursor.take(4)?;
@@ -367,7 +367,7 @@ pub(crate) fn skip_key_metadata(cursor: &mut Cursor<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Moves behind the values of a module, each with its type, and 0 at the end.
+/// Skips the values of a module. Each is preceded by its type, and 0 ends the list.
 fn skip_module_values(cursor: &mut Cursor<'_>) -> Result<(), Error> {
     loop {
         match cursor.length()? {

@@ -11,9 +11,10 @@
 //! listpack   entries | deleted | names | { name } ... | 0            the names of the first entry
 //!            { flags | id, as differences | ... | number of items } ...
 //! ```
-//! An entry with the names of the first one has only values. The first id and two other fields exist since Redis 7.0,
-//! `last active` since 7.2, idempotent producers since 8.6, and entries that `XNACK` has released since 8.8. These
-//! belong to no consumer; here they get one with an empty name, as `XPENDING` shows them.
+//! An entry with the same field names as the first entry stores only its values. The first id and two other fields were
+//! added in Redis 7.0, `last active` in 7.2, idempotent producers in 8.6, and entries released by `XNACK` in 8.8.
+//! Released entries belong to no consumer; here they are assigned to a consumer with an empty name, which is how
+//! `XPENDING` shows them.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -31,7 +32,7 @@ use crate::{
 const DELETED: i64 = 1;
 const SAME_NAMES: i64 = 1 << 1;
 
-/// How many entries a listpack has at most, and after how many bytes the next one begins.
+/// The maximum number of entries in a listpack, and the size in bytes after which a new listpack begins.
 const LISTPACK_MAX: (usize, usize) = (100, 4096);
 
 const WRONG: Error = Error::Malformed("the entries of a stream are incomplete or out of order");
@@ -52,7 +53,7 @@ pub struct StreamId {
 pub struct StreamEntry {
     /// Its id.
     pub id: StreamId,
-    /// Names and values in turn.
+    /// Alternating field names and values.
     pub fields: Vec<Bytes>,
 }
 
@@ -125,8 +126,8 @@ impl StreamId {
 }
 
 impl Stream {
-    /// How many entries were added up to an id, if that can be told: what Redis 7 assumes for the groups of earlier
-    /// versions.
+    /// The number of entries added up to an id, if it can be determined. Redis 7 assumes this count for groups from
+    /// earlier versions.
     fn entries_read(&self, id: StreamId) -> Option<u64> {
         let first = self.entries.first().map(|entry| entry.id);
         let length = self.entries.len() as u64;
@@ -189,7 +190,7 @@ pub(crate) fn decode(decoder: &mut Decoder<'_>, kind: u8) -> Result<Stream, Erro
     Ok(stream)
 }
 
-/// Moves behind the idempotent producers, and returns their number.
+/// Skips the idempotent producers and returns their count.
 pub(crate) fn skip_producers(cursor: &mut Cursor<'_>) -> Result<u64, Error> {
     cursor.skip_lengths(2)?;
     let producers = cursor.length()?;

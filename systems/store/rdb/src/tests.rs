@@ -1,4 +1,4 @@
-//! Payloads as Redis 7.0 writes them, whole, cut and with flipped bits.
+//! Tests with payloads written by Redis 7.0: intact, truncated and with flipped bits.
 
 use alloc::{format, string::String, vec, vec::Vec};
 
@@ -93,7 +93,7 @@ fn stream() -> Stream {
 }
 
 #[test]
-fn the_checksum_is_that_of_redis() {
+fn the_checksum_matches_redis() {
     assert_eq!(crc64(0, b"123456789"), 0xe9c6_d914_c4b8_d9ca);
     assert_eq!(crc64(crc64(0, b"12345678901"), b"23"), crc64(0, b"1234567890123"));
 }
@@ -122,7 +122,7 @@ fn each_encoding_of_redis_is_decoded() {
 }
 
 #[test]
-fn what_is_encoded_is_decoded() {
+fn encoded_values_round_trip() {
     let payload = Bytes::from(seal(encode_stream(&stream())));
     assert_eq!(read(&payload), Ok(Value::Stream(stream())));
     // Items of all lengths at which the encoding changes.
@@ -148,10 +148,10 @@ fn what_is_encoded_is_decoded() {
     assert!(read(&seal(encode_stream(&stream)).into()) == Ok(Value::Stream(stream)));
 }
 
-/// With a right checksum, a damaged payload may be a valid one of something else, but it never panics and never takes
-/// more memory than allowed.
+/// With a correct checksum, a damaged payload may decode to a different valid value, but decoding never panics and
+/// never exceeds the memory limit.
 #[test]
-fn damaged_payloads_are_refused_or_mean_something_else() {
+fn damaged_payloads_are_refused_or_decode_to_another_value() {
     let payloads =
         [LIST, SMALL_NUMBERS, SET, HASH, LARGE_HASH, SORTED_SET, LARGE_SORTED_SET, STREAM];
     for payload in payloads.map(bytes) {
@@ -176,7 +176,7 @@ fn damaged_payloads_are_refused_or_mean_something_else() {
 }
 
 #[test]
-fn no_memory_is_allocated_for_what_a_payload_only_claims() {
+fn no_memory_is_allocated_for_a_forged_length() {
     // A list of 2^40 items, a string of 2^40 bytes, and a compressed one.
     for content in
         ["0181000001000000000000", "0081000001000000000000", "00c3018100000100000000000061"]

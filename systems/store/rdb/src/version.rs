@@ -1,4 +1,4 @@
-//! Versions of the format, and the footer of a payload, which names one.
+//! The RDB format versions, and the payload footer that stores the version.
 //!
 //! ```text
 //!    9  Redis 5 to 6.2                     12  Redis 7.4 to 8.4: hash fields that expire
@@ -29,14 +29,15 @@ pub enum Versions {
     Redis7,
     /// Up to Redis 8.8 and Valkey 9.1.
     Redis8,
-    /// Later ones too. The encoding of a type never changes, so only values of new types cannot be decoded.
+    /// Any version, including later releases. The encoding of a type never changes, so only values of new types cannot
+    /// be decoded.
     Any,
 }
 
 /// Says what the types from 22 on mean, which Redis and Valkey assign independently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialect {
-    /// Only the types that both have.
+    /// Only the types that Redis and Valkey share.
     Shared,
     /// The types of Redis.
     Redis,
@@ -44,7 +45,8 @@ pub enum Dialect {
     Valkey,
 }
 
-/// Adds the footer to a payload: the checksum, and the version of Redis 7.0 unless the value needs that of 7.4.
+/// Appends the footer to a payload: the checksum and the RDB version of Redis 7.0, or of Redis 7.4 if the value
+/// requires it.
 #[must_use]
 pub fn seal(mut payload: Vec<u8>) -> Vec<u8> {
     let version = if payload.first() == Some(&HASH_EXPIRING) { REDIS_7_4 } else { REDIS_7_0 };

@@ -16,21 +16,23 @@ use crate::{context::is, permissions::Access};
 pub(super) enum RequiredAccess {
     /// None.
     Nothing,
-    /// The first key and the others among its arguments. Without any, all keys count.
+    /// The access to the first key argument and to the other key arguments. A call without keys needs access to all
+    /// keys.
     Keys { first: Access, others: Access },
-    /// As for a copy from the first key to the others. With patterns for further keys, all keys are read.
+    /// Reads the first key and writes the others, like a copy. With key patterns, the command needs read access to all
+    /// keys.
     Sort,
     /// The keys among its arguments, if there are any.
     MaybeKeys(Access),
     /// All keys of the store.
     AllKeys(Access),
-    /// The channel that is its first argument, to publish.
+    /// Publishes to the channel in the first argument.
     Channel,
-    /// The channels that are its arguments, to subscribe.
+    /// Subscribes to the channels in the arguments.
     Channels,
 }
 
-/// Where a command has its keys, and how it uses them: the field `keys` in the table.
+/// Which arguments of a command are keys, and how they are accessed: the `keys` field of the command table.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct KeyAccess {
     pub(super) positions: KeyPositions,
@@ -54,7 +56,7 @@ pub(super) const fn read(positions: KeyPositions) -> KeyAccess {
     keys(positions, Access::Read, Access::Read)
 }
 
-/// Writes without telling what was there.
+/// Writes keys without revealing their previous values.
 pub(super) const fn write(positions: KeyPositions) -> KeyAccess {
     keys(positions, Access::Write, Access::Write)
 }
@@ -78,7 +80,7 @@ pub(super) const fn sort(positions: KeyPositions) -> KeyAccess {
     KeyAccess { positions, access: RequiredAccess::Sort }
 }
 
-/// Stores a result under the first key that is computed from the others.
+/// Computes a result from the other keys and stores it under the first key.
 pub(super) const fn store(positions: KeyPositions) -> KeyAccess {
     keys(positions, Access::Write, Access::Read)
 }
@@ -93,7 +95,7 @@ pub(super) const fn maybe_read(positions: KeyPositions) -> KeyAccess {
     KeyAccess { positions, access: RequiredAccess::MaybeKeys(Access::Read) }
 }
 
-/// Reads and writes keys if there are any. Other keys that a script uses are checked when it does.
+/// Reads and writes the key arguments, if any. Other keys are checked when a script accesses them.
 pub(super) const fn maybe_read_write(positions: KeyPositions) -> KeyAccess {
     KeyAccess { positions, access: RequiredAccess::MaybeKeys(Access::ReadWrite) }
 }
@@ -160,7 +162,7 @@ impl CommandSpec {
     }
 }
 
-/// True if `SORT` reads keys that are no arguments: those of `GET`, and of `BY` with a pattern.
+/// True if `SORT` reads keys that are not among its arguments: through `GET`, or through `BY` with a pattern.
 fn reads_by_pattern(args: &[Bytes]) -> bool {
     let mut index = 2;
     while let Some(arg) = args.get(index) {
@@ -189,7 +191,7 @@ mod tests {
         permissions::{Access, Permissions},
     };
 
-    /// Commands that a user may run who reads `r*`, writes `w*`, and does both with `both*`.
+    /// Commands that are allowed for a user who may read `r*`, write `w*`, and read and write `both*`.
     const ALLOWED: &str = "\
         get r1
         mget r1 r2 both
@@ -308,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn each_key_needs_the_access_that_the_command_makes() {
+    fn each_key_needs_permission_for_the_way_the_command_accesses_it() {
         for allowed in ALLOWED.lines() {
             assert!(may(allowed), "{allowed}");
         }

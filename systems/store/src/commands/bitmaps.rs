@@ -30,7 +30,7 @@ fn bit_of(byte: u8, offset: u64) -> u8 {
     byte >> (7 - offset % 8) & 1
 }
 
-/// The byte that has a bit; 0 behind the end.
+/// The byte that contains the bit at `offset`; 0 past the end.
 fn read_byte(context: &mut CommandContext<'_, '_>, offset: u64) -> Result<u8, CommandError> {
     let index = offset / 8;
     Ok(match context.string(&context.args[1])? {
@@ -107,7 +107,7 @@ fn check_bit_range(context: &CommandContext<'_, '_>, range: &[Bytes]) -> Command
     }
 }
 
-/// What it costs of the budget to count or combine the bits of so many bytes.
+/// The budget cost of counting or combining the bits of this many bytes.
 const fn bit_cost(bytes: usize) -> u64 {
     bytes as u64 / 32
 }
@@ -177,7 +177,7 @@ pub(super) fn bitpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let found = loop {
         match bits.next() {
             None => break None,
-            // Bytes without such a bit are skipped.
+            // Whole bytes that do not contain the wanted bit are skipped.
             Some(offset)
                 if offset % 8 == 0
                     && offset + 8 <= end
@@ -192,7 +192,7 @@ pub(super) fn bitpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
     };
     match found {
         Some(offset) => context.reply.length(offset),
-        // Behind the string there are zeros, unless the command names the end of the range.
+        // The string counts as padded with zeros, unless the command specifies the end of the range.
         None if bit == 0 && context.args.len() < 5 && end > 0 => {
             context.reply.length(bytes.len() as u64 * 8);
         }
@@ -257,7 +257,7 @@ enum Overflow {
 
 const ONLY_GET: &str = "ERR BITFIELD_RO only supports the GET subcommand";
 
-/// An integer in a string, at any bit.
+/// An integer stored at an arbitrary bit offset in a string.
 struct BitField {
     is_signed: bool,
     bits: u32,
@@ -335,7 +335,7 @@ enum Operation {
 }
 
 impl Operation {
-    /// The length that the string has at least after the operation, in bytes. `None` if it only reads.
+    /// The minimum length of the string after the operation, in bytes. `None` if the operation only reads.
     fn end(&self) -> Option<usize> {
         match self {
             Self::Get(_) => None,
@@ -379,7 +379,7 @@ fn parse_operations(
             [arg, kind, offset, number, rest @ ..] if is(arg, "set") => {
                 let field = BitField::read(kind, offset)?;
                 let number = integer(number)?;
-                // Redis takes a negative number for an unsigned field as a very large one.
+                // Redis interprets a negative number for an unsigned field as a very large number.
                 let number = match field.is_signed || !follows_redis_7 {
                     true => i128::from(number),
                     false => i128::from(number.cast_unsigned()),
@@ -423,7 +423,7 @@ pub(super) fn bitfield(context: &mut CommandContext<'_, '_>) -> CommandResult {
         results.push(new.map(|new| if increments { new } else { old }));
     }
     if let Some(end) = end {
-        // The string has room for all numbers, even for those that did not fit.
+        // The string grows to cover all written fields, even those whose operation failed on overflow.
         bytes.resize(bytes.len().max(end), 0);
         write_range(context, 0, &bytes, "setbit")?;
     }

@@ -24,7 +24,7 @@ pub(super) struct Comparison<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    /// Parses an option with its operand; `None` if it is no comparison.
+    /// Parses an option with its operand; `None` if it is not a comparison.
     pub(super) fn parse(
         context: &CommandContext<'_, '_>,
         option: &[u8],
@@ -38,7 +38,7 @@ impl<'a> Comparison<'a> {
         Ok(None)
     }
 
-    /// A missing key equals nothing.
+    /// True if the comparison holds. A missing key is not equal to any value.
     pub(super) fn holds(self, value: Option<&[u8]>) -> Result<bool, CommandError> {
         let is_equal = match value {
             None => false,

@@ -14,10 +14,11 @@ use crate::{
     value::Expiry,
 };
 
-/// Since this format no key is stored with the date 0, which means that there is no timer and so hides the others.
+/// Since this format, no key is stored with the expiry date 0. That date means "no timer", so it would hide the other
+/// timers.
 const AVOIDS_DATE_ZERO: kernel::FormatVersion = kernel::FormatVersion(15);
 
-/// Takes the number behind `EX` and similar options, whose name was already read.
+/// Takes the number after `EX` or a similar option, whose name was already read.
 pub(super) fn take_number<'a>(
     unit: &[u8],
     rest: &mut &'a [Bytes],
@@ -30,7 +31,7 @@ pub(super) fn take_number<'a>(
     Ok(number)
 }
 
-/// Parses the number behind `EX` and similar options.
+/// Parses the number after `EX` or a similar option.
 pub(super) fn parse_expiry(
     context: &CommandContext<'_, '_>,
     unit: &[u8],
@@ -66,7 +67,8 @@ impl Now {
     }
 }
 
-/// Which keys get a new expiry: those without one, those with one, or only later or earlier ones.
+/// The conditions for setting an expiry: only if the key has no expiry, only if it has one, or only if the new expiry
+/// is later or earlier.
 #[derive(Default)]
 pub(super) struct Conditions {
     nx: bool,
@@ -76,7 +78,7 @@ pub(super) struct Conditions {
 }
 
 impl Conditions {
-    /// Adds the condition that an argument names. False if it names none.
+    /// Adds the condition that an argument names. Returns false if the argument is not a condition.
     pub(super) fn add_condition(&mut self, arg: &[u8]) -> bool {
         match () {
             () if is(arg, "nx") => self.nx = true,
@@ -92,7 +94,7 @@ impl Conditions {
         [self.nx, self.xx, self.gt, self.lt].into_iter().filter(|is_set| *is_set).count()
     }
 
-    /// True if the old expiry stays. No expiry counts as the latest one.
+    /// True if the conditions reject the new expiry. A key without an expiry counts as expiring infinitely late.
     pub(super) fn rejects(&self, now: Now, old: Option<Expiry>, new: Expiry) -> bool {
         let old = old.map(|old| now.ms_until(old));
         let new = now.ms_until(new);
@@ -121,7 +123,7 @@ fn parse_conditions(context: &CommandContext<'_, '_>) -> Result<Conditions, Comm
 /// `EXPIRE`, `PEXPIRE`, `EXPIREAT`, `PEXPIREAT`.
 pub(super) fn expire(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let name = context.name();
-    // Earlier formats look at the number first.
+    // Earlier formats parse the number before the conditions.
     let early_conditions =
         if context.follows_redis_7() { Some(parse_conditions(context)?) } else { None };
     let number = integer(&context.args[2])?;
@@ -129,7 +131,7 @@ pub(super) fn expire(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let now = context.keyspace.now;
     let expiry = match ms {
         None => return invalid_expiry(context),
-        // A time in the past is past by both clocks.
+        // A time in the past has passed on both clocks, so either clock can represent it.
         Some(ms) if ms <= 0 => Expiry::Wall { ms: 0 },
         Some(ms) if name.ends_with("at") => Expiry::Wall { ms: ms.unsigned_abs() },
         Some(ms) => add_ms(now.cluster_time, ms)
@@ -152,7 +154,7 @@ pub(super) fn expire(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// Sets the expiry of an existing key, and deletes it if that is in the past.
+/// Sets the expiry of an existing key, or deletes the key if the expiry is in the past.
 fn set_expiry(keyspace: &mut Keyspace<'_>, key: &[u8], expires: Option<Expiry>) -> CommandResult {
     if keyspace.has_expired(expires)? {
         keyspace.remove(key)?;

@@ -52,7 +52,7 @@ pub(super) fn fcall(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let index = index.or_else(|| {
             library.functions.iter().position(|function| function.name.eq_ignore_ascii_case(&name))
         });
-        // A library can register other functions after an upgrade, because it can read the version.
+        // A library can read the server version, so it may register different functions after an upgrade.
         let Some(callback) = index.map(|index| library.callbacks[index]) else {
             let text = "ERR The library no longer registers this function; load it again";
             return Err(lua::Error::Raised(values::error(lua, text)?));

@@ -1,4 +1,4 @@
-//! Places: `GEOADD`, `GEOSEARCH`, and the other commands for members of a sorted set whose scores are positions.
+//! Geospatial commands: `GEOADD`, `GEOSEARCH` and the others. They work on sorted sets whose scores encode positions.
 
 use alloc::{format, string::String, vec::Vec};
 use core::ops::ControlFlow;
@@ -68,7 +68,7 @@ pub(super) fn geoadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
     sorted_sets::zadd(&mut CommandContext { keyspace, spec, args: &args, reply, rng })
 }
 
-/// Replies something for each member that the command names, or null if it does not exist.
+/// Writes a reply for each member that the command names, or null for a missing member.
 fn reply_each(
     context: &mut CommandContext<'_, '_>,
     null: fn(&mut CommandContext<'_, '_>),
@@ -129,11 +129,11 @@ pub(super) fn geodist(context: &mut CommandContext<'_, '_>) -> CommandResult {
 /// The arguments of a search.
 #[derive(Default)]
 struct Search<'a> {
-    /// `None` for a member of a key that does not exist.
+    /// The centre of the search; `None` if it is given as a member and the key does not exist.
     centre: Option<Position>,
     from_member: bool,
     from_position: bool,
-    /// The shape, and the length of the unit in which distances are replied.
+    /// The shape, and the length of the unit in which distances are returned.
     shape: Option<(Shape, f64)>,
     with_distance: bool,
     with_score: bool,
@@ -173,7 +173,7 @@ fn parse_rectangle(args: &[Bytes]) -> Result<(Shape, f64), CommandError> {
 }
 
 impl<'a> Search<'a> {
-    /// Searches around a member; nothing if there is no set.
+    /// Centres the search on a member. Does nothing if the set does not exist.
     fn start_at_member(
         &mut self,
         context: &CommandContext<'_, '_>,
@@ -193,7 +193,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Parses an option that all searches have. Returns false if it is none.
+    /// Parses an option that is common to all searches. Returns false if the next argument is not such an option.
     fn parse_common(&mut self, rest: &mut &'a [Bytes]) -> Result<bool, CommandError> {
         let (arg, tail) = rest.split_first().expect("there is an option");
         let mut tail = tail;
@@ -279,7 +279,7 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Refuses options that do not fit together.
+    /// Refuses incompatible options.
     fn check(&self, context: &CommandContext<'_, '_>, name: &str) -> CommandResult {
         let command = || String::from_utf8_lossy(&context.args[0]).into_owned();
         if self.destination.is_some()
@@ -342,7 +342,7 @@ impl<'a> Search<'a> {
                 }
             })?;
         }
-        // The nearest ones are returned if there are more than requested.
+        // If more members match than were requested, the nearest are returned.
         match self.order {
             None if self.is_any || self.count.is_none() => {}
             Some(Direction::Forward) | None => {

@@ -1,4 +1,4 @@
-//! Commands that name fields of a hash behind `FIELDS`: `HEXPIRE` and `HTTL` with their variants, `HPERSIST`, `HGETEX`,
+//! Commands that list hash fields after `FIELDS`: `HEXPIRE` and `HTTL` with their variants, `HPERSIST`, `HGETEX`,
 //! `HSETEX` and `HGETDEL`.
 
 use alloc::format;
@@ -48,7 +48,7 @@ impl Change {
     }
 }
 
-/// The hash of a command, while the command changes it.
+/// A hash that a command is modifying.
 struct OpenHash {
     hash: Hash,
     previous: PreviousEntry,
@@ -113,7 +113,7 @@ fn parse_time(
     if date_ms > DEADLINE_MS_MAX {
         return invalid_expiry(context);
     }
-    // Cluster time ends after five centuries, so a longer time to live becomes a date.
+    // Cluster time overflows after five centuries, so a longer time to live is stored as a wall-clock date.
     let cluster_time = if is_date { None } else { add_ms(now.cluster_time, ms.cast_signed()) };
     Ok(cluster_time.map_or(Expiry::Wall { ms: date_ms }, Expiry::Cluster))
 }
@@ -131,7 +131,7 @@ fn parse_fields<'a>(context: &CommandContext<'a, '_>) -> Result<&'a [Bytes], Com
     }
 }
 
-/// The commands that have options before or behind their fields.
+/// The commands that accept options before or after their fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Syntax {
     Expire,
@@ -141,7 +141,7 @@ enum Syntax {
 
 #[derive(Default)]
 struct FieldOptions<'a> {
-    /// In `HSETEX` each is followed by its value.
+    /// The field names. In `HSETEX`, each name is followed by its value.
     fields: &'a [Bytes],
     conditions: Conditions,
     change: Option<Change>,
@@ -198,7 +198,7 @@ fn parse_field_options<'a>(
     Ok(options)
 }
 
-/// Takes the count and the fields behind `FIELDS`.
+/// Takes the count and the fields after `FIELDS`.
 fn take_fields<'a>(
     context: &CommandContext<'_, '_>,
     syntax: Syntax,

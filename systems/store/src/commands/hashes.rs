@@ -223,8 +223,8 @@ pub(super) fn scan_collection(context: &mut CommandContext<'_, '_>) -> CommandRe
 }
 
 impl Tree {
-    /// Some members from a cursor on, and the next cursor. Members with the same hash stay together, since the cursor
-    /// is a hash.
+    /// Returns a page of members starting at a cursor, and the next cursor. Members with the same hash stay on one
+    /// page, since the cursor is a hash.
     fn scan_members(
         &self,
         context: &CommandContext<'_, '_>,
@@ -269,7 +269,7 @@ pub(super) fn random_members(context: &mut CommandContext<'_, '_>) -> CommandRes
         context.reply.bulk_or_null(found.as_ref().map(|(name, _)| member(name)));
         return Ok(());
     };
-    // `SRANDMEMBER` looks at the number of its arguments first.
+    // `SRANDMEMBER` checks its number of arguments before it parses the count.
     if context.follows_redis_7() && !context.name().starts_with('s') {
         integer(count)?;
     }
@@ -304,7 +304,7 @@ pub(super) fn random_members(context: &mut CommandContext<'_, '_>) -> CommandRes
     Ok(())
 }
 
-/// Random indexes below a length: different ones, or with repetitions if `count` is negative.
+/// Picks random indexes below a length. They are distinct unless `count` is negative.
 pub(super) fn pick_indexes(
     context: &mut CommandContext<'_, '_>,
     length: u64,

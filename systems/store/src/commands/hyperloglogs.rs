@@ -1,4 +1,4 @@
-//! Estimated counts of different elements: `PFADD`, `PFCOUNT`, `PFMERGE`.
+//! Cardinality estimation: `PFADD`, `PFCOUNT`, `PFMERGE`.
 
 use alloc::{format, string::String};
 
@@ -11,10 +11,10 @@ use crate::{
     value::Value,
 };
 
-/// What it costs of the budget to pass all registers of a sketch.
+/// The budget cost of one pass over all registers of a sketch.
 const REGISTERS_COST: u64 = 512;
 
-/// The search for a register in the sparse encoding costs 1 for each so many bytes.
+/// Searching the sparse encoding for a register costs one budget unit per this many bytes.
 const SPARSE_BYTES_PER_UNIT: usize = 32;
 
 impl From<Corrupt> for CommandError {
@@ -125,7 +125,7 @@ pub(super) fn pfmerge(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// `PFDEBUG`: the inside of a sketch.
+/// `PFDEBUG`: inspects the internals of a sketch.
 pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let subcommand = &context.args[1];
     let key = &context.args[2];
@@ -143,7 +143,7 @@ pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
             None => return refuse("ERR HLL encoding is not sparse"),
         },
         () if is(subcommand, "getreg") || is(subcommand, "todense") => {
-            // As in Redis, both store the other encoding.
+            // As in Redis, both subcommands convert the stored sketch to the dense encoding.
             sketch.make_dense()?;
             if !was_dense {
                 let string = StringValue::new(&mut context.keyspace.tables, sketch.as_bytes())?;
@@ -168,7 +168,7 @@ pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `PFSELFTEST`: adds many elements to sketches and checks the estimates.
 pub(super) fn pfselftest(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    // It is too long for any budget.
+    // The self-test takes too long for any budget.
     context.keyspace.tables.budget().reserve(u64::MAX)?;
     if !passes_self_test()? {
         return refuse("ERR TESTFAILED An estimate is wrong, or the encodings differ");

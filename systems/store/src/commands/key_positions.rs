@@ -9,19 +9,20 @@ use crate::context::{is, parse_integer};
 /// Where the keys are among the arguments of a command. The name of the command is argument 0.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum KeyPositions {
-    /// From the first to the last one, with a step between them. A negative last position counts from the end.
+    /// Every `step`th argument from `first` to `last`. A negative `last` counts from the end.
     Range { first: usize, last: i32, step: usize },
-    /// Behind their number, `numkeys`, which is at this position.
+    /// The keys follow their count, `numkeys`, which is at this position.
     Numkeys(usize),
-    /// Behind their number, which is the first argument, each with its value.
+    /// The first argument is the key count, and key/value pairs follow it.
     NumkeysPairs,
     /// The destination, then `numkeys` and the source keys.
     DestinationNumkeys,
-    /// The first argument, and the one behind the last `STORE` or `STOREDIST` among the options, which begin here.
+    /// The first argument, and the argument after the last `STORE` or `STOREDIST` option. The options begin at this
+    /// position.
     FirstAndStore(usize),
-    /// The first half of the arguments behind `STREAMS`; the other half are ids.
+    /// The first half of the arguments after `STREAMS`; the other half are ids.
     Streams,
-    /// The same in `XREADGROUP`, where a group or a consumer can have the name of an option.
+    /// Like `Streams`, but for `XREADGROUP`, where a group or a consumer can be named like an option.
     StreamsOfGroup,
 }
 
@@ -64,7 +65,7 @@ impl KeyPositions {
     }
 }
 
-/// The destination behind the last `STORE` or `STOREDIST`. Values of other options may have the same text.
+/// The destination after the last `STORE` or `STOREDIST` option. These words may also occur as values of other options.
 fn find_destination(args: &[Bytes], options: usize) -> Option<&Bytes> {
     let mut index = options;
     let mut destination = None;
@@ -87,7 +88,8 @@ fn first_half(args: &[Bytes], streams: Option<usize>) -> Vec<&Bytes> {
     keys_and_ids[..keys_and_ids.len() / 2].iter().collect()
 }
 
-/// The index of an option of `XREAD` or `XREADGROUP`. Values of other options and keys may have the same text.
+/// The index of an option of `XREAD` or `XREADGROUP`. Its name may also occur as a key or as the value of another
+/// option.
 pub(super) fn find_read_option(args: &[Bytes], name: &str) -> Option<usize> {
     let mut index = 1;
     while let Some(arg) = args.get(index) {
@@ -104,7 +106,7 @@ pub(super) fn find_read_option(args: &[Bytes], name: &str) -> Option<usize> {
     None
 }
 
-/// The keys behind `numkeys`; fewer if there are not so many arguments.
+/// The keys after `numkeys`; fewer than announced if the arguments run out.
 fn counted(args: &[Bytes], numkeys: usize) -> &[Bytes] {
     let count = args.get(numkeys).and_then(|count| parse_integer(count));
     let count = count.and_then(|count| usize::try_from(count).ok()).unwrap_or(0);

@@ -27,7 +27,8 @@ use crate::{
 /// How many keys or items are read at once.
 const KEYS_PER_STEP: usize = 512;
 
-/// Since this format a cursor of `SCAN` has at most 14 digits, which every float can hold and `tostring` prints.
+/// Since this format, a `SCAN` cursor has at most 14 digits, so that a float holds it exactly and `tostring` prints it
+/// in full.
 const SHORT_CURSORS: FormatVersion = FormatVersion(7);
 
 /// The number of bits of a cursor, and how many bits of a scan position it omits.
@@ -155,8 +156,8 @@ pub(super) fn scan(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// Some keys and the next cursor. Clients and scripts convert cursors to floats, so a cursor omits the lowest bits of
-/// the scan position.
+/// Returns a page of keys and the next cursor. Clients and scripts convert cursors to floats, so a cursor omits the
+/// lowest bits of the scan position.
 fn scan_keys(
     context: &mut CommandContext<'_, '_>,
     options: &ScanOptions,
@@ -165,7 +166,7 @@ fn scan_keys(
     if !is_enabled(&keyspace.tables, SHORT_CURSORS)? {
         return Ok(keyspace.keys_from(options.cursor, options.count)?);
     }
-    // A larger cursor comes from a member of an earlier version. It is the whole position.
+    // A larger cursor was issued by a node of an earlier version, and holds the full scan position.
     let is_short = options.cursor < 1 << CURSOR_BITS;
     let position = if is_short { options.cursor << OMITTED_CURSOR_BITS } else { options.cursor };
     let (found, next) = keyspace.keys_from_aligned(position, options.count, OMITTED_CURSOR_BITS)?;
@@ -340,10 +341,10 @@ pub(super) fn swapdb(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let is_smaller = keys[usize::from(one)] <= keys[usize::from(other)];
     let (small, large) = if is_smaller { (one, other) } else { (other, one) };
     if small != large && !keyspace.swap_namespaces(small, large) {
-        // Keys that change their database with all others are not new.
+        // Keys that move in a database swap must not trigger the `new` event.
         let events = keyspace.tables.metadata.settings.events;
         keyspace.tables.metadata.settings.events &= !PubSubMessage::NEW_KEY;
-        // The rows of the smaller database are in memory until there is room for them in the other one.
+        // The rows of the smaller database are buffered in memory until the larger database has been emptied.
         let mut waiting = Vec::new();
         take_keys(keyspace, small, |_, key, stored| {
             waiting.push((key, stored));
@@ -365,7 +366,7 @@ pub(super) fn swapdb(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// Removes all keys of a database and passes them on, with values whose nodes are still there.
+/// Removes all keys of a database and passes each to the callback. The tree nodes of their values are kept.
 fn take_keys(
     keyspace: &mut Keyspace<'_>,
     database: u8,
@@ -418,7 +419,7 @@ pub(super) fn flush(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 fn remove_each_key(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     let namespace = keyspace.namespace();
-    // The scan continues behind the last key: from the beginning it would pass all deleted rows.
+    // The scan resumes after the last key; from the beginning it would have to skip all deleted rows.
     let mut from = Bytes::copy_from_slice(&[namespace]);
     while keyspace.len() > 0 {
         let rows = keyspace.tables.scan(KEYS, &from, Some(&[namespace + 1]), KEYS_PER_STEP)?;
@@ -432,7 +433,7 @@ fn remove_each_key(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
 }
 
 impl Tree {
-    /// Copies the items into new nodes. If the tree is damaged, these are deleted again.
+    /// Copies the items into new nodes. If the tree is damaged, the new nodes are deleted again.
     pub(crate) fn copy_nodes(&self, tables: &mut StoreTables<'_>) -> Result<Self, TreeError> {
         let mut copy = Self::default();
         while copy.len() < self.len() {

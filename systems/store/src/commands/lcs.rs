@@ -15,14 +15,14 @@ const PAIRS_MAX: u64 = (512 << 20) / 4;
 /// How many pairs of positions count as one row that is read.
 const PAIRS_PER_WORK: u64 = 16;
 
-/// The step from the end of two prefixes towards the beginning of their longest common subsequence.
+/// A backtracking step from the ends of two prefixes, by which their longest common subsequence is reconstructed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Step {
-    /// Both end with the same byte, which belongs to it.
+    /// Both prefixes end with the same byte, which is part of the subsequence.
     Both = 0,
-    /// The last byte of the first one does not belong to it.
+    /// The last byte of the first prefix is not part of the subsequence.
     First = 1,
-    /// The last byte of the second one does not.
+    /// The last byte of the second prefix is not part of the subsequence.
     Second = 2,
 }
 
@@ -38,7 +38,8 @@ impl Steps {
         let columns = second.len();
         let mut steps =
             Self { bits: vec![0; (first.len() * columns).div_ceil(4)], columns, length: 0 };
-        // The lengths for one byte of the first string. None exceeds the square root of `PAIRS_MAX`.
+        // One row of the table of lengths, for one byte of the first string. No length exceeds the square root of
+        // `PAIRS_MAX`.
         let mut lengths = vec![0_u16; columns];
         for (row, one) in first.iter().enumerate() {
             let mut diagonal = 0;
@@ -71,14 +72,14 @@ impl Steps {
     }
 }
 
-/// Equal parts of both strings.
+/// A substring that matches in both strings.
 struct Match {
     first: usize,
     second: usize,
     length: usize,
 }
 
-/// The common subsequence as equal parts, from the last one on.
+/// The common subsequence as matching substrings, last match first.
 fn matches_of(steps: &Steps, first: &[u8], second: &[u8]) -> Vec<Match> {
     let mut row = first.len();
     let mut column = second.len();

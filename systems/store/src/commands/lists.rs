@@ -167,7 +167,7 @@ pub(super) fn bpop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// The first number of milliseconds that a signed number of 64 bits cannot hold.
+/// The smallest number of milliseconds that overflows an `i64`.
 const TIMEOUT_MS_END: f64 = 9_223_372_036_854_775_808.0;
 
 /// Parses a timeout in seconds; 0 is no limit.
@@ -183,7 +183,7 @@ pub(super) fn parse_timeout(
     if context.follows_redis_7_4() && seconds * 1000.0 >= TIMEOUT_MS_END {
         return refuse("ERR timeout is out of range");
     }
-    // Redis 7.0 calls a timeout negative if its milliseconds exceed 64 bits.
+    // Redis 7.0 reports a timeout as negative if its milliseconds overflow 64 bits.
     if seconds < 0.0 || follows_redis_7 && seconds * 1000.0 >= TIMEOUT_MS_END {
         refuse("ERR timeout is negative")
     } else {
@@ -219,7 +219,7 @@ pub(super) fn mpop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// Splits arguments into the keys behind `numkeys` and the rest.
+/// Splits arguments into the keys after `numkeys` and the rest.
 pub(super) fn parse_keys(args: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), CommandError> {
     let count = args.first().and_then(|arg| parse_integer(arg)).unwrap_or(0);
     let count = usize::try_from(count).unwrap_or(0);
@@ -229,7 +229,7 @@ pub(super) fn parse_keys(args: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), Command
     args[1..].split_at_checked(count).map_or_else(|| refuse(SYNTAX), Ok)
 }
 
-/// Parses `COUNT 3` at the end; 1 without it.
+/// Parses a trailing option such as `COUNT 3`. The default is 1.
 pub(super) fn parse_count(
     context: &CommandContext<'_, '_>,
     rest: &[Bytes],
@@ -399,7 +399,7 @@ pub(super) fn lrem(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let direction = if count < 0 { Direction::Backward } else { Direction::Forward };
     let limit = if count == 0 { u64::MAX } else { count.unsigned_abs() };
     let mut found = find_value(context, &list, &context.args[3], direction, 0, limit)?;
-    // From the end on, so that the other indexes stay valid.
+    // The highest index goes first, so that the remaining indexes stay valid.
     found.sort_unstable_by(|one, other| other.cmp(one));
     for index in &found {
         list.splice(&mut context.keyspace.tables, *index..index + 1, &[])?;

@@ -51,8 +51,8 @@ pub fn lookup_command(name: &[u8]) -> Option<&'static CommandSpec> {
     }
 }
 
-/// Finds a command if all members of the group know it. Before that it is unknown here too: an earlier build replies
-/// with an error, and all replicas must do the same.
+/// Finds a command if all members of the group support it. Until they do, this node also treats it as unknown: an
+/// earlier build replies with an error, and all replicas must do the same.
 pub(crate) fn lookup_enabled_command(
     name: &[u8],
     tables: &StoreTables<'_>,
@@ -69,7 +69,7 @@ fn is_enabled(tables: &StoreTables<'_>, format: FormatVersion) -> Result<bool, F
         || format <= FormatVersion::from_row(tables.get(FORMATS, &[])?)?)
 }
 
-/// Several times as many as there are commands.
+/// The size of the hash table: several times the number of commands.
 const SLOTS: usize = 1024;
 
 /// A hash table with linear probing: the row of each command, and `u16::MAX` in free slots.

@@ -118,7 +118,7 @@ fn encoding_of_redis(
 fn is_short_list(context: &CommandContext<'_, '_>, list: &Tree) -> Result<bool, CommandError> {
     let mut bytes = 0;
     all_items(context, list, |_, item| {
-        // Redis stores the length before and behind each item.
+        // Redis stores the length before and after each item.
         bytes += item.len() + 2;
         bytes <= PACKED_LIST_BYTES_MAX
     })

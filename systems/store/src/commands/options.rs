@@ -1,8 +1,8 @@
 //! Options and subcommands that differ from their command: they were introduced later, or need other permissions.
 //!
-//! To add an option to a command, add a row with the format version that comes next, and parse it with
-//! [`CommandContext::is_option`], which needs the row. `tests/machine/options.rs` finds options that are parsed
-//! otherwise.
+//! To add an option to a command, add a row with the next format version, and parse the option with
+//! [`CommandContext::is_option`], which requires the row. `tests/machine/options.rs` detects options that are parsed
+//! any other way.
 
 use bytes::Bytes;
 use kernel::FormatVersion;
@@ -23,7 +23,7 @@ struct CommandOption {
     position: Position,
     /// The access that the command needs with this option, if it differs.
     access: Option<RequiredAccess>,
-    /// The format version that introduced it. No member knows it before the group writes that version.
+    /// The format version that introduced the option. No member accepts the option until the group writes that version.
     since: FormatVersion,
 }
 
@@ -32,11 +32,11 @@ struct CommandOption {
 enum Position {
     /// At this index: it is a subcommand.
     At(usize),
-    /// At this index or behind it.
+    /// At or after this index.
     AnyFrom(usize),
-    /// At this index or behind it, but before the first number.
+    /// At or after this index, but before the first number.
     BeforeNumbers(usize),
-    /// Among the options that begin at this index, but not as the value of another one.
+    /// Among the options that begin at this index, but not as the value of another option.
     Keyword(usize),
 }
 
@@ -95,7 +95,7 @@ impl CommandOption {
     }
 }
 
-/// Options with the number of their values.
+/// Option names, each with the number of values that it takes.
 #[rustfmt::skip]
 const VALUE_COUNTS: [(&str, usize); 21] = [
     ("block", 1), ("count", 1), ("ex", 1), ("exat", 1), ("get", 0), ("group", 2), ("ifdeq", 1), ("ifdne", 1),
@@ -103,7 +103,7 @@ const VALUE_COUNTS: [(&str, usize); 21] = [
     ("nomkstream", 0), ("nx", 0), ("px", 1), ("pxat", 1), ("xx", 0),
 ];
 
-/// The names of the options from an index on. The last one is the first that [`VALUE_COUNTS`] does not have.
+/// The option names starting at an index, up to and including the first name that is not in [`VALUE_COUNTS`].
 fn keywords(args: &[Bytes], first: usize) -> impl Iterator<Item = &Bytes> {
     let next = |index: &usize| {
         let arg = args.get(*index)?;
@@ -194,7 +194,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_command_is_unknown_until_all_members_know_it() {
+    fn a_command_is_unknown_until_all_members_support_it() {
         let mut tables = tables();
         let args = ["ZZLater", "count"].map(Bytes::from);
         let unknown =

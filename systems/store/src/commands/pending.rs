@@ -22,10 +22,10 @@ use crate::{
 /// How many entries `XAUTOCLAIM` claims without `COUNT`.
 const CLAIMED_BY_DEFAULT: u64 = 100;
 
-/// The largest `COUNT` that Redis accepts there.
+/// The largest `COUNT` that Redis accepts in `XAUTOCLAIM`.
 const CLAIMED_MAX: u64 = i64::MAX as u64 / 16;
 
-/// How many pending entries it examines for each that it may claim.
+/// How many pending entries `XAUTOCLAIM` examines for each entry that it may claim.
 const EXAMINED_PER_CLAIM: u64 = 10;
 
 /// The entries that `XPENDING` lists.
@@ -43,7 +43,7 @@ fn parse_filter(args: &[Bytes]) -> Result<PendingFilter<'_>, CommandError> {
     }
     let (idle, range) =
         if is(&args[0], "idle") { (integer(&args[1])?, &args[2..]) } else { (0, args) };
-    // As in Redis, up to two arguments behind the consumer are ignored.
+    // As in Redis, up to two arguments after the consumer are ignored.
     let [from, to, count, ..] = range else {
         return refuse(SYNTAX);
     };
@@ -69,7 +69,7 @@ pub(super) fn xpending(context: &mut CommandContext<'_, '_>) -> CommandResult {
     }
 }
 
-/// The number of pending entries, the first and the last of them, and the consumers that have some.
+/// Replies with the number of pending entries, their first and last id, and the consumers that own them.
 fn summarize(context: &mut CommandContext<'_, '_>, opened: &OpenGroup<'_>) -> CommandResult {
     let tables = &context.keyspace.tables;
     let groups = &opened.stream.groups;
@@ -150,12 +150,12 @@ fn list(
 struct ClaimOptions {
     idle_ms_min: u64,
     ids: Vec<StreamId>,
-    /// When the entries count as delivered.
+    /// The delivery time to record for the claimed entries.
     delivered_ms: u64,
     deliveries: Option<u64>,
     /// Also claims entries that are not pending.
     forces: bool,
-    /// Replies only ids, and does not count this as a delivery.
+    /// Replies with ids only, and does not count the claim as a delivery.
     only_ids: bool,
     last_id: StreamId,
 }
@@ -179,8 +179,8 @@ fn parse_claim(context: &CommandContext<'_, '_>) -> Result<ClaimOptions, Command
         only_ids: false,
         last_id: StreamId::default(),
     };
-    // A time before 1970 or in the future means now. During an import it is that of the source, whose clock may be
-    // ahead.
+    // A time before 1970 or in the future means now. During an import a future time is kept, because it comes from the
+    // source, whose clock may be ahead.
     let tables = &context.keyspace.tables;
     let is_importing = Import::current(tables, context.keyspace.now.cluster_time)?.is_some();
     let latest_ms = if is_importing { u64::MAX } else { now_ms };

@@ -27,13 +27,13 @@ use crate::{
 /// The limits of a script.
 const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: BASE_BYTES, depth: 180 };
 
-/// What it costs of the budget to create an interpreter.
+/// The budget cost of creating an interpreter.
 const START_COST: u64 = 32;
 
 /// A script that builds a longer string does not fit into any budget.
 const SHORT_STRING_BYTES_MAX: u64 = 64 << 10;
 
-/// Compiling a script costs 1 for each so many bytes.
+/// Compiling a script costs one budget unit per this many bytes.
 const COMPILED_BYTES_PER_UNIT: usize = 4;
 
 /// The name in front of line numbers in error messages.
@@ -44,19 +44,20 @@ const NO_SCRIPT: &str = "NOSCRIPT No matching script. Please use EVAL.";
 pub(super) const MAY_WRITE: &str =
     "ERR Can not execute a script with write flag using *_ro command.";
 
-/// What runs: for error messages, and what it may do.
+/// Identifies the running script or function for error messages, and says what it may do.
 pub(super) struct Origin<'o> {
-    /// The name of the program in the script cache.
+    /// The program's key in the script cache.
     pub(super) digest: Digest,
     pub(super) kind: ProgramKind,
-    /// The name in front of line numbers.
+    /// The chunk name, which precedes line numbers in error messages.
     pub(super) chunk: &'static str,
     /// The digest of a script, or the name of a function.
     pub(super) label: &'o str,
     pub(super) is_read_only: bool,
 }
 
-/// An interpreter and its steps. It has lower limits than [`LIMITS`] if the budget does not pay for those.
+/// Creates an interpreter and returns it with its step limit. Its limits are lower than [`LIMITS`] if the budget does
+/// not cover the full limits.
 pub(super) fn start(program: &Program, tables: &StoreTables<'_>) -> Result<(Lua, u64), FatalError> {
     let mut lua = Lua::new(program, LIMITS);
     if tables.memory.is_limited {
@@ -76,7 +77,7 @@ fn with_limits(mut lua: Lua, budget: &Budget) -> Result<(Lua, u64), FatalError> 
 /// The outcome of preparing an interpreter.
 type Preparation = Result<Arc<Environment>, lua::Error>;
 
-/// As [`start`], and prepares the interpreter or clones a prepared one.
+/// Like [`start`], but also prepares the interpreter, or clones an already prepared interpreter.
 fn start_prepared(
     keyspace: &mut Keyspace<'_>,
     program: &Program,
@@ -100,8 +101,8 @@ fn start_prepared(
     Ok((lua, steps, environment))
 }
 
-/// Exhausts the budget if a run may have reached a limit that [`start`] has lowered. Its outcome is not that of other
-/// replicas then.
+/// Exhausts the budget if a run may have hit a limit that [`start`] lowered, because its outcome would then differ from
+/// the outcome on other replicas.
 pub(super) fn check_limits(
     budget: &Budget,
     lua: &Lua,
@@ -117,7 +118,7 @@ pub(super) fn reserve_compiling(context: &CommandContext<'_, '_>, text: &[u8]) -
     Ok(context.keyspace.tables.budget().reserve((text.len() / COMPILED_BYTES_PER_UNIT) as u64)?)
 }
 
-/// `EVAL`, `EVALSHA`, and both with `_RO`.
+/// `EVAL`, `EVALSHA` and their `_RO` variants.
 pub(super) fn eval(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let name = context.name();
     if name.starts_with("evalsha") && context.args[1].len() != 40 && context.follows_redis_7() {
@@ -166,7 +167,7 @@ pub(super) fn check_memory(context: &CommandContext<'_, '_>) -> CommandResult {
     if is_full && context.follows_redis_7_4() { refuse(OUT_OF_MEMORY) } else { Ok(()) }
 }
 
-/// Divides the arguments behind `numkeys` into keys and others.
+/// Splits the arguments after `numkeys` into keys and other arguments.
 pub(super) fn split_keys(keys: i64, rest: &[Bytes]) -> Result<(&[Bytes], &[Bytes]), CommandError> {
     let Ok(keys) = usize::try_from(keys) else {
         return refuse("ERR Number of keys can't be negative");
@@ -243,8 +244,8 @@ fn compile(
     }
 }
 
-/// Runs a program by `execute`, and writes its result as the reply. If it exceeds a limit, all that it has done is
-/// rolled back.
+/// Runs a program through `execute` and writes its result as the reply. If the program exceeds a limit, all its effects
+/// are rolled back.
 pub(super) fn run(
     context: &mut CommandContext<'_, '_>,
     program: &Program,
@@ -313,7 +314,7 @@ pub(super) const fn limit_reason(error: lua::Error) -> &'static str {
     }
 }
 
-/// The subcommands of `SCRIPT` that only Redis 7 checks, and their help.
+/// Validates the subcommands of `SCRIPT` as Redis 7 does, and handles `HELP` and `DEBUG`.
 fn check_script(context: &mut CommandContext<'_, '_>) -> Result<bool, CommandError> {
     let known =
         [("debug", 3), ("exists", -3), ("flush", -2), ("help", 2), ("kill", 2), ("load", 3)];

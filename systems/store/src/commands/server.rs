@@ -49,8 +49,8 @@ pub(super) fn time(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// `REVISION`: the entry that wrote a key last; 0 if the key does not exist. Without a key the last entry that is
-/// applied here, from which a session can continue at another node.
+/// `REVISION`: the log entry that last wrote a key; 0 if the key does not exist. Without a key, it returns the last
+/// entry applied on this node, from which a session can continue on another node.
 pub(super) fn revision(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let revision = match context.args_from(1) {
         [] => context.keyspace.revision,
@@ -61,8 +61,8 @@ pub(super) fn revision(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// `IMPORTING seconds position`: an import goes on, so expired keys are kept for so long. Without arguments it returns
-/// for how long, and the last position. With 0 seconds the import ends.
+/// `IMPORTING seconds position`: marks an import as in progress, so that expired keys are kept for that many seconds.
+/// Without arguments it returns how long they are kept, and the last position. A value of 0 seconds ends the import.
 pub(super) fn importing(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let now = context.keyspace.now.cluster_time;
     let args = context.args_from(1);
@@ -111,7 +111,8 @@ pub(super) fn unwatch(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// `PUBLISH` and `SPUBLISH`. Until nodes report their subscribers, the server replaces the 0 by the number of its own.
+/// `PUBLISH` and `SPUBLISH`. Until nodes report their subscribers, the reply is 0, which the server replaces with its
+/// local subscriber count.
 pub(super) fn publish(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let channel = &context.args[1];
     let payload = &context.args[2];

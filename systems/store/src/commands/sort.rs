@@ -1,4 +1,5 @@
-//! `SORT` and `SORT_RO`: the items of a list, a set or a sorted set, sorted by themselves or by other keys.
+//! `SORT` and `SORT_RO`: sorts the items of a list, a set or a sorted set by their own values or by the values of other
+//! keys.
 
 use alloc::vec::Vec;
 use core::{
@@ -81,9 +82,9 @@ fn parse_sort_options<'a>(
     }
 }
 
-/// A key that a pattern names for an item, or a field of a hash.
+/// A pattern that maps an item to a key or to a hash field.
 struct Pattern<'a> {
-    /// The parts of the key before and behind the item.
+    /// The parts of the key before and after the item.
     before: &'a [u8],
     behind: &'a [u8],
     field: Option<&'a [u8]>,
@@ -135,7 +136,7 @@ fn parse_number(text: &[u8]) -> Result<f64, CommandError> {
         .map_or_else(|| refuse("ERR One or more scores can't be converted into double"), Ok)
 }
 
-/// The items of a value in their own order, and whether it has one.
+/// The items of a value in their stored order, and whether the value's type is ordered.
 fn items_of(
     context: &mut CommandContext<'_, '_>,
     key: &[u8],
@@ -162,7 +163,7 @@ fn items_of(
     Ok((items, !matches!(stored.value, Value::Set(_))))
 }
 
-/// Sorts items by themselves or by the keys that `BY` names.
+/// Sorts items by their own values or by the keys that `BY` names.
 fn sort_items(
     context: &mut CommandContext<'_, '_>,
     items: Vec<Bytes>,
@@ -181,7 +182,7 @@ fn sort_items(
         }
         let key = match text {
             text if is_alphabetic => SortKey::Text(text),
-            // Without a key the item counts as 0.
+            // If its sort key is missing, the item sorts as 0.
             None => SortKey::Number(0.0),
             Some(text) => SortKey::Number(parse_number(&text)?),
         };
@@ -270,14 +271,14 @@ fn look_up(
     }
 }
 
-/// Stores the result as a list, whatever was under the key.
+/// Stores the result as a list, replacing any existing value.
 fn store(
     context: &mut CommandContext<'_, '_>,
     destination: &[u8],
     items: &[Bytes],
     gets: &[&Bytes],
 ) -> CommandResult {
-    // Each further pattern repeats the list, even if all its values are empty.
+    // Each additional `GET` pattern adds one element per item, which takes memory even if the value is empty.
     let repeated = items.len().saturating_mul(gets.len().saturating_sub(1));
     context.hold(repeated.saturating_mul(size_of::<(Bytes, NewItem<'_>)>()))?;
     let mut values = Vec::new();

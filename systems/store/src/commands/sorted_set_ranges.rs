@@ -18,10 +18,11 @@ use crate::{
     value::{SortedSet, Value},
 };
 
-/// So many members are written to the reply as they are read. The memory for a longer reply depends on all its input.
+/// Up to this many members are streamed into the reply as they are read. A longer range is read first, because the
+/// memory allowance of its reply depends on the whole input.
 const STREAMED_MEMBERS_MAX: u64 = 1024;
 
-/// How members are replied.
+/// How members are formatted in a reply.
 #[derive(Clone, Copy)]
 pub(super) struct MemberFormat {
     pub(super) with_scores: bool,
@@ -83,7 +84,7 @@ enum Bound<'w> {
     Rank(i64),
     /// A score, and whether it is exclusive.
     Score(f64, bool),
-    /// `-` and `+`: before and behind all members.
+    /// `-` and `+`: before and after all members.
     Min,
     Max,
     /// A member, and whether it is exclusive.
@@ -112,7 +113,7 @@ impl<'w> Bound<'w> {
         }
     }
 
-    /// True if a member is on the inner side of this bound of a range by members.
+    /// True if a member is within this bound of a lexicographic range.
     fn admits(self, member: &[u8], is_end: bool) -> bool {
         match self {
             Self::Member(bound, is_exclusive) if member == bound => !is_exclusive,
@@ -136,7 +137,7 @@ impl<'w> Bound<'w> {
             Self::Max => Ok(order.len()),
             Self::Score(score, is_exclusive) => {
                 let score = encode_ordered(score);
-                // Before all members with this score, or behind them.
+                // The position before or after all members with this score.
                 Ok(match kernel::tables::prefix_end(&score) {
                     _ if is_exclusive == is_end => order.seek(tables, &score)?.0,
                     Some(end) => order.seek(tables, &end)?.0,
@@ -219,8 +220,9 @@ fn has_different_scores(
     Ok(ends.is_some_and(|((first, _), (last, _))| first[..8] != last[..8]))
 }
 
-/// The start and the end of a range by members, if these need not be in order. As in a small sorted set of Redis, it
-/// reaches from the first member that one bound admits to the first that the other does not. This takes linear time.
+/// The start and the end of a lexicographic range when the members may not be in lexicographic order. As in a small
+/// sorted set of Redis, the range runs from the first member within one bound to the first member outside the other
+/// bound. This takes linear time.
 fn lex_range_across_scores(
     context: &CommandContext<'_, '_>,
     sorted: &SortedSet,
@@ -255,7 +257,7 @@ fn lex_range_across_scores(
     Ok((start, start + count))
 }
 
-/// Parses the options behind the two bounds. Only the newer `ZRANGE` and `ZRANGESTORE` have all of them.
+/// Parses the options after the two bounds. Only the newer `ZRANGE` and `ZRANGESTORE` support all of them.
 fn parse_options<'w>(
     options: RangeOptions<'w>,
     mut rest: &[Bytes],
@@ -327,7 +329,7 @@ pub(super) fn zrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let format = MemberFormat { with_scores: options.with_scores, nest_pairs: true };
     let tables = &context.keyspace.tables;
     let count = range.end - range.start;
-    // A damaged set may have fewer members than it counts.
+    // A damaged set may contain fewer members than its stored count says.
     if count > STREAMED_MEMBERS_MAX || !tables.has_repaired_all() {
         let found = sorted.read(tables, range, options.direction)?;
         reply_members(context, &found, format);

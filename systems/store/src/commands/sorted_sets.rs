@@ -308,7 +308,7 @@ struct AggregateOptions {
     with_scores: bool,
 }
 
-/// Parses `numkeys` and the keys behind it.
+/// Parses `numkeys` and the keys that follow it.
 fn parse_sources<'a>(
     context: &CommandContext<'_, '_>,
     args: &'a [Bytes],
@@ -367,7 +367,7 @@ fn parse_aggregate_options(
     }
 }
 
-/// Adds two scores. As in Redis, infinity and minus infinity are 0 together.
+/// Adds two scores. As in Redis, infinity plus minus infinity is 0.
 fn add_or_zero(left: f64, right: f64) -> f64 {
     let sum = left + right;
     if sum.is_nan() { 0.0 } else { sum }
@@ -399,7 +399,7 @@ fn scores_of(
     Ok(found)
 }
 
-/// `ZUNION`, `ZINTER`, `ZDIFF`, and the same with `STORE`.
+/// `ZUNION`, `ZINTER`, `ZDIFF` and their `STORE` variants.
 pub(super) fn combine(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let name = context.name();
     let stores = name.ends_with("store");
@@ -483,7 +483,7 @@ pub(super) fn zintercard(context: &mut CommandContext<'_, '_>) -> CommandResult 
             _ => return refuse(SYNTAX),
         };
     }
-    // Sets and sorted sets have the same tree keys. The smallest one decides how many are compared.
+    // Sets and sorted sets use the same tree keys. The smallest set determines how many members are compared.
     members.sort_by_key(Tree::len);
     let (smallest, others) = members.split_first().expect("there is at least one key");
     let tables = &context.keyspace.tables;
@@ -511,7 +511,7 @@ pub(super) fn zintercard(context: &mut CommandContext<'_, '_>) -> CommandResult 
     Ok(())
 }
 
-/// Stores the result of a command, whatever was under the key.
+/// Stores the result of a command, replacing any existing value.
 pub(super) fn store(
     context: &mut CommandContext<'_, '_>,
     event: &str,
@@ -520,7 +520,7 @@ pub(super) fn store(
     store_under(context, &context.args[1], event, set)
 }
 
-/// As [`store`], with the key.
+/// Like [`store`], but with an explicit destination key.
 pub(super) fn store_under(
     context: &mut CommandContext<'_, '_>,
     key: &[u8],

@@ -17,7 +17,7 @@ use crate::context::{CommandContext, CommandError, CommandResult, parse_integer}
 pub struct CommandSpec {
     /// Its name in lower case.
     pub name: &'static str,
-    /// The number of its arguments with the name, or the least number if negative.
+    /// The number of arguments, including the command name. A negative arity means at least that many.
     pub arity: i32,
     /// Its flags: [`CommandSpec::WRITE`] and so on.
     pub flags: u16,
@@ -25,8 +25,8 @@ pub struct CommandSpec {
     /// there are no keys, or if the arguments decide where they are.
     pub keys: (i32, i32, i32),
     positions: KeyPositions,
-    /// The permissions that a user needs for it. All replicas check scripts by this and by `keys`, so neither ever
-    /// changes.
+    /// The permissions that a user needs for the command. All replicas check scripts against this field and `keys`, so
+    /// neither may ever change.
     pub(super) access: RequiredAccess,
     connection: &'static [ConnectionRule],
     /// The format version that introduced it. No member executes it before the group writes that version.
@@ -37,11 +37,11 @@ pub struct CommandSpec {
 /// A rule by which a client's connection treats a command differently from others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ConnectionRule {
-    /// It runs at once inside `MULTI`, where others are queued.
+    /// The command runs immediately inside `MULTI`, where other commands are queued.
     RunsInMulti,
     /// It changes the state of the connection, unless a transaction or a script runs it.
     ChangesConnection,
-    /// It waits until replicas have what the client has written, possibly for ever.
+    /// The command waits, possibly for ever, until the client's writes are replicated.
     WaitsForReplicas,
     /// A client of RESP2 may use it while it is subscribed to a channel.
     WorksWhileSubscribed,
@@ -50,15 +50,15 @@ pub(super) enum ConnectionRule {
 /// The position of a blocking command's timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeoutArgument {
-    /// The first one, in seconds.
+    /// The first argument, in seconds.
     First,
-    /// The last one, in seconds.
+    /// The last argument, in seconds.
     Last,
-    /// The one behind `BLOCK`, in milliseconds. Without it the command does not wait.
+    /// The argument after `BLOCK`, in milliseconds. Without `BLOCK` the command does not wait.
     AfterBlock,
 }
 
-/// The rest of a row in the table.
+/// Builder methods for the remaining fields of a row in the command table.
 impl CommandSpec {
     /// A command without flags and keys that the server executes.
     pub(super) const fn new(name: &'static str, arity: i32, since: FormatVersion) -> Self {
@@ -97,7 +97,7 @@ impl CommandSpec {
         self
     }
 
-    /// The store executes the command by this function.
+    /// Sets the function with which the store executes the command.
     pub(super) const fn run_by(
         mut self,
         run: fn(&mut CommandContext<'_, '_>) -> CommandResult,
@@ -169,7 +169,7 @@ impl CommandSpec {
         self.connection.contains(&ConnectionRule::ChangesConnection)
     }
 
-    /// True if it waits until replicas have what the client has written, possibly for ever.
+    /// True if the command waits, possibly for ever, until the client's writes are replicated.
     #[must_use]
     pub fn waits_for_replicas(&self) -> bool {
         self.connection.contains(&ConnectionRule::WaitsForReplicas)
@@ -187,7 +187,7 @@ impl CommandSpec {
         self.has(Self::PUBSUB) && self.works_while_subscribed()
     }
 
-    /// Where a blocking command has its timeout.
+    /// Which argument of a blocking command is its timeout.
     #[must_use]
     pub const fn timeout_argument(&self) -> TimeoutArgument {
         match self.positions {
@@ -197,7 +197,7 @@ impl CommandSpec {
         }
     }
 
-    /// True if it reads the streams behind `STREAMS` from the ids that follow them.
+    /// True if the command reads the streams listed after `STREAMS`, starting from the ids that follow them.
     #[must_use]
     pub const fn reads_streams(&self) -> bool {
         matches!(self.positions, KeyPositions::Streams)

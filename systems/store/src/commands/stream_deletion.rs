@@ -1,5 +1,5 @@
-//! Deletes entries of a stream with regard to its consumer groups: `XDELEX`, `XACKDEL`, and the same options of `XADD`
-//! and `XTRIM`.
+//! Deletion of stream entries that takes consumer groups into account: `XDELEX`, `XACKDEL`, and the corresponding
+//! options of `XADD` and `XTRIM`.
 
 use alloc::vec::Vec;
 
@@ -49,7 +49,7 @@ impl DeletionPolicy {
         all.into_iter().find(|(name, _)| is(arg, name))
     }
 
-    /// The groups that have to be looked at.
+    /// The consumer groups that this policy has to check.
     fn groups(self, tables: &StoreTables<'_>, stream: &Stream) -> Result<Vec<Group>, TreeError> {
         if self == Self::KeepReferences {
             return Ok(Vec::new());

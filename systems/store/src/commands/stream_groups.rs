@@ -51,7 +51,7 @@ impl<'a> OpenGroup<'a> {
         Ok(group.map(|group| Self { key, name, revision, expires, stream, group }))
     }
 
-    /// As [`OpenGroup::find`], and an error if there is none.
+    /// Like [`OpenGroup::find`], but fails if the group does not exist.
     pub(super) fn require(
         context: &mut CommandContext<'_, '_>,
         key: &'a Bytes,
@@ -75,8 +75,8 @@ impl<'a> OpenGroup<'a> {
         Ok(context.keyspace.update_groups(key, &stored)?)
     }
 
-    /// The consumer that reads or claims entries now. It is created if necessary. It is active if it gets pending
-    /// entries.
+    /// Finds or creates the consumer that is reading or claiming entries. The consumer counts as active if it gets
+    /// pending entries.
     pub(super) fn see_consumer(
         &mut self,
         context: &mut CommandContext<'_, '_>,
@@ -287,7 +287,7 @@ fn change(context: &mut CommandContext<'_, '_>, subcommand: &str) -> CommandResu
     Ok(())
 }
 
-/// What `XREADGROUP` returns of a stream.
+/// What `XREADGROUP` returns for one stream.
 enum Delivery {
     /// A range of entries that were new for the group.
     New(Range<u64>),
@@ -374,7 +374,7 @@ fn deliver_new<'a>(
         let entry = PendingEntry::new(&consumer, context.keyspace.now.wall_ms);
         let groups = &mut opened.stream.groups;
         if !groups.append_pending(tables, &opened.group, &ids, entry)? {
-            // `XGROUP SETID` has gone back, so some may be pending for other consumers.
+            // `XGROUP SETID` has rewound the group, so some of these entries may be pending for other consumers.
             for id in ids {
                 let old = groups.pending_entry(tables, &opened.group, id)?;
                 groups.put_pending(tables, &opened.group, id, old, entry)?;

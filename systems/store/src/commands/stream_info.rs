@@ -57,7 +57,7 @@ fn reply_count(context: &mut CommandContext<'_, '_>, name: &str, count: u64) {
     context.reply.length(count);
 }
 
-/// A time that is -1 for a consumer that was never active. Earlier formats leave it out.
+/// Writes a consumer's activity time, or -1 if the consumer was never active. Earlier formats omit this field.
 fn reply_activity(context: &mut CommandContext<'_, '_>, name: &str, ms: Option<u64>) {
     if context.follows_redis_7_4() {
         context.reply.bulk(name.as_bytes());
@@ -84,7 +84,7 @@ fn groups(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// The last delivered entry of a group, and how many it has read and not read.
+/// Writes a group's last delivered id, its number of entries read, and its lag.
 fn reply_progress(
     context: &mut CommandContext<'_, '_>,
     stream: &Stream,
@@ -146,7 +146,7 @@ fn stream(context: &mut CommandContext<'_, '_>) -> CommandResult {
         },
         _ => return context.wrong_subcommand(),
     };
-    // Earlier formats leave out what there is no equivalent for.
+    // Earlier formats omit the fields that have no equivalent in this store.
     let has_all = context.follows_redis_7();
     let fields = if has_all { 10 } else { 7 };
     context.reply.map(if count.is_some() { fields - 1 } else { fields });
@@ -188,7 +188,7 @@ fn reply_ends(context: &mut CommandContext<'_, '_>, stream: &Stream) -> CommandR
     Ok(())
 }
 
-/// Up to `count` entries of the stream, and all groups with up to as many pending entries.
+/// Writes up to `count` entries of the stream, and all groups with up to `count` pending entries each.
 fn reply_all(context: &mut CommandContext<'_, '_>, stream: &Stream, count: u64) -> CommandResult {
     context.reply.bulk(b"entries");
     let range = 0..stream.entries.len().min(count);
@@ -217,7 +217,8 @@ fn reply_all(context: &mut CommandContext<'_, '_>, stream: &Stream, count: u64) 
     Ok(())
 }
 
-/// How many entries are pending, and the first of them: of a group with the name of each consumer, or of one consumer.
+/// Writes the number of pending entries and the first few entries, either for a group (with the name of each entry's
+/// consumer) or for one consumer.
 fn reply_pending(
     context: &mut CommandContext<'_, '_>,
     stream: &Stream,

@@ -44,7 +44,7 @@ const LAST_ID_IN_XREADGROUP: &str = "ERR The $ ID is meaningless in the context 
                                      proper ID, or use the > ID to get new messages. The $ ID would \
                                      just return an empty result set.";
 
-/// Parses the id of an entry. `sequence` is used if the id has no second half.
+/// Parses the id of an entry. `sequence` is the default if the id omits the sequence number.
 pub(super) fn parse_id(arg: &[u8], sequence: u64) -> Result<StreamId, CommandError> {
     let text = core::str::from_utf8(arg).unwrap_or_default();
     let (ms, rest) = text.split_once('-').unwrap_or((text, ""));
@@ -65,7 +65,7 @@ pub(super) enum TrimStrategy {
 struct TrimOptions {
     strategy: Option<TrimStrategy>,
     policy: Option<DeletionPolicy>,
-    /// `LIMIT`: the most entries that are deleted.
+    /// `LIMIT`: the maximum number of entries to delete.
     deleted_max: u64,
     /// `~` allows Redis to leave some entries. Trimming is fast here, so it is always exact.
     is_approximate: bool,
@@ -73,7 +73,7 @@ struct TrimOptions {
     creates: bool,
 }
 
-/// Parses options up to the first argument that is none.
+/// Parses options up to the first argument that is not an option.
 fn parse_trim_options<'a>(
     context: &CommandContext<'a, '_>,
     is_add: bool,
@@ -146,7 +146,7 @@ fn parse_trim_options<'a>(
     Ok((options, rest))
 }
 
-/// Parses `~ 1000` behind `MAXLEN` or `MINID`.
+/// Parses a threshold such as `~ 1000` after `MAXLEN` or `MINID`.
 fn parse_strategy<'a>(
     options: &mut TrimOptions,
     is_count: bool,
@@ -191,7 +191,7 @@ fn trim(
     if let Some(last) = count.checked_sub(1)
         && let Some((key, _)) = stream.entries.item_at(&context.keyspace.tables, last)?
     {
-        // In Redis only `XDEL` changes this id.
+        // In Redis, only `XDEL` changes `max_deleted_id`.
         if !context.follows_redis_7() {
             stream.max_deleted_id = stream.max_deleted_id.max(StreamId::of_key(&key));
         }
@@ -221,7 +221,7 @@ pub(super) fn xadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
         return context.wrong_arity();
     };
     let has_pairs = !fields.is_empty() && fields.len().is_multiple_of(2);
-    // Earlier formats look at the fields first.
+    // Earlier formats validate the fields before the id.
     if has_pairs || context.follows_redis_7() {
         check_new_id(context, id_arg, has_pairs)?;
     }
@@ -293,7 +293,7 @@ pub(super) fn xlen(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// Replies a range of entries.
+/// Replies with a range of entries.
 pub(super) fn reply_entries(
     context: &mut CommandContext<'_, '_>,
     stream: &Stream,
@@ -322,7 +322,7 @@ pub(super) fn reply_id_and_fields(reply: &mut Reply, id: StreamId, packed: &[u8]
     parts.into_iter().for_each(|part| reply.bulk(part));
 }
 
-/// Replies the entry with an id. If it was deleted, its fields are null.
+/// Replies with the entry that has this id. If the entry was deleted, its fields are null.
 pub(super) fn reply_entry_at(
     context: &mut CommandContext<'_, '_>,
     stream: &Stream,
@@ -388,26 +388,26 @@ pub(super) fn xrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// The arguments of `XREAD` and `XREADGROUP`.
 pub(super) struct ReadOptions<'a> {
-    /// The most entries of each stream.
+    /// The maximum number of entries per stream.
     pub(super) count: u64,
     /// The names of the group and the consumer.
     pub(super) group: Option<(&'a Bytes, &'a Bytes)>,
     /// False with `NOACK`.
     pub(super) makes_pending: bool,
-    /// `CLAIM`: pending entries that were idle for so long are delivered first.
+    /// `CLAIM`: pending entries that have been idle for this long are delivered first.
     pub(super) claim_idle_ms: Option<u64>,
     pub(super) keys: &'a [Bytes],
     pub(super) ids: &'a [Bytes],
 }
 
-/// The entries that a client wants of a stream.
+/// Which entries of a stream a client requests.
 pub(super) enum Source {
     After(StreamId),
-    /// `$`: those that will be added.
+    /// `$`: entries that are added from now on.
     AfterLast,
-    /// `+`: the last one.
+    /// `+`: the last entry.
     Last,
-    /// `>`: those that the group has not read.
+    /// `>`: entries that the group has not read.
     New,
 }
 
@@ -476,7 +476,7 @@ pub(super) fn parse_read_options<'a>(
     Ok(ReadOptions { count, group, makes_pending, claim_idle_ms, keys, ids })
 }
 
-/// Parses the timeout behind `BLOCK`.
+/// Parses the timeout after `BLOCK`.
 fn parse_block(context: &CommandContext<'_, '_>, ms: &[u8]) -> CommandResult {
     match parse_integer(ms) {
         Some(0..) => Ok(()),
@@ -487,7 +487,7 @@ fn parse_block(context: &CommandContext<'_, '_>, ms: &[u8]) -> CommandResult {
 }
 
 impl ReadOptions<'_> {
-    /// Parses the id behind which a stream is read.
+    /// Parses the id after which a stream is read.
     pub(super) fn parse_source(
         &self,
         context: &CommandContext<'_, '_>,

@@ -83,7 +83,7 @@ pub(super) fn parse_set_options<'a>(
             () if !has_expiry => {
                 let number = take_number(arg, &mut rest)?;
                 if !context.follows_redis_7() {
-                    // Earlier formats do not look at the other options first.
+                    // Earlier formats validate the expiry before they parse the remaining options.
                     parse_expiry(context, arg, number)?;
                 }
                 expiry = Some((arg, number));
@@ -127,7 +127,7 @@ fn set_with_options(
     Ok(())
 }
 
-/// Stores a string under a key, whatever was there.
+/// Stores a string under a key, replacing any existing value.
 fn set_value(
     context: &mut CommandContext<'_, '_>,
     key: &[u8],
@@ -138,7 +138,7 @@ fn set_value(
     replace_value(context, key, old.as_ref(), value, expires)
 }
 
-/// Stores a string under a key in which `old` was found.
+/// Stores a string under a key whose lookup has already returned `old`.
 pub(super) fn replace_value(
     context: &mut CommandContext<'_, '_>,
     key: &[u8],
@@ -209,7 +209,7 @@ pub(super) fn getex(context: &mut CommandContext<'_, '_>) -> CommandResult {
             let mut rest = rest;
             let number = take_number(arg, &mut rest)?;
             if !context.follows_redis_7() {
-                // Earlier formats refuse a wrong number also if there are more arguments, or no key.
+                // Earlier formats report an invalid expiry even if extra arguments follow or the key does not exist.
                 parse_expiry(context, arg, number)?;
             }
             if !rest.is_empty() {
@@ -337,7 +337,7 @@ pub(super) fn getrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let to = integer(&context.args[3])?;
     let found = context.string(&context.args[1])?;
     let (string, _) = found.unwrap_or((StringValue::Whole(Bytes::new()), PreviousEntry::Nothing));
-    // Two indexes from the end in the wrong order are an empty range, whatever the length.
+    // Two negative indexes in the wrong order give an empty range, whatever the string's length.
     let is_empty = from < 0 && to < 0 && from > to;
     let range = if is_empty { 0..0 } else { clamped_range(from, to, string.len()) };
     let bytes = string.read(&context.keyspace.tables, range)?;
@@ -388,8 +388,8 @@ pub(super) fn incrbyfloat(context: &mut CommandContext<'_, '_>) -> CommandResult
     Ok(())
 }
 
-/// Adds two decimal numbers exactly: 0.1 and 0.2 are 0.3. Numbers that are too large or too long for that are added as
-/// floats. The result has no exponent, so that `INCR` accepts it if it is an integer.
+/// Adds two decimal numbers exactly, so that 0.1 plus 0.2 is 0.3. Numbers that are too large or too long for that are
+/// added as floats. The result has no exponent, so that `INCR` accepts it if it is an integer.
 pub(super) fn add_decimals(
     context: &CommandContext<'_, '_>,
     left: &[u8],
@@ -415,13 +415,12 @@ pub(super) fn add_decimals(
     Ok(text.trim_end_matches('0').trim_end_matches('.').into())
 }
 
-/// How many digits numbers have behind the point.
+/// The number of digits after the decimal point.
 const DECIMAL_PLACES: i32 = 17;
 
 const SCALE: u128 = 10_u128.pow(DECIMAL_PLACES.unsigned_abs());
 
-/// Parses a number in units of its 17th decimal digit, and rounds it to that. `None` if it is too large or has too many
-/// digits.
+/// Parses a fixed-point number, rounded to 17 decimal places. `None` if it is too large or has too many digits.
 fn parse_scaled(arg: &[u8]) -> Option<i128> {
     let text = core::str::from_utf8(arg).ok()?;
     let (text, exponent) = match text.split_once(['e', 'E']) {
@@ -444,7 +443,7 @@ fn parse_scaled(arg: &[u8]) -> Option<i128> {
     Some(if text.starts_with('-') { -number } else { number })
 }
 
-/// As [`parse_scaled`], without exponents and longer numbers.
+/// Like [`parse_scaled`], but for earlier formats, which accept neither exponents nor longer numbers.
 fn parse_scaled_earlier(arg: &[u8]) -> Option<i128> {
     let text = core::str::from_utf8(arg).ok()?;
     let digits = text.trim_start_matches(['-', '+']);

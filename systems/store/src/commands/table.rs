@@ -53,10 +53,10 @@ macro_rules! or_first {
 /// The format version that introduced the commands of Redis 7 that were missing before.
 const SINCE_7: FormatVersion = FormatVersion(7);
 
-/// The one that introduced those of Redis 7.4 and 8.
+/// The format version that introduced the commands of Redis 7.4 and 8.
 const SINCE_11: FormatVersion = crate::FOLLOWS_REDIS_7_4;
 
-/// Makes a [`CommandSpec`] of each row. Only `arity` is required, and the fields have this order.
+/// Builds a [`CommandSpec`] from each row. Only `arity` is required, and the fields must appear in this order.
 macro_rules! command_table {
     ($(
         $(#[$attribute:meta])*

@@ -1,13 +1,13 @@
-//! What the nodes report of themselves: the address for Redis clients, and how many clients are subscribed to each
-//! channel. So every node can name the others, and a publisher learns how many clients receive a message.
+//! Node reports: each node's address for Redis clients, and its subscriber count for each channel. With them, every
+//! node can list the other nodes, and a publisher learns how many clients receive a message.
 //!
 //! ```text
 //! 0 u8 | node u64                 incarnation u64 | session u64 | last report u64 | address
 //! kind u8 | name                  count u32 | { node u64 | session u64 | subscribers u32 } *
 //! 255 u8                          the last row that was checked for nodes that are gone
 //! ```
-//! A session begins with the first report of an incarnation. The counts of earlier sessions are not valid any more, nor
-//! are those of a node that has not reported for a while.
+//! A session begins with the first report of an incarnation. Subscriber counts are invalid if they come from an earlier
+//! session, or from a node that has not reported for a while.
 
 mod receivers;
 
@@ -29,22 +29,23 @@ use crate::{
 /// Since this format nodes report their addresses and subscriptions, and `PUBLISH` counts the subscribers of all nodes.
 pub const NODES_REPORT: FormatVersion = FormatVersion(7);
 
-/// A node that has not reported for this long has no subscribers any more, in nanoseconds of cluster time.
+/// How long a node may go without reporting before its subscribers stop counting, in nanoseconds of cluster time.
 pub const REPORT_TIMEOUT_NS: u64 = 15_000_000_000;
 
 /// How many rows of subscriptions a tick checks for nodes that are gone.
 const CHECKED_PER_TICK: usize = 256;
 
-/// Before format 15, each report does that for so many rows.
+/// How many subscription rows each report checks for departed nodes, before format 15.
 const CHECKED_PER_REPORT: usize = 32;
 
-/// Beyond so many bytes of rows, the subscribers of further channels are not counted. They still get their messages.
+/// Once the rows exceed this many bytes, the subscribers of further channels are not counted. They still get their
+/// messages.
 pub(crate) const REPORTS_BYTES_MAX: u64 = 64 << 20;
 
 /// How many rows are read at once.
 const ROWS_PER_STEP: usize = 512;
 
-/// The key of the row with the last checked row.
+/// The key of the row that records which row was checked last.
 const CHECKED: &[u8] = &[255];
 
 /// The kind of a subscription.
@@ -180,7 +181,7 @@ pub(crate) fn expire_subscriptions(
         return Ok(());
     };
     let nodes = nodes(tables)?;
-    // Sessions are numbers of entries, so this sum rises whenever one begins or ends.
+    // Session ids are log indexes, so this sum increases whenever a session begins or ends.
     let versions = nodes.iter().map(|(_, row)| (row.session << 1) | u64::from(!row.is_recent(now)));
     let version = versions.fold(0, u64::wrapping_add);
     let has_begun = tables.get(NODE_REPORTS, CHECKED)?.is_some();
@@ -202,12 +203,12 @@ const fn next_check(now: ClusterTime) -> ClusterTime {
     ClusterTime(now.0.saturating_add(REPORT_TIMEOUT_NS))
 }
 
-/// True if there are other rows than those of the nodes.
+/// True if there are subscription rows: any rows other than the node rows.
 pub(crate) fn has_subscriptions(view: &impl ReadTables) -> Result<bool, FatalError> {
     Ok(!view.scan(NODE_REPORTS, &[SubscriptionKind::Channel as u8], None, 1)?.is_empty())
 }
 
-/// Stores the valid counts of a subscription. Without any the row is deleted.
+/// Stores the valid counts of a subscription, or deletes its row if there are none.
 fn store_counts(
     tables: &mut StoreTables<'_>,
     key: &[u8],
@@ -222,7 +223,7 @@ fn store_counts(
     }
 }
 
-/// Removes counts of nodes that are gone from `limit` rows, and continues there at the next call.
+/// Removes the counts of departed nodes from `limit` rows. The next call resumes where this call stopped.
 fn check_rows(
     tables: &mut StoreTables<'_>,
     sessions: &Sessions,

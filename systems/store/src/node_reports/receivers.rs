@@ -1,7 +1,8 @@
 //! Counts the receivers of a message, which is the reply to `PUBLISH`.
 //!
-//! The two scans for that take longer than a `SET`, so the messages of an entry share them. Each message is still
-//! charged their work and memory: replicas of earlier versions scan for each one, and must refuse the same entries.
+//! Counting needs two scans, which take longer than a `SET`, so the messages of an entry share the results. Each
+//! message is still charged the work and memory of both scans: replicas of earlier versions scan for every message, and
+//! all replicas must refuse the same entries.
 
 use alloc::vec::Vec;
 
@@ -16,7 +17,7 @@ use crate::{
 
 type Rows = Vec<(Bytes, Bytes)>;
 
-/// The reports that concern every channel. It lasts for one entry at most.
+/// A cache of the report rows that apply to every channel. It lives for one entry at most.
 #[derive(Debug)]
 pub(crate) struct Audience {
     nodes: Scan,
@@ -54,7 +55,7 @@ pub(crate) fn count_receivers(
     channel: &[u8],
     is_sharded: bool,
 ) -> Result<u64, FatalError> {
-    // Every scan begins with this, and its work differs from one message to the next.
+    // Every scan begins with this flush, whose work differs from one message to the next.
     tables.flush_dirty_nodes()?;
     let mut audience = if let Some(audience) = tables.audience.take() {
         audience.nodes.charge_again(tables)?;

@@ -5,8 +5,8 @@
 //!            'f' | function    digest of the library's program, 20 bytes | flags u8 | library
 //! function   name | 1 u8 and description, or 0 u8 | flags u8
 //! ```
-//! Each call of a function gets its library as it was just after loading (`prepared.rs`). So its variables begin with
-//! the same values every time, on every replica.
+//! Each function call sees its library in the state just after loading (`prepared.rs`). So the library's variables
+//! start with the same values every time, on every replica.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -39,7 +39,7 @@ pub(crate) struct Library {
     pub(crate) source: Bytes,
 }
 
-/// Where a function is.
+/// Locates the library that defines a function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FunctionEntry {
     /// The library's program in the script cache.
@@ -48,7 +48,7 @@ pub(crate) struct FunctionEntry {
     pub(crate) library: Bytes,
 }
 
-/// The name of a library's program in the script cache. A script with the same text is another program.
+/// The key of a library's program in the script cache. It differs from the key of a script with the same text.
 pub(crate) fn program_digest(source: &[u8]) -> Digest {
     digest(&[b"library\n", source].concat())
 }
@@ -111,15 +111,15 @@ impl Library {
 }
 
 impl FunctionEntry {
-    /// Finds a function, since format 11 in any case of letters. The exact name comes first, because earlier formats
-    /// have stored functions that differ only in case.
+    /// Finds a function; since format 11 the lookup is case-insensitive. An exact match takes precedence, because
+    /// earlier formats could store functions whose names differ only in case.
     pub(crate) fn find(
         tables: &mut StoreTables<'_>,
         name: &[u8],
     ) -> Result<Option<Self>, FatalError> {
         let mut row = tables.get(tables::FUNCTIONS, &function_row(name))?;
         if row.is_none() && tables.follows_redis_7_4() {
-            // All spellings are between these two.
+            // Every spelling of the name sorts between its upper-case and its lower-case form.
             let first = function_row(&name.to_ascii_uppercase());
             let end = kernel::tables::successor(&function_row(&name.to_ascii_lowercase()));
             let rows = tables.scan(tables::FUNCTIONS, &first, Some(&end), usize::MAX)?;
@@ -204,7 +204,7 @@ impl Host for LibraryHost {
     }
 }
 
-/// An error without the line, as Redis raises it here.
+/// Creates an error without a line number, as Redis does here.
 fn raise(lua: &mut Lua, text: &str) -> Error {
     match super::values::error(lua, text) {
         Ok(error) => Error::Raised(error),
@@ -246,7 +246,7 @@ impl LibraryHost {
         if !self.names.insert(function.name.clone()) {
             return Ok(Err("ERR Function already exists in the library"));
         }
-        // Many functions can have one long description.
+        // Many functions can share one long description, so each copy is counted.
         lua.hold(
             (function.name.len() + function.description.as_ref().map_or(0, Bytes::len)) as u64,
         )?;

@@ -48,7 +48,8 @@ const PREPARED_MAX: usize = 64;
 #[derive(Clone, Debug)]
 pub(crate) struct CachedScript {
     pub(crate) program: Program,
-    /// What its first line says; `None` for a library and for a script without such a line. An error refuses it.
+    /// The flags from the shebang line; `None` for a library and for a script without a shebang. If this is an error,
+    /// the script is refused.
     pub(crate) flags: Result<Option<ScriptFlags>, String>,
 }
 
@@ -141,7 +142,7 @@ const FUNCTIONS: [&str; 11] = [
 const LIBRARY_FIELDS: [&str; 6] =
     ["register_function", "log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"];
 
-/// What scripts can use, but functions cannot.
+/// The field of `redis` that scripts can use but functions cannot.
 const ONLY_IN_SCRIPTS: &str = "replicate_commands";
 
 /// The constants of `redis`.
@@ -156,7 +157,7 @@ const CONSTANTS: [(&str, f64); 8] = [
     ("REPL_ALL", 3.0),
 ];
 
-/// The number by which the host knows `os.clock`.
+/// The host function number of `os.clock`.
 const CLOCK: u16 = 100;
 
 /// `os.clock` counts steps, because all replicas must get the same result.
@@ -167,7 +168,7 @@ const STEPS_PER_SECOND: f64 = 25e6;
 pub struct RedisVersion {
     /// As in `INFO`.
     pub text: &'static str,
-    /// A byte for each part.
+    /// The version as a number, with one byte per component.
     number: u32,
 }
 
@@ -175,7 +176,7 @@ impl RedisVersion {
     const CURRENT: Self = Self { text: "7.4.0", number: 0x07_04_00 };
     const EARLIER: Self = Self { text: "7.0.15", number: 0x07_00_0f };
 
-    /// The version whose commands a group has while it writes this format.
+    /// The Redis version whose commands a group supports while it writes this format.
     #[must_use]
     pub fn of_format(format: FormatVersion) -> Self {
         if format >= crate::FOLLOWS_REDIS_7_4 { Self::CURRENT } else { Self::EARLIER }
@@ -235,7 +236,7 @@ pub(crate) fn set_arguments(
     Ok(())
 }
 
-/// Sets the globals with which a library is loaded: as in Redis, there are few. Returns the table `redis`.
+/// Sets the globals for loading a library. As in Redis, only a few are available. Returns the table `redis`.
 pub(crate) fn prepare_library(lua: &mut Lua, version: RedisVersion) -> Result<TableId, Error> {
     lua.hide_library();
     let redis = set_redis(lua, version, |name| LIBRARY_FIELDS.contains(&name))?;
@@ -258,7 +259,7 @@ pub(crate) fn prepare_function(
     Ok([list(lua, keys)?, list(lua, arguments)?])
 }
 
-/// The arguments of `redis.call` as those of a command; `None` if one is neither a string nor a number.
+/// Converts the arguments of `redis.call` to command arguments; `None` if any is neither a string nor a number.
 fn to_args(lua: &Lua, arguments: &[Value]) -> Option<Vec<Bytes>> {
     let arg = |argument: &Value| match (argument, lua.bytes(*argument)) {
         (_, Some(bytes)) => Some(Bytes::copy_from_slice(bytes)),
@@ -382,7 +383,8 @@ impl<'h, 't> ScriptHost<'h, 't> {
                 "ERR Please specify at least one argument for this redis.call() call",
             );
         }
-        // Scripts cannot wait, and no replica has confirmed what they are just writing.
+        // `WAIT` and `WAITAOF` report 0: scripts cannot block, and no replica has confirmed the writes of a running
+        // script.
         match &args[..] {
             _ if !self.keyspace.tables.follows_redis_7_4() => {}
             [name, _, _] if is(name, "wait") => return Ok(Value::Number(0.0)),

@@ -15,14 +15,14 @@ use super::{
 /// An interpreter that uses more memory is not cached.
 const CACHED_BYTES_MAX: u64 = 512 << 10;
 
-/// What a program is.
+/// Whether a program is a script or a library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ProgramKind {
     Script,
     Library,
 }
 
-/// What preparing has created in an interpreter.
+/// The result of preparing an interpreter.
 #[derive(Debug)]
 pub(crate) struct Environment {
     /// The table `redis`.
@@ -31,7 +31,7 @@ pub(crate) struct Environment {
     pub(crate) library: LibraryHost,
     /// The steps that preparing took.
     pub(crate) steps: u64,
-    /// How many of them `os.clock` counts.
+    /// How many of the preparation steps `os.clock` counts.
     pub(crate) clock_steps: u64,
 }
 

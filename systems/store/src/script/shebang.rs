@@ -40,7 +40,7 @@ fn words(source: &[u8]) -> Option<impl Iterator<Item = &[u8]>> {
     Some(line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()))
 }
 
-/// The flags of a script; `None` if it has no such line. The error is that of Redis.
+/// The flags of a script; `None` if it has no shebang line. Error messages match Redis.
 pub(crate) fn script_flags(source: &[u8]) -> Result<Option<ScriptFlags>, String> {
     let Some(mut words) = words(source) else {
         return Ok(None);
@@ -74,7 +74,7 @@ pub(crate) fn is_name(name: &[u8]) -> bool {
     !name.is_empty() && name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_')
 }
 
-/// The name of a library. The error is that of Redis.
+/// The name of a library. Error messages match Redis.
 pub(crate) fn library_name(source: &[u8], allows_quotes: bool) -> Result<&[u8], String> {
     let Some(mut words) = words(source) else {
         return Err(String::from("ERR Missing library metadata"));

@@ -112,7 +112,7 @@ fn permissions_apply_to_one_batch_only() {
 }
 
 #[test]
-fn a_user_reads_what_they_may_not_write() {
+fn a_user_can_read_keys_without_permission_to_write_them() {
     let (mut store, mut app) = store();
     app.read.push("secret".into());
     let get = "return redis.call('get', 'secret')";

@@ -7,7 +7,8 @@ use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::command::CommandArgs;
 
-/// The most commands in a trace, and the most bytes of their arguments. The commands after them are left out.
+/// The limits of a trace: the number of commands, and the bytes of their arguments. Commands beyond these limits are
+/// omitted.
 const TRACE_MAX: (usize, usize) = (10_000, 1 << 20);
 
 /// The commands that the scripts of a batch have executed.

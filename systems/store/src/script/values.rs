@@ -17,7 +17,7 @@ const DEPTH_MAX: u32 = 100;
 /// The size limit of a script's reply, in bytes.
 const REPLY_BYTES_MAX: usize = 64 << 20;
 
-/// What it costs of the budget to find out which kind of reply a table stands for.
+/// The budget cost of determining which kind of reply a table represents.
 const TABLE_COST: u64 = 4;
 
 /// A value that is nested too deeply or too large for a reply.
@@ -131,9 +131,9 @@ fn message(lua: &Lua, value: Value) -> Option<String> {
     Some(text)
 }
 
-/// Writes the value that a script returned as a reply. `booleans` is the version of the protocol by which booleans are
-/// written: the one that the script has chosen. Tables may contain each other many times, so this spends the budget,
-/// and fails if that is exhausted.
+/// Writes a script's return value as a reply. `booleans` is the protocol version that the script has chosen, which
+/// determines how booleans are written. Tables may contain each other many times, so this function spends budget, and
+/// fails if the budget is exhausted.
 pub(crate) fn reply(
     lua: &mut Lua,
     value: Value,

@@ -59,16 +59,16 @@ const COLLECTS_GARBAGE_FIRST: FormatVersion = FormatVersion(4);
 /// Deleting a key with its timer is as much work as deleting this many nodes.
 const NODES_PER_KEY: usize = 4;
 
-/// How much work a search in a tree is, in rows that are read.
+/// The work of one tree search, measured in row reads.
 const SEARCH_WORK: u64 = 4;
 
 /// How many steps of a script count as one row.
 pub(crate) const STEPS_PER_WORK: u64 = 16;
 
-/// How many bytes of names times bytes of a pattern count as one row.
+/// The amount of pattern matching, in name bytes times pattern bytes, that counts as one row of work.
 const MATCHED_BYTES_PER_WORK: u64 = 1024;
 
-/// How many of those cost a unit of the budget.
+/// The amount of pattern matching, in name bytes times pattern bytes, that costs one budget unit.
 const MATCHED_BYTES_PER_UNIT: u64 = 64;
 
 const READS_ONLY: &str = "a read-only command must not write";
@@ -85,7 +85,7 @@ pub(crate) struct StoreTables<'t> {
     pub(crate) overhead: Option<Overhead>,
     /// The messages that this entry has published.
     pub(crate) messages: PublishedMessages,
-    /// What the last of them has read of the reports, until those change.
+    /// The node reports that were read for the last published message, cached until the reports change.
     pub(crate) audience: Option<Audience>,
     pub(crate) garbage_cursor: GarbageCursor,
     pub(crate) memory: MemoryMeter,
@@ -93,8 +93,8 @@ pub(crate) struct StoreTables<'t> {
     grown_before: i64,
 }
 
-/// How far garbage has been deleted: there is none before. It is kept from entry to entry, because a scan from the
-/// beginning would pass all rows that were deleted since the last flush.
+/// The position before which all garbage has been deleted. It is kept between entries, because a scan from the
+/// beginning would have to skip all rows that were deleted since the last flush.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GarbageCursor {
     object: Bytes,
@@ -158,7 +158,8 @@ impl<'t> StoreTables<'t> {
         self.format >= since
     }
 
-    /// True if commands have the results of Redis 7.4 and later. A read always has them: no other replica executes it.
+    /// True if commands return the results of Redis 7.4 and later. This is always true for a read, because no other
+    /// replica executes it.
     pub(crate) fn follows_redis_7_4(&self) -> bool {
         self.is_read_only() || self.writes_format(crate::FOLLOWS_REDIS_7_4)
     }
@@ -200,7 +201,8 @@ impl<'t> StoreTables<'t> {
         }
     }
 
-    /// True if the entry leaves a row for this key, or if that cannot be read. It counts as no work and no input.
+    /// True if this key has a row after the entry, or if the row cannot be read. The lookup counts neither as work nor
+    /// as input.
     pub(crate) fn may_have_key_row(&self, name: &[u8]) -> bool {
         let Source::Write(tables) = &self.source else { return true };
         self.dirty_nodes.find_key_row(name).is_some()
@@ -289,11 +291,11 @@ impl<'t> StoreTables<'t> {
         result
     }
 
-    /// Fails unless so many more bytes fit into the memory that the request may take.
+    /// Fails unless `bytes` more bytes fit within the request's memory allowance.
     pub(crate) fn require_room(&self, bytes: u64) -> Result<(), FatalError> {
         let grown = match &self.source {
             Source::Read(_) => 0,
-            // Dirty nodes are left out, because only those that are hot have changed the tables yet.
+            // Dirty nodes are excluded, because so far only the hot nodes among them have changed the tables.
             Source::Write(tables) => {
                 tables.growth_bytes() - self.grown_before - self.dirty_nodes.grown_bytes
             }
@@ -324,8 +326,8 @@ impl<'t> StoreTables<'t> {
         previous.map_or(Ok(()), |(name, row)| self.write_row(KEYS, &name, &row))
     }
 
-    /// The budget of the thread. Commands reserve some of it before they do what takes long and is not counted as the
-    /// entry's work. Counting more as work would change which entries are refused.
+    /// The thread's budget. Commands reserve part of it before slow operations that are not counted as the entry's
+    /// work. Counting these as work would change which entries are refused.
     pub(crate) const fn budget(&self) -> &Budget {
         match &self.source {
             Source::Read(view) => view.budget(),
@@ -338,7 +340,7 @@ impl<'t> StoreTables<'t> {
         self.writable().work()
     }
 
-    /// Adds work that is no operation on the tables.
+    /// Adds work other than table operations.
     #[inline]
     pub(crate) fn add_work(&self, work: u64) -> Result<(), FatalError> {
         match &self.source {
@@ -378,7 +380,7 @@ impl<'t> StoreTables<'t> {
         reply.begin_command(&self.memory.allowance);
     }
 
-    /// Adds the size of a command's reply. An error that replaces it is no work.
+    /// Counts the size of a command's reply as work. An error that replaces the reply does not count.
     pub(crate) fn add_reply(&self, reply: &mut Reply) -> Result<(), FatalError> {
         let bytes = reply.command_bytes();
         if !self.is_read_only() {

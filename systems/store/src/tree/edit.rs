@@ -154,7 +154,7 @@ impl Tree {
 }
 
 impl Change<'_> {
-    /// The step to the child that has the item.
+    /// The step to the child that contains the item.
     fn descend(&mut self, path: &[Step], node: &[u8]) -> Option<Step> {
         let mut cursor = Cursor::new(node);
         loop {
@@ -171,7 +171,7 @@ impl Change<'_> {
         (count + u64::from(self.new.is_some())).saturating_sub(self.removes.into())
     }
 
-    /// False if more than a count changes in the node of this step.
+    /// True if the change only needs to update a count in place in this step's node.
     fn fits(self, step: &Step) -> bool {
         let count = self.count_after(step.count);
         let must_merge = self.new.is_none() && step.is_underfull;

@@ -11,8 +11,8 @@
 //! the index of a key, [`Tree::walk`] reads a range of indexes, [`Tree::splice`] replaces a range by new items. The
 //! items of a list have empty keys. [`Tree::change_at`] is a splice of one item that reuses the search for it.
 //!
-//! All leaves have the same distance to the root, and no node but the root is empty. If nodes do not fit together,
-//! reads and changes fail with [`TreeError::Damaged`].
+//! All leaves are at the same depth, and only the root may be empty. If the nodes are inconsistent, reads and changes
+//! fail with [`TreeError::Damaged`].
 //!
 //! Changes assert these invariants. An assertion that depends on the stored nodes applies only after
 //! [`repair`](crate::repair) has finished, because until then a tree may be damaged.
@@ -49,22 +49,22 @@ const NODE_BYTES_MIN: usize = NODE_BYTES_MAX / 4;
 /// Since this format inner nodes keep several children, however long their keys are.
 const KEEPS_SEVERAL_CHILDREN: FormatVersion = FormatVersion(7);
 
-/// Since this format a change reuses the search for its key, and writes no count that stays the same. That is less
-/// work, and all replicas must count the same.
+/// Since this format, a change reuses the search for its key and does not rewrite unchanged counts. This needs a format
+/// because it reduces the work, which all replicas must count identically.
 pub(crate) const CHANGES_WITH_ONE_SEARCH: FormatVersion = FormatVersion(13);
 
-/// The largest height of an intact tree. Inner nodes with several children keep it below 32. Earlier formats split
-/// nodes with long keys into single children, and a set with thousands of long members became higher than it could be
-/// read.
+/// The maximum height of an intact tree. Inner nodes with several children keep the height below 32. Earlier formats
+/// split nodes with long keys into nodes with a single child, so a set with thousands of long members could grow too
+/// tall to be read.
 const HEIGHT_MAX: usize = 512;
 
-/// The same before [`KEEPS_SEVERAL_CHILDREN`].
+/// The maximum height in formats before [`KEEPS_SEVERAL_CHILDREN`].
 const EARLIER_HEIGHT_MAX: usize = 64;
 
 /// Why a tree cannot be read or changed.
 #[derive(Debug)]
 pub(crate) enum TreeError {
-    /// Its nodes do not fit together.
+    /// The tree's nodes are inconsistent.
     Damaged,
     /// The tables cannot be read.
     Tables(FatalError),
@@ -112,7 +112,7 @@ impl Tree {
         self.root.len()
     }
 
-    /// The height above which the tree counts as damaged. All replicas must apply the same.
+    /// The height above which the tree counts as damaged. All replicas must use the same limit.
     fn height_max(tables: &StoreTables<'_>) -> usize {
         if tables.is_read_only() || tables.writes_format(KEEPS_SEVERAL_CHILDREN) {
             HEIGHT_MAX
@@ -186,7 +186,7 @@ impl Wire for Tree {
     }
 }
 
-/// True if the key `next` may follow `key`: keys rise, or are all empty in a list.
+/// True if the key `next` may follow `key`: keys ascend, except in a list, where all are empty.
 fn are_in_order(key: &[u8], next: &[u8]) -> bool {
     (key.is_empty() && next.is_empty()) || key < next
 }

@@ -44,7 +44,8 @@ pub(super) fn is_leaf(node: &[u8]) -> bool {
     node.first().is_none_or(|kind| *kind == LEAF)
 }
 
-/// Loads a node into the processor's cache. Here the cache misses overlap, while a cursor waits for each in turn.
+/// Prefetches a node into the CPU cache. This lets the cache misses overlap, whereas a cursor would stall on each in
+/// turn.
 pub(super) fn prefetch(node: &[u8]) {
     let (lines, rest) = node[..node.len().min(NODE_BYTES_MAX)].as_chunks::<CACHE_LINE_BYTES>();
     let last = rest.last().copied().unwrap_or_default();
@@ -67,7 +68,8 @@ impl<'n> Cursor<'n> {
         if first < 0x80 { u64::from(first) } else { self.long_number(first) }
     }
 
-    /// The rest of a number with several bytes. Without it, [`Cursor::number`] is short enough to be inlined.
+    /// Decodes the rest of a multi-byte number. This is a separate function so that [`Cursor::number`] is short enough
+    /// to be inlined.
     #[inline(never)]
     fn long_number(&mut self, first: u8) -> u64 {
         let mut number = u64::from(first & 0x7f);
@@ -106,9 +108,9 @@ impl<'n> Cursor<'n> {
         self.long_item()
     }
 
-    /// Passes items whose first eight bytes are below `first_bytes`, as long as they are short and their values have
-    /// this length, as in any set. Each step then waits for one length instead of two. Returns how many there were, and
-    /// sets `last` to the offset of the last one.
+    /// Skips items whose first eight key bytes are below `first_bytes`, as long as the items are short and their values
+    /// are `value_bytes` long, as in any set. Each step then depends on loading one length instead of two. Returns the
+    /// number of skipped items, and sets `last` to the offset of the last of them.
     #[inline(never)]
     pub(super) fn skip_items(
         &mut self,

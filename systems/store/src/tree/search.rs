@@ -16,7 +16,7 @@ use crate::{
     tables::StoreTables,
 };
 
-/// Where a key is or belongs, until the tree changes. With it, [`Tree::change_at`] needs no second search.
+/// Where a key is or would be inserted; valid until the tree changes. It saves [`Tree::change_at`] a second search.
 pub(crate) struct Position {
     /// The number of smaller keys.
     pub(crate) index: u64,
@@ -29,7 +29,8 @@ pub(crate) struct Position {
     pub(super) previous: Option<usize>,
 }
 
-/// A key that is searched for. A search compares it with some hundred others, and eight bytes decide nearly always.
+/// The key being searched for. A search compares it with a few hundred keys, and the first eight bytes almost always
+/// decide a comparison.
 struct Target<'k> {
     first_bytes: Option<u64>,
     key: KeyRef<'k>,
@@ -76,7 +77,7 @@ impl Tree {
         Ok(self.find_with(tables, key, |_, _| ())?.0)
     }
 
-    /// Also passes the leaf and the value of the key to `read`, if the key exists.
+    /// Searches for a key and, if it exists, passes its leaf and its value to `read`.
     pub(crate) fn find_with<T>(
         &self,
         tables: &StoreTables<'_>,

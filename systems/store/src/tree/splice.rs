@@ -1,7 +1,7 @@
-//! Replaces a range of items by others: every change of a tree has the result of this operation.
+//! Splicing replaces a range of items with new items. Every change to a tree is equivalent to a splice.
 //!
-//! A changed node becomes none, one or several nodes. Its parent replaces the reference to it, and may become several
-//! nodes itself. If the root becomes several, there is a new root above them.
+//! A changed node is replaced by zero, one or several nodes. Its parent updates the reference, and may have to split
+//! too. If the root splits, a new root is added above it.
 
 use alloc::{vec, vec::Vec};
 use core::ops::Range;
@@ -16,8 +16,8 @@ use super::{
 };
 use crate::tables::StoreTables;
 
-/// Since this format an empty change leaves all nodes as they are. Before, it could merge some. A caller that did not
-/// store the tree then, because nothing had changed, kept a root that did not fit.
+/// Since this format, an empty splice leaves all nodes untouched. In earlier formats it could merge nodes. A caller
+/// that did not store the tree afterwards, because no item had changed, was left with a stale root.
 const SKIPS_EMPTY_SPLICES: FormatVersion = FormatVersion(6);
 
 /// Where items are inserted. Lists grow at their ends and should leave full nodes behind.
@@ -40,7 +40,7 @@ impl InsertPosition {
     }
 }
 
-/// A child of an inner node, with the range of its bytes there and that of its items.
+/// A child of an inner node, with its byte range in that node and the index range of its items.
 struct ChildSpan<'n> {
     child: Child<'n>,
     bytes: Range<usize>,
@@ -241,8 +241,8 @@ impl Tree {
             self.next += 1;
             return Ok(self.next - 1);
         }
-        // A busy list that is never empty uses up all numbers within weeks. Few of them are in use at a time, so one
-        // that is drawn at random is almost always free. All replicas draw the same.
+        // A busy list that is never empty exhausts the node numbers within weeks. Few numbers are in use at a time, so
+        // a random number is almost always free. All replicas draw the same number.
         let mut rng = Rng::new(tables.new_object());
         loop {
             let number =
@@ -320,8 +320,8 @@ pub(super) fn is_underfull(node: &[u8]) -> bool {
     node.len() < NODE_BYTES_MIN && (is_leaf(node) || has_few_children())
 }
 
-/// Splits an inner node. With short keys each new node has as many children as fit. With long keys each has at least
-/// two, or the tree would grow by a level with each item.
+/// Splits an inner node. With short keys, each new node gets as many children as fit. With long keys, each gets at
+/// least two; otherwise every item would add a level to the tree.
 fn split_inner(
     tables: &StoreTables<'_>,
     node: Vec<u8>,
@@ -380,7 +380,7 @@ fn split_inner(
     if is_from_end { nodes.rev().collect() } else { nodes.collect() }
 }
 
-/// If the last group has one child, it gets another one of the group before, or both become one.
+/// If the last group has only one child, it takes a child from the previous group, or the two groups are merged.
 fn share_with_last(groups: &mut Vec<Range<usize>>) {
     if groups.len() < 2 || groups.last().is_none_or(|last| last.len() > 1) {
         return;

@@ -1,4 +1,4 @@
-//! Editing in place and rebuilding leave the same bytes, and trees stay low.
+//! Editing in place and rebuilding produce the same bytes, and trees stay shallow.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -97,7 +97,7 @@ fn editing_in_place_leaves_the_same_bytes_as_rebuilding() {
 }
 
 #[test]
-fn a_list_that_is_never_empty_outlasts_its_node_numbers() {
+fn a_list_that_is_never_empty_survives_running_out_of_node_numbers() {
     let mut tree = Tree::default();
     let mut tables = tables();
     let mut tables = StoreTables::read_write(&mut tables).unwrap();
@@ -128,7 +128,7 @@ fn height(tree: &Tree, tables: &StoreTables<'_>) -> usize {
 }
 
 #[test]
-fn a_tree_of_long_keys_stays_low() {
+fn a_tree_of_long_keys_stays_shallow() {
     for longest in [3, 300, 900, 1500, 5000] {
         let mut rng = Rng::new(longest);
         let mut key = |number: u32| {
@@ -138,7 +138,8 @@ fn a_tree_of_long_keys_stays_low() {
         let mut tree = Tree::default();
         let mut tables = tables();
         let mut tables = StoreTables::read_write(&mut tables).unwrap();
-        // Hundreds at the end at once; then one by one at the front, and downwards at one place in the middle.
+        // Appends hundreds of keys at a time. Then inserts keys one by one at the front, and in descending order at one
+        // place in the middle.
         let mut keys: Vec<Vec<u8>> = (10_000..13_000).map(&mut key).collect();
         for chunk in keys.chunks(512) {
             let items: Vec<NewItem<'_>> = chunk.iter().map(|key| (&key[..], &[][..])).collect();

@@ -18,8 +18,8 @@ struct Verifier<F> {
 }
 
 impl Tree {
-    /// Visits all items, and verifies that each parent has the right count and first key of its children, that keys
-    /// rise, and that all leaves have the same distance to the root.
+    /// Visits all items, and verifies that each parent stores the correct count and first key for each child, that keys
+    /// ascend, and that all leaves are at the same depth.
     pub(crate) fn verify(
         &self,
         tables: &StoreTables<'_>,

@@ -12,8 +12,7 @@ use crate::replica::{Replica, parse_command};
 const SEEDS: u64 = 6;
 const STEPS: u64 = 400;
 
-/// A group: its last delivered entry, its consumers, and which of them has each pending entry, with the number of
-/// deliveries.
+/// A group: its last delivered entry, its consumers, and the owner and delivery count of each pending entry.
 #[derive(Default)]
 struct Group {
     last: u64,
@@ -29,7 +28,7 @@ struct Model {
     groups: BTreeMap<String, Group>,
 }
 
-/// All ids in a reply, with `None` for what is null.
+/// The millisecond parts of all ids in a reply.
 fn ids(reply: &[u8]) -> Vec<u64> {
     let mut rest = reply;
     let mut found = Vec::new();
@@ -47,7 +46,7 @@ struct Run {
     replica: Replica,
     model: Model,
     rng: Rng,
-    /// The most pending entries that a group had.
+    /// The peak number of pending entries in a group.
     most_pending: usize,
 }
 
@@ -183,7 +182,7 @@ impl Run {
 }
 
 #[test]
-fn pending_entries_are_those_of_a_simple_version() {
+fn pending_entries_match_the_model() {
     let mut most = 0;
     for seed in 0..SEEDS {
         let mut replica = Replica::new(FormatVersion::LATEST);
@@ -207,7 +206,7 @@ fn pending_entries_are_those_of_a_simple_version() {
 }
 
 #[test]
-fn a_consumer_gets_pending_entries_of_another_one_after_some_time() {
+fn a_consumer_can_claim_the_idle_pending_entries_of_another_consumer() {
     let mut replica = Replica::new(FormatVersion::LATEST);
     replica.apply(&Command::Clock { wall_ms: 1_000_000 });
     replica.run("xgroup create s g 0 mkstream");
@@ -222,7 +221,7 @@ fn a_consumer_gets_pending_entries_of_another_one_after_some_time() {
 }
 
 #[test]
-fn a_group_with_older_members_has_no_consumer_groups() {
+fn consumer_groups_are_unavailable_while_the_cluster_has_older_members() {
     let mut replica = Replica::new(FormatVersion(6));
     replica.run("xadd s 1-1 a b");
     for args in ["xgroup create s g 0", "xreadgroup group g c streams s >", "xack s g 1-1"] {

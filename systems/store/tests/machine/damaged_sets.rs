@@ -94,8 +94,7 @@ fn a_damaged_set_is_repaired_under_another_name_too() {
     }
 }
 
-/// Removals that remove nothing among random changes, so that nodes of damaged trees are missing, split and merged as
-/// well.
+/// Mixes empty removals with random changes, so that the damaged trees also have missing, split and merged nodes.
 fn damage(seed: u64) -> Replica {
     let mut rng = Rng::new(seed);
     let mut replica = Replica::new(DAMAGING_FORMAT);

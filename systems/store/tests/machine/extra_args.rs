@@ -1,4 +1,4 @@
-//! A command with more arguments than it knows removes nothing, since the client may have meant something else.
+//! A command with unexpected extra arguments removes nothing, since the client may have meant something else.
 
 use kernel::FormatVersion;
 

@@ -134,7 +134,7 @@ fn random_commands_see_exactly_the_fields_that_have_not_expired() {
 }
 
 #[test]
-fn an_entry_deletes_few_fields_and_watch_notices_the_others() {
+fn an_entry_deletes_only_a_few_expired_fields_but_watch_detects_the_rest() {
     let replica = &mut start();
     let deleted =
         |replica: &Replica| store::store_info(&replica.read_view()).unwrap().expired_fields;
@@ -171,7 +171,7 @@ fn subscribers_and_caches_learn_of_expired_fields_once_no_import_keeps_them() {
 }
 
 #[test]
-fn timers_of_fields_end_with_their_key() {
+fn field_timers_are_deleted_with_their_key() {
     for keys in [3, 600] {
         for request in ["flushall", "swapdb 0 1", "del 1", "set 1 v px 1", "pexpire 1 1", "evict"] {
             let replica = &mut start();

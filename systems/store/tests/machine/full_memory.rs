@@ -31,7 +31,7 @@ fn a_transaction_that_needs_memory_does_nothing() {
 }
 
 #[test]
-fn a_transaction_that_began_with_memory_is_carried_out_whole() {
+fn a_transaction_that_starts_below_the_memory_limit_runs_to_completion() {
     let mut replica = full_replica();
     replica.apply(&Command::Configure(Setting::MemoryBytesMax(5_000)));
     let long = format!("set long {}", "x".repeat(6_000));
@@ -101,7 +101,7 @@ fn a_group_with_older_members_refuses_each_command_separately() {
 }
 
 #[test]
-fn commands_that_add_nothing_run_once_all_members_agree() {
+fn commands_that_add_no_data_run_with_full_memory_once_all_members_are_upgraded() {
     let requests = [
         "smove todo done job1",
         "xgroup setid s g 0",

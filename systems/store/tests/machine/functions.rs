@@ -57,7 +57,7 @@ fn a_replaced_library_leaves_no_function_behind() {
 }
 
 #[test]
-fn dumped_functions_are_restored_or_nothing_is() {
+fn restoring_dumped_functions_is_all_or_nothing() {
     let source = &mut Replica::new(FormatVersion::LATEST);
     text(source, &["function", "load", COUNTERS]);
     let reply = run(source, &[b"function", b"dump"]);
@@ -116,9 +116,9 @@ fn a_library_that_is_refused_is_not_stored() {
     assert_eq!(text(replica, &["function", "list"]), "*0\r\n");
 }
 
-/// The same rule in both versions of a group: the replies of the earlier one stay as they were.
+/// Tests each rule in both formats of a group. The replies in the earlier format must not change.
 #[test]
-fn scripts_follow_the_rules_of_redis_once_all_members_do() {
+fn scripts_follow_the_rules_of_redis_once_all_members_are_upgraded() {
     let new = &mut Replica::new(FormatVersion(7));
     let old = &mut Replica::new(FormatVersion(6));
     for (script, before, after) in [

@@ -10,7 +10,7 @@ use crate::replica::{Replica, parse_command};
 
 const ENTRIES: u64 = 120;
 
-/// Long members give the trees several levels, and more nodes than an entry has slots for dirty ones.
+/// Long members give the trees several levels, and more nodes than fit into an entry's slots for dirty nodes.
 fn draw_command(rng: &mut Rng, grows: bool) -> CommandArgs {
     let number = rng.below(200);
     let member = rng.below(1500);

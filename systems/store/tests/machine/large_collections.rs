@@ -12,7 +12,7 @@ use store::{
 use crate::replica::{Replica, to_model_reply};
 
 const SEEDS: u64 = 16;
-/// The fewest seeds of the sample. It takes further ones until a collection has been large.
+/// The minimum number of seeds in a sampled run. More seeds are tried until a collection has grown large.
 const SAMPLED_SEEDS: u64 = 4;
 const STEPS: u64 = 700;
 /// A large collection has more items than this.
@@ -86,7 +86,7 @@ const REQUESTS: &[&str] = &[
 /// Draws requests for one seed.
 struct RequestGenerator {
     rng: Rng,
-    /// The most items of a request.
+    /// The maximum number of items in a request.
     many: u64,
     /// The longest value.
     longest: u64,
@@ -149,7 +149,7 @@ impl RequestGenerator {
         }
     }
 
-    /// Entries of a stream have rising ids, and several are added at once, so that there are many.
+    /// Stream entries get ascending ids, and several are added at once, so that the stream grows large.
     fn next_requests(&mut self) -> Vec<Vec<Vec<u8>>> {
         let mut request = self.request();
         if request[0] != b"xadd" {
@@ -172,7 +172,7 @@ fn run(replica: &mut Replica, args: &[Vec<u8>]) -> ModelReply {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
-fn large_collections_are_those_of_the_model() {
+fn large_collections_match_the_model() {
     let mut largest = 0;
     for seed in 0..SEEDS {
         if seed >= SAMPLED_SEEDS && largest > LARGE && !sweep::is_exhaustive() {

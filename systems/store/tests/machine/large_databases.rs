@@ -107,7 +107,7 @@ fn a_swap_replaces_expired_keys_that_are_not_deleted_yet() {
 }
 
 #[test]
-fn replies_are_those_of_a_store_that_changes_key_by_key() {
+fn replies_match_a_store_that_flushes_and_swaps_key_by_key() {
     for seed in 0..3 {
         let mut rng = Rng::new(seed);
         let mut replicas = [FormatVersion::LATEST, KEY_BY_KEY].map(Replica::new);

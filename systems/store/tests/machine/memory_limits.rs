@@ -1,4 +1,5 @@
-//! Short requests whose results would fill the memory, and large data that must not be taken for such a result.
+//! Tests short requests whose results would fill the memory, and large data that must not be mistaken for such a
+//! result.
 
 use kernel::{
     AppliedResponses, Bytes, DiskId, Entry, EntryHead, EntryId, EntryKind, FormatVersion, Member,
@@ -47,7 +48,7 @@ fn eval(replica: &mut Replica, script: &str) -> Option<String> {
     Some(String::from_utf8_lossy(&reply[..reply.len().min(200)]).into_owned())
 }
 
-/// A replica in which a string, a field, a member and an entry of a stream have a MiB each.
+/// A replica that holds a string, a field, a member and a stream entry of 1 MiB each.
 fn with_long_values(format: FormatVersion) -> Replica {
     let mut replica = Replica::new(format);
     let long = "x".repeat(MIB);
@@ -74,9 +75,10 @@ fn a_reply_that_repeats_a_value_is_refused() {
     assert_eq!(execute(replica, vec![parse_command("set a 1"), parse_command(&command)]), None);
 }
 
-/// Other members may run a version that applies such an entry. A single member must be able to start.
+/// Other members may run a version that applies an entry with excessive writes. A single-member cluster refuses the
+/// entry, because it must be able to start.
 #[test]
-fn in_an_earlier_format_only_a_single_member_refuses_excessive_writes() {
+fn in_an_earlier_format_only_a_single_member_cluster_refuses_excessive_writes() {
     let script = "for i = 1, 5 do redis.call('setrange', 'key' .. i, 60e6, 'x') end return 1";
     assert_eq!(eval(&mut Replica::new(FormatVersion::LATEST), script), None);
     assert_eq!(eval(&mut Replica::new(EARLIER), script).as_deref(), Some("*1\r\n:1\r\n"));
@@ -94,7 +96,7 @@ fn in_an_earlier_format_only_a_single_member_refuses_excessive_writes() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
-fn in_an_earlier_format_an_excessive_reply_has_the_effects_that_it_always_had() {
+fn in_an_earlier_format_commands_with_an_excessive_reply_still_take_effect() {
     let replica = &mut with_long_values(EARLIER);
     let with_reply = |mib| {
         vec![parse_command("incr a"), parse_command(&format!("mget{}", " string".repeat(mib)))]

@@ -40,9 +40,9 @@ xtrim: maxlen minid
 zmpop: max min
 zrank: withscore";
 
-/// The same for functions that belong to commands since format 7, of which earlier builds know nothing at all, and for
-/// `check_samples` and `check_script`, which are called since that format. Some
-/// also parse options that were in other functions before: those of `XADD`, `XREAD` and `EXPIRE`, and `EX`. Nothing is
+/// The options of functions that serve commands added in format 7, which earlier builds do not support at all, and of
+/// `check_samples` and `check_script`, which are called only since that format. Some of these functions also parse
+/// options that have moved from other functions: the options of `XADD`, `XREAD` and `EXPIRE`, and `EX`. Nothing is
 /// added here once format 7 is released.
 const OPTIONS_OF_NEW_COMMANDS: &str = "\
 check_samples: samples
@@ -76,7 +76,8 @@ check_bit_range: bit byte
 find_read_option: claim
 parse_trim_options: idmp idmpauto";
 
-/// Files whose commands are newer than options with format versions. Their first options came with them.
+/// Files whose commands were added after options got format versions. Their initial options were introduced together
+/// with the commands.
 const FILES_OF_LATER_COMMANDS: [&str; 4] =
     ["functions.rs", "hash_fields.rs", "stream_deletion.rs", "payloads.rs"];
 

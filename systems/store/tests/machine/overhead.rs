@@ -1,4 +1,5 @@
-//! What is no data of users displaces no key, has a limit, and is deleted without further commands.
+//! Overhead, which is everything other than user data, never evicts a key, is bounded, and is deleted without further
+//! commands.
 
 use kernel::{Bytes, FormatVersion, Incarnation, NodeId, StateMachine, TableId};
 use store::{
@@ -106,7 +107,7 @@ fn temporary_rows_evict_no_key_and_are_deleted_in_an_idle_store() {
 }
 
 #[test]
-fn deleted_keys_leave_nothing_that_counts() {
+fn deleted_keys_leave_nothing_that_counts_towards_maxmemory() {
     let replica = &mut nearly_full_cache(FormatVersion::LATEST);
     for key in 0..500 {
         replica.run_all(parse_commands(&[&format!("set {key} v"), &format!("del {key}")]));
@@ -253,7 +254,7 @@ fn a_script_that_is_rolled_back_publishes_nothing() {
 }
 
 #[test]
-fn a_key_that_is_given_no_time_during_an_import_is_deleted_afterwards_and_so_are_others() {
+fn a_ttl_of_zero_during_an_import_does_not_stop_keys_from_expiring_afterwards() {
     let replica = &mut Replica::new(FormatVersion::LATEST);
     let other = format!("set other v pxat {}", replica.wall_ms() + 20_000);
     replica.run_all(parse_commands(&[&other, "set a v", "importing 9", "expire a 0"]));

@@ -1,11 +1,11 @@
-//! `DUMP` and `RESTORE`: a value is the same after both, and a damaged payload changes nothing.
+//! `DUMP` and `RESTORE`: a value survives the round trip, and a damaged payload changes nothing.
 
 use kernel::{Bytes, FormatVersion, Rng};
 use store::RespItem;
 
 use crate::replica::{Replica, parse_command};
 
-/// Keys of each type, small and with thousands of items, and how all of each is read.
+/// Commands that read a whole value, for keys of each type, both small and with thousands of items.
 const READS: [&str; 13] = [
     "get text",
     "get long",
@@ -82,7 +82,7 @@ fn restore(replica: &mut Replica, key: &str, payload: &Bytes, options: &str) -> 
 }
 
 #[test]
-fn a_restored_value_is_the_dumped_one() {
+fn a_restored_value_equals_the_dumped_value() {
     let source = filled();
     let mut target = Replica::new(FormatVersion::LATEST);
     for read in READS {
@@ -121,7 +121,7 @@ fn a_damaged_payload_changes_nothing() {
             flipped[end] ^= 1 << (end % 8);
             let reply = restore(&mut target, "key", &flipped.into(), " replace");
             assert_eq!(reply, "-ERR DUMP payload version or checksum are wrong\r\n");
-            // With a right checksum too, what is inside is checked.
+            // The content is validated even if the checksum is correct.
             if let Some(content) = payload.len().checked_sub(10).filter(|length| end < *length) {
                 let cut = rdb::seal(payload[..end.min(content)].to_vec());
                 let reply = restore(&mut target, "key", &cut.into(), " replace");
@@ -174,7 +174,7 @@ fn an_import_keeps_keys_whose_date_may_still_change() {
     assert_eq!(replica.run("dbsize"), ":2\r\n");
     assert_eq!(replica.run("importing 0"), "+OK\r\n");
     assert_eq!(replica.run("exists session other"), ":1\r\n");
-    // An import that is given up ends by itself.
+    // An abandoned import ends by itself.
     replica.run("importing 60 here");
     replica.wait_ms(61_000);
     assert_eq!(replica.run("importing"), "*-1\r\n");
@@ -198,7 +198,7 @@ fn an_import_keeps_the_times_of_a_source_whose_clock_is_ahead() {
 }
 
 #[test]
-fn older_members_do_not_know_payloads() {
+fn dump_and_restore_are_unavailable_while_the_cluster_has_older_members() {
     let mut replica = Replica::new(FormatVersion(6));
     replica.run("set key 1");
     for command in ["dump key", "restore other 0 x", "importing", "function list", "fcall f 0"] {

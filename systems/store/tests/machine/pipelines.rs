@@ -6,7 +6,7 @@ use store::{Batch, Command, PIPELINE_REPLY_BYTES_MAX};
 use crate::replica::{Replica, parse_commands};
 
 #[test]
-fn since_format_14_no_command_of_a_pipeline_follows_too_many_bytes_of_replies() {
+fn since_format_14_a_pipeline_cannot_continue_past_the_reply_limit() {
     let batch = |requests, is_transaction| Batch {
         commands: parse_commands(requests),
         is_transaction,

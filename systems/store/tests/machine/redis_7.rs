@@ -38,7 +38,7 @@ fn a_batch_can_return_the_commands_of_its_scripts() {
 }
 
 #[test]
-fn the_inside_of_a_sketch_is_shown() {
+fn pfdebug_shows_the_internals_of_a_sketch() {
     let replica = &mut Replica::new(FormatVersion::LATEST);
     replica.run("pfadd a 1 2 3");
     assert_eq!(replica.run("pfdebug encoding a"), "+sparse\r\n");

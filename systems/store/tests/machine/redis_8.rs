@@ -4,7 +4,7 @@ use kernel::FormatVersion;
 
 use crate::replica::{Replica, parse_command};
 
-/// Requests with a part of their reply before format 11, and since.
+/// Requests, each with a part of its reply before format 11 and a part of its reply since then.
 const CHANGES: [(&str, &str, &str); 13] = [
     ("hexpire h 9 fields 1 a", "unknown command", ":1"),
     ("hscan h 0 novalues", "syntax", "*1"),
@@ -22,7 +22,7 @@ const CHANGES: [(&str, &str, &str); 13] = [
 ];
 
 #[test]
-fn results_change_only_when_all_members_know_them() {
+fn results_change_only_when_all_members_are_upgraded() {
     let mut replica = Replica::new(FormatVersion(10));
     for request in [
         "hset h a 1",

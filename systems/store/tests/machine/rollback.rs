@@ -71,7 +71,8 @@ fn stop_script(replica: &mut Replica, commands: &[String]) {
     assert!(reply.contains("nothing of it was done"), "{reply}");
 }
 
-/// Applies the same random commands to two replicas. In between, `roll_back` has only the first one undo others.
+/// Applies the same random commands to two replicas. In between, `roll_back` makes only the first replica execute and
+/// undo additional commands.
 fn replicas_agree(format: FormatVersion, roll_back: fn(&mut [Replica; 2], &mut Rng)) -> bool {
     let mut replicas = [format; 2].map(Replica::new);
     let messages = replicas.each_ref().map(Replica::subscribe);

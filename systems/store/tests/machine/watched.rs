@@ -22,7 +22,7 @@ fn exec_after(before: &[&str], meanwhile: &[&str]) -> String {
 }
 
 #[test]
-fn a_key_that_was_created_and_deleted_was_touched() {
+fn a_key_that_was_created_and_deleted_counts_as_touched() {
     assert_eq!(exec_after(&[], &["set key 1", "del key"]), TOUCHED);
     assert_eq!(exec_after(&[], &["rpush key 1", "lpop key"]), TOUCHED);
     assert_eq!(exec_after(&[], &["set key 1", "rename key other"]), TOUCHED);
@@ -31,7 +31,7 @@ fn a_key_that_was_created_and_deleted_was_touched() {
 }
 
 #[test]
-fn a_key_that_changed_was_touched() {
+fn a_changed_key_counts_as_touched() {
     assert_eq!(exec_after(&[], &["set key 1"]), TOUCHED);
     assert_eq!(exec_after(&["set key 1"], &["del key"]), TOUCHED);
     assert_eq!(exec_after(&["set key 1"], &["del key", "set key 1"]), TOUCHED);
@@ -39,7 +39,7 @@ fn a_key_that_changed_was_touched() {
 }
 
 #[test]
-fn a_key_that_nobody_touched_was_not() {
+fn an_untouched_key_does_not_abort_the_transaction() {
     assert_eq!(exec_after(&[], &[]), UNTOUCHED);
     assert_eq!(exec_after(&["set key 1", "del key"], &["set other 1"]), UNTOUCHED);
     assert_eq!(exec_after(&["set key 1"], &["get key", "set other 1", "del other"]), UNTOUCHED);
@@ -47,7 +47,7 @@ fn a_key_that_nobody_touched_was_not() {
 }
 
 #[test]
-fn a_key_that_expired_was_touched() {
+fn an_expired_key_counts_as_touched() {
     for before in [&["set key 1 px 1000"][..], &[]] {
         let mut replica = Replica::new(FormatVersion::LATEST);
         before.iter().for_each(|args| _ = replica.run(args));
@@ -61,7 +61,7 @@ fn a_key_that_expired_was_touched() {
 }
 
 #[test]
-fn a_key_that_was_evicted_was_touched() {
+fn an_evicted_key_counts_as_touched() {
     let mut replica = Replica::new(FormatVersion::LATEST);
     replica.run("set seen 1");
     let watched = watch(&replica, "seen");
@@ -71,7 +71,7 @@ fn a_key_that_was_evicted_was_touched() {
 }
 
 #[test]
-fn a_key_created_and_deleted_in_one_entry_was_touched_for_its_next_batch() {
+fn a_key_created_and_deleted_by_an_earlier_batch_of_the_same_entry_counts_as_touched() {
     let mut replica = Replica::new(FormatVersion::LATEST);
     let watched = watch(&replica, "key");
     let batch = |requests, watched| Batch {

@@ -1,4 +1,4 @@
-//! The work of large entries: far below the limit, or refused before they run forever or fill the memory.
+//! Large entries either stay far below the work limit, or are refused before they run forever or fill the memory.
 
 use std::sync::Arc;
 
@@ -79,7 +79,7 @@ fn ten_million_keys_can_be_deleted_at_once() {
     assert!(keys_max > 10_000_000, "only {keys_max} keys can be deleted");
 }
 
-/// One replica has a script in its cache, another one was just started: a limit must stop both or none.
+/// One replica has the script in its cache, while another has just started. The work limit must stop both or neither.
 #[test]
 fn a_cached_script_counts_as_much_work_as_a_new_one() {
     let mut replica = Replica::new();
@@ -96,7 +96,7 @@ fn a_cached_script_counts_as_much_work_as_a_new_one() {
 fn slow_commands_and_long_replies_count_as_work() {
     let mut replica = Replica::new();
     assert!(replica.work(&[&["eval", "while true do end", "0"]]) > 3_000_000);
-    // A little data can have a long reply.
+    // A small amount of data can produce a long reply.
     replica.work(&[&["hset", "h", "field", &"x".repeat(10_000)]]);
     let much = ["hrandfield", "h", "-100000", "withvalues"];
     assert!(!replica.fits(1 << 20, &[&["set", "a", "1"], &much]));

@@ -1,4 +1,5 @@
-//! A store whose wall clock is behind after an outage, or centuries ahead, as the log of an earlier version can say.
+//! Tests a store whose wall clock is behind after an outage, or centuries ahead, which can happen in a log written by
+//! an earlier version.
 
 use kernel::{EntryKind, FormatVersion, StateMachine};
 use store::Command;
@@ -8,7 +9,7 @@ use crate::replica::Replica;
 const FUTURE_MS: u64 = 20_000_000_000_000;
 
 #[test]
-fn a_date_that_is_never_reached_asks_for_no_tick_at_once() {
+fn an_unreachable_expiry_date_does_not_request_an_immediate_tick() {
     let mut replica = Replica::new(FormatVersion::LATEST);
     replica.run(&format!("set key 1 pxat {}", 2 * FUTURE_MS));
     replica.apply(&Command::Clock { wall_ms: FUTURE_MS });

@@ -5,7 +5,7 @@
 //!                               announce ID PORT | peers ID
 //! mainline-calls nodes COUNT
 //! ```
-//! Prints each result on a line, and ends with an error if there is none.
+//! Prints each result on its own line, and exits with an error if there is no result.
 
 use std::{error::Error, io::Read as _, net::Ipv4Addr, str::FromStr as _};
 

@@ -1,6 +1,6 @@
 //! Calls each service of etcd once with the crate `etcd-client`, and checks the responses.
 //!
-//! `etcd-client-calls ADDRESS...` ends with 0 if all checks pass.
+//! `etcd-client-calls ADDRESS...` exits with 0 if all checks pass.
 
 use std::time::Duration;
 

@@ -16,8 +16,8 @@ use crate::{
 
 const READABLE: &str = "the tables can be read";
 
-/// False for a command that the shop's server never proposes: it checks the price of a new animal, and gives it no
-/// order.
+/// False for a command that the shop's server never proposes: the server validates the price of a new animal, and never
+/// assigns the animal to an order.
 fn is_proposed(command: &shop::Command) -> bool {
     let shop::Command::AddAnimal(animal) = command else { return true };
     animal.price <= shop::PRICE_MAX && animal.order == shop::OrderId(0)

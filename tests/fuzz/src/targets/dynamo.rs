@@ -1,5 +1,5 @@
-//! Messages, commands and requests of the leaderless store. The changes of clients are also made, on two replicas
-//! and with any context that a client can make up.
+//! Messages, commands and requests of the leaderless store. Client changes are also applied to two replicas, with any
+//! context that a client can forge.
 
 use dynamo::{
     Actor, Command, DynamoMachine, Key, Message, OBJECT_BYTES_MAX, Object, Query, QueryResult,
@@ -22,7 +22,7 @@ fn objects(replica: &Replica, keys: &[Key]) -> Vec<(Key, Object)> {
     objects
 }
 
-/// Lets each replica join what the other one has.
+/// Merges each replica's state of the key into the other replica.
 fn exchange(replicas: &mut [Replica; 2], key: &Key) {
     let keys = std::slice::from_ref(key);
     let sent = [1, 0].map(|other| objects(&replicas[other], keys));
@@ -41,7 +41,7 @@ pub(super) fn run(data: &[u8]) {
         let _: Option<Response> = check_codec(part);
         let _: Option<QueryResult> = check_codec(part);
         match check_codec(part) {
-            // The server and the coordinator refuse other changes.
+            // The server and the coordinator refuse changes that fail these checks.
             Some(Request::Change { key, change, seen, quorum })
                 if change.check(key.kind).is_ok()
                     && seen.as_ref().is_none_or(|seen| seen.is_plausible(u64::MAX)) =>

@@ -1,4 +1,4 @@
-//! A log on whose disk some bytes have changed. Recovery returns what was written, or nothing.
+//! A log with corrupted bytes on disk. Recovery returns what was written, or nothing.
 
 use std::{collections::BTreeMap, sync::LazyLock};
 

@@ -5,11 +5,11 @@ use lua::{Error, Host, Limits, Lua, Program, Value};
 
 use crate::split_parts;
 
-/// The depth is that of the store. Steps and memory are far less, so a script that takes long or needs much memory does
-/// work that is not counted.
+/// The depth limit is the same as in the store. The step and memory limits are far lower, so a script that is slow or
+/// needs much memory must be doing uncounted work.
 const LIMITS: Limits = Limits { steps: 20_000, memory_bytes: 1 << 20, depth: 180 };
 
-/// Its function returns its first argument.
+/// A host whose function returns its first argument.
 struct Echo;
 
 impl Host for Echo {

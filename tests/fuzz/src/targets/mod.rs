@@ -20,8 +20,8 @@ mod store;
 mod text;
 mod torrent;
 
-/// Inputs have at most a few KiB, so no decoder needs nearly as much. One that trusts a length before it has checked it
-/// will exceed this limit.
+/// The default memory limit. Inputs are at most a few KiB, so no correct decoder comes close to it. A decoder that
+/// trusts an unchecked length will exceed it.
 const MEMORY_BYTES_MAX: usize = 256 << 20;
 
 /// A function that tests decoders with arbitrary bytes.

@@ -1,7 +1,8 @@
 //! Recordings for `archipel replay` and `archipel play`: the image of a Raft node, and its inputs.
 //!
-//! An image changes with the fields of the node, so a saved one would soon be refused at its first bytes. The first
-//! part of an input therefore describes changes to an image of this build. The other parts are the node's inputs.
+//! The image format changes with the fields of the node, so a saved image would soon be rejected at its first bytes.
+//! The first part of an input therefore describes changes to an image from this build. The other parts are the node's
+//! inputs.
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
@@ -16,7 +17,8 @@ use crate::split_parts;
 
 const ME: PeerId = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
 
-/// The images of a leader of one node with a command in its log, and of a node that campaigns among three.
+/// Two images: the leader of a single-node cluster with a command in its log, and a campaigning node in a cluster of
+/// three.
 static IMAGES: LazyLock<[Bytes; 2]> = LazyLock::new(|| [1, 3].map(image));
 
 fn image(nodes: u64) -> Bytes {

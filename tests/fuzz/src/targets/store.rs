@@ -17,8 +17,8 @@ use store::{
 use crate::{check_codec, machine::Machine};
 use redis::fuzzing::requests;
 
-/// Asserts that the bytes are exactly one reply. With more or less, a client would take all later replies for those of
-/// other commands.
+/// Asserts that the bytes are exactly one reply. Otherwise a client would match all later replies to the wrong
+/// commands.
 fn check_reply(mut reply: &[u8]) {
     RespItem::skip(&mut reply);
     assert!(reply.is_empty(), "a command has one reply");
@@ -30,7 +30,7 @@ fn execute(store: &mut Machine<StoreMachine>, args: Vec<Bytes>, version: Protoco
     let batch = Batch { version, commands: commands.clone(), ..Batch::default() };
     let Some(reply) = store.apply(&Command::Batch(batch)) else { return };
     check_reply(&reply);
-    // A read has no work limit, so it runs only if it has stayed within that of an entry.
+    // A read has no work limit, so a command runs as a read only if it stayed within the work limit as an entry.
     if is_read {
         let mut reply = Reply::new(version);
         store::run_read_only(&store.0.read_view(), 0, &commands, 0, &mut reply)

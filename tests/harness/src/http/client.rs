@@ -16,7 +16,7 @@ use crate::{TIMEOUT, wait_for};
 #[derive(Debug)]
 pub struct Client {
     address: SocketAddr,
-    /// Repeats requests that were refused because there was no leader. Such requests have had no effect.
+    /// Whether to retry requests that were refused because there was no leader. Such requests have had no effect.
     retries: bool,
     response_timeout: Duration,
     stream: Option<BufReader<TcpStream>>,
@@ -41,7 +41,7 @@ impl Client {
         Self { address, retries: false, response_timeout: TIMEOUT, stream: None }
     }
 
-    /// Repeats requests while the node has no leader. On a loaded machine, there may be an election between any two
+    /// Retries requests while the node has no leader. On a loaded machine, there may be an election between any two
     /// requests.
     pub fn with_retries(self) -> Self {
         Self { retries: true, ..self }
@@ -73,19 +73,19 @@ impl Client {
         wait_for("a write with a known outcome", || {
             let outcome = self.post("/kv", &body);
             let is_unknown = matches!(&outcome, Ok(response) if response.status == 504);
-            // Writing the same value twice has the same effect as writing it once.
+            // The write is idempotent, so it is safe to retry after an unknown outcome.
             (!is_unknown || !self.retries).then_some(outcome)
         })
     }
 
-    /// Like [`Client::put`], but with a client id and a serial, so that a repeat takes effect once.
+    /// Like [`Client::put`], but with a client id and a serial, so that a retried write takes effect only once.
     pub fn put_in_session(&mut self, client: &str, serial: u64, body: &Value) -> Outcome {
         let serial = serial.to_string();
         let headers = [("X-Client-Id", client), ("X-Serial", serial.as_str())];
         self.request("POST", "/kv", &headers, body.to_string().as_bytes())
     }
 
-    /// Returns all pairs in the node's own copy of the data; nothing if the node does not respond.
+    /// Returns all pairs in the node's local replica; `None` if the node does not respond.
     pub fn copy(&mut self) -> Option<BTreeMap<String, String>> {
         let mut pairs = BTreeMap::new();
         let mut after = String::new();

@@ -38,8 +38,8 @@ fn head_of(method: &str, path: &str, headers: &str, body_bytes: usize) -> String
     head + "\r\n"
 }
 
-/// Like [`send`], for a node that is starting or may meet an election: repeats the request until it has a definite
-/// outcome. A write that must take effect once needs the headers of a session.
+/// Like [`send`], for a node that is starting or may be in an election: retries the request until it has a definite
+/// outcome. A write that must take effect only once needs session headers.
 #[track_caller]
 pub fn retry(port: u16, method: &str, path: &str, headers: &str, body: &str) -> Response {
     let text = text_of(method, path, headers, body);

@@ -30,7 +30,7 @@ impl Response {
     /// Reads the status line and the headers, and leaves the body in the stream.
     ///
     /// # Errors
-    /// If the stream fails or ends before, or has something else than HTTP.
+    /// If the stream fails, ends early, or does not contain HTTP.
     pub fn read_head(stream: &mut impl BufRead) -> io::Result<Self> {
         let mut next_line = || {
             let mut line = String::new();

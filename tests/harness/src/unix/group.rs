@@ -20,10 +20,10 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use super::{is_running, process_state::descendants, signal};
 use crate::wait::{TIMEOUT, poll_until};
 
-/// It survives the signals that a process may send to its own group.
+/// The guard's shell script. It ignores the signals that a process may send to its own group.
 const GUARD: &str = "trap '' HUP INT QUIT TERM; read -r _; kill -KILL 0";
 
-/// A process and all that it starts.
+/// A process and all its descendants.
 #[derive(Debug)]
 pub(crate) struct Group {
     guard: Child,
@@ -40,7 +40,7 @@ impl Group {
         })
     }
 
-    /// Kills the process that was started and all others, and waits for their end.
+    /// Kills the started process and all its descendants, and waits for them to exit.
     pub(crate) fn kill(&mut self, first: &mut Child) {
         // Children may have process groups of their own.
         let children =
@@ -52,7 +52,7 @@ impl Group {
             signal(*child, Signal::KILL);
         }
         let _ = self.guard.wait();
-        // Until they have ended, they hold their ports and write to their folders.
+        // Until the children have exited, they hold their ports and write to their folders.
         poll_until(TIMEOUT, || children.iter().all(|child| !is_running(*child)));
     }
 }
@@ -89,7 +89,7 @@ mod tests {
     fn an_orphan_ends_when_the_test_dies() {
         let (mut process, orphan) = start("tail -f /dev/null & echo $!");
         assert!(process.wait().success() && is_running(orphan));
-        // This is all that the guard notices of `kill -9`.
+        // Simulates `kill -9` of the test, which the guard sees only as a closed pipe.
         drop(process.group.guard.stdin.take());
         wait_until("the orphan has ended", || !is_running(orphan));
     }

@@ -1,4 +1,4 @@
-//! What the harness needs of Linux and macOS.
+//! The parts of the harness that are specific to Linux and macOS.
 
 mod group;
 mod open_files;

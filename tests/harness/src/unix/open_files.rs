@@ -19,7 +19,7 @@ pub(crate) fn raise_open_files(count: u64) {
 /// Lets this process open `count` files. A test that calls this is marked `#[ignore]`.
 ///
 /// # Panics
-/// If the system allows fewer.
+/// If the system's hard limit is lower than `count`.
 #[track_caller]
 pub fn require_open_files(count: u64) {
     raise_open_files(count);

@@ -1,4 +1,4 @@
-//! Looks up processes in the process table. On macOS each question starts `ps`.
+//! Looks up processes in the process table. On macOS each lookup runs `ps`.
 
 use process_table::{ProcessState, with_descendants};
 

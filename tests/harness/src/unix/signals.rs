@@ -11,7 +11,8 @@ use super::{process_state::is_paused, without_starts};
 use crate::{Process, wait_until};
 
 const GNU_ENV: &[&str] = &["env", "--default-signal"];
-/// macOS has another `env`, but comes with Perl. A shell cannot restore a signal that was ignored at its start.
+/// The `env` of macOS cannot reset signals, but macOS comes with Perl. A shell cannot restore a signal that was ignored
+/// when it started.
 const PERL: &[&str] = &[
     "env",
     // Perl would warn about a locale that is not installed.
@@ -21,7 +22,7 @@ const PERL: &[&str] = &[
     "$SIG{$_} = 'DEFAULT' for qw(HUP INT QUIT PIPE TERM TSTP); exec 'env', @ARGV or die $!",
 ];
 
-/// The words before a command that give ignored signals their default action again. The process id stays the same.
+/// A command prefix that resets ignored signals to their default action. The process id stays the same.
 pub(crate) fn launcher() -> &'static [&'static str] {
     static LAUNCHER: OnceLock<&[&str]> = OnceLock::new();
     LAUNCHER.get_or_init(|| {

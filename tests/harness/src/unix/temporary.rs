@@ -1,5 +1,5 @@
-//! The place of temporary folders. They are in memory where there is room, because each node begins by writing 32 MiB
-//! of zeros, and the tests start hundreds of nodes. `TMPDIR` names another place; CI sets it for the long tests.
+//! The location of temporary folders. They are kept in memory if there is room, because each node begins by writing 32
+//! MiB of zeros, and the tests start hundreds of nodes. `TMPDIR` overrides the location; CI sets it for the long tests.
 
 use std::{env, path::PathBuf};
 
@@ -22,6 +22,6 @@ pub(crate) fn temporary_folder() -> PathBuf {
     });
     let folder =
         if is_usable && env::var_os("TMPDIR").is_none() { MEMORY.into() } else { env::temp_dir() };
-    // On macOS the path has a symbolic link, which the paths that programs print do not have.
+    // On macOS the path contains a symbolic link, whereas programs print the resolved path.
     folder.canonicalize().expect("the system's temporary folder exists")
 }

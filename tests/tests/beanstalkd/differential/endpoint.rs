@@ -102,7 +102,7 @@ impl Endpoint {
     fn start_waiting(&mut self, connection: usize, text: &str) {
         let before = self.count("current-waiting");
         self.begin(connection, text);
-        // A client that does not have to wait gets its reply.
+        // A client that does not have to wait gets its reply instead of being queued.
         wait_until("the client waits", || {
             self.count("current-waiting") > before || self.has_reply(connection)
         });

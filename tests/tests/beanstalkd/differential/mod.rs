@@ -33,7 +33,7 @@ enum Step {
     UntilReady { connection: usize, job: &'static str },
     /// Steps that wait for a timer of this many milliseconds, and must not end sooner.
     Lasting { ms: u64, steps: Vec<Self> },
-    /// Steps whose replies are only certain if they end within this many milliseconds.
+    /// Steps whose replies are predictable only if they finish within this many milliseconds.
     Within { ms: u64, steps: Vec<Self> },
 }
 

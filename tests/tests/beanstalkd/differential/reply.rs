@@ -10,7 +10,7 @@ const MASKED: [&str; 25] = [
     // beanstalkd counts some malformed requests.
     "cmd-put:",
     "time-left:",
-    // After a failed attempt, which includes a lost connection, ours shows the delay of the next attempt.
+    // After a failed attempt, which includes a lost connection, our server reports the delay of the next attempt.
     "delay:",
     "pause:",
     "pause-time-left:",

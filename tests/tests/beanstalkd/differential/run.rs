@@ -10,21 +10,22 @@ use crate::beanstalkd::servers::{Server, members};
 /// A difference between two servers.
 #[derive(Debug)]
 pub(super) struct Difference {
-    /// The steps up to and including the one that shows it.
+    /// The steps up to and including the step that reveals the difference.
     pub(super) script: Vec<Step>,
     first: Vec<String>,
     second: Vec<String>,
 }
 
-/// Runs a script on a new beanstalkd and on a new cluster of ours, in which it uses only the node with index `node`.
+/// Runs a script on a new beanstalkd and on a new archipel cluster, of which it uses only the node with index `node`.
 pub(super) fn run(script: &[Step], node: usize) -> Result<Duration, Difference> {
     let theirs = Server::beanstalkd();
     let ours = Server::archipel(members());
     compare(script, theirs.ports[0], ours.ports[node % ours.ports.len()])
 }
 
-/// Like [`run`], for a script with time windows. A server that misses one is replaced by a new one, which starts over.
-/// Only the clock decides that: the replies before the window must be right, and those in it are not compared.
+/// Like [`run`], for a script with time windows. A server that misses a window is replaced by a new server, which
+/// starts over. Only elapsed time triggers this: the replies before the window must be correct, and the replies inside
+/// it are not compared.
 pub(super) fn run_in_time(script: &[Step]) -> Result<Duration, Difference> {
     let expected = wait_for("beanstalkd meets all time windows", || {
         let theirs = Server::beanstalkd();
@@ -36,8 +37,8 @@ pub(super) fn run_in_time(script: &[Step]) -> Result<Duration, Difference> {
     })
 }
 
-/// Runs a script on one server and then on the other, so that neither waits for the other's timers. Returns the longest
-/// time by which a timer of the second was late.
+/// Runs a script on one server and then on the other, so that neither waits for the other's timers. Returns the worst
+/// lateness of a timer on the second server.
 pub(super) fn compare(script: &[Step], first: u16, second: u16) -> Result<Duration, Difference> {
     let outcome = record(script, first).and_then(|expected| check(script, &expected, second));
     outcome.expect("the script has no time windows")

@@ -113,7 +113,8 @@ fn waiting() -> Vec<Step> {
 fn touched() -> Vec<Step> {
     vec![
         send(0, "put 1 0 2 1\r\na"),
-        // The second request ends in the job's last second. Half of that is left for the touch.
+        // The second `reserve` returns in the last second of the job's lease. Half of that second is left for the
+        // `touch`.
         within(1500, vec![send(0, "reserve"), send(0, "reserve")]),
         lasting(2000, vec![within(500, vec![send(0, "touch #1")]), until_ready(0, "#1")]),
         send(0, "delete #1"),

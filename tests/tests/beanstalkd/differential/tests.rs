@@ -20,13 +20,13 @@ fn number(name: &str, default: u64) -> u64 {
 /// `ARCHIPEL_SEED` is the first seed, `ARCHIPEL_BEANSTALKD_SEEDS` how many there are.
 #[test]
 #[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
-fn random_requests_get_the_replies_of_beanstalkd() {
+fn random_requests_get_the_same_replies_as_from_beanstalkd() {
     let first = number("ARCHIPEL_SEED", 1);
     for seed in first..first + number("ARCHIPEL_BEANSTALKD_SEEDS", 3) {
         let node = usize::try_from(seed % 3).expect("below 3");
         let script = draw::script(seed, STEPS);
         if let Err(found) = run(&script, node) {
-            // Without a put, later steps refer to other jobs or to none, which is still a valid script.
+            // If shrinking removes a put, later steps refer to other jobs or to none, but the script is still valid.
             let run = |fewer: &[_]| run(fewer, node).err();
             let smallest =
                 shrink(&found.script.clone(), found, |difference| difference.script.len(), run);
@@ -35,14 +35,14 @@ fn random_requests_get_the_replies_of_beanstalkd() {
     }
 }
 
-/// Runs a scenario, and returns the longest time by which a timer of ours was late.
+/// Runs a scenario, and returns the worst lateness of a timer on our server.
 fn run_scenario(what: &str, script: &[Step]) -> Duration {
     run_in_time(script).unwrap_or_else(|found| panic!("{what}:\n{found}"))
 }
 
 #[test]
 #[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
-fn time_passes_as_in_beanstalkd() {
+fn timers_behave_as_in_beanstalkd() {
     thread::scope(|scope| {
         for (what, script) in scenarios() {
             scope.spawn(move || run_scenario(what, &script));

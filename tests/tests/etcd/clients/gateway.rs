@@ -32,7 +32,7 @@ fn post(cluster: &Cluster, path: &str, body: &Value) -> Value {
 }
 
 #[test]
-fn keys_are_base64_and_wide_numbers_are_texts() {
+fn keys_are_base64_and_64_bit_numbers_are_strings() {
     let cluster = start();
     assert_eq!(post(&cluster, "/v3/kv/put", &json!({"key": "YQ==", "value": "MQ=="})), json!({}));
     let found = post(&cluster, "/v3/kv/range", &json!({"key": "YQ=="}));
@@ -75,7 +75,7 @@ fn a_write_with_an_idempotency_key_takes_effect_once_under_both_prefixes() {
 }
 
 #[test]
-fn a_candidate_that_disconnects_leaves_the_line_whatever_its_first_request_was() {
+fn a_candidate_that_disconnects_leaves_the_queue_whatever_its_first_request_was() {
     let cluster = Cluster::start(Program::Archipel, 1);
     for lease in [7, 8] {
         post(&cluster, "/v3/lease/grant", &json!({"ID": lease, "TTL": 3600}));

@@ -74,7 +74,7 @@ impl ApiServer {
         curl
     }
 
-    /// The response to a request, also to one that has failed.
+    /// Returns the response to a request, even if the request failed.
     fn request(&self, method: &str, path: &str, body: &Value) -> Value {
         let mut curl = self.curl(path);
         curl.args(["--request", method, "--json", "@-"]);
@@ -87,7 +87,8 @@ impl ApiServer {
         serde_json::from_str(&run(&mut self.curl(path)).success()).unwrap()
     }
 
-    /// Repeats a write that has failed because the leader changed. `done` is the error if it took effect all the same.
+    /// Sends a write, and retries it if it fails because the leader changed. `done` is the error that shows that an
+    /// earlier attempt took effect anyway.
     fn write(&self, method: &str, path: &str, body: &Value, done: &str) {
         wait_until(path, || {
             let response = self.request(method, path, body);
@@ -116,7 +117,7 @@ impl ApiServer {
         for name in &names {
             self.write("DELETE", &format!("{SMALL}/{name}"), &json!({}), "NotFound");
         }
-        // The other pages show the revision of the first one.
+        // The remaining pages are served at the revision of the first page.
         let mut listed = names_in(&page);
         while let Some(next) = page["metadata"]["continue"].as_str() {
             page = self.get(&format!("{SMALL}?limit=2&continue={next}"));

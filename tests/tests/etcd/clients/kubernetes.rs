@@ -161,7 +161,7 @@ fn objects_are_created_updated_and_deleted_at_the_revision_that_was_read() {
 }
 
 #[test]
-fn lists_go_on_page_by_page_at_one_revision() {
+fn paginated_lists_stay_at_one_revision() {
     run(async |mut store| {
         for number in 0..5 {
             store.put(&format!("/registry/pods/{number}"), "v", 0, 0).await;
@@ -234,7 +234,7 @@ fn one_of_many_api_servers_compacts() {
 }
 
 #[test]
-fn events_live_as_long_as_their_lease_and_the_size_is_known() {
+fn events_are_attached_to_a_lease_and_the_database_size_is_reported() {
     run(async |mut store| {
         let mut lease = LeaseClient::new(store.channel.clone());
         let request = LeaseGrantRequest { ttl: 3600, id: 0 };

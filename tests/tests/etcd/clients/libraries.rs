@@ -20,7 +20,7 @@ pub(super) fn script(name: &str) -> PathBuf {
 
 #[test]
 #[ignore = "needs etcd-client: `cargo xtask ci --only foreign` runs it"]
-fn the_rust_crate_etcd_client() {
+fn the_rust_crate_etcd_client_works() {
     let program = foreign("rust/debug/etcd-client-calls");
     let cluster = start(3);
     run(command(program).args(cluster.urls())).success();
@@ -28,7 +28,7 @@ fn the_rust_crate_etcd_client() {
 
 #[test]
 #[ignore = "needs etcd3gw: `cargo xtask ci --only foreign` runs it"]
-fn the_python_package_etcd3gw() {
+fn the_python_package_etcd3gw_works() {
     let python = foreign("python-others/bin/python");
     let cluster = start(1);
     let port = cluster.nodes[0].client_port.to_string();
@@ -37,7 +37,7 @@ fn the_python_package_etcd3gw() {
 
 #[test]
 #[ignore = "needs aetcd: `cargo xtask ci --only foreign` runs it"]
-fn the_python_package_aetcd() {
+fn the_python_package_aetcd_works() {
     let python = foreign("python-others/bin/python");
     let cluster = start(3);
     let port = cluster.nodes[0].client_port.to_string();
@@ -48,7 +48,7 @@ fn the_python_package_aetcd() {
 /// functions that no longer exist.
 #[test]
 #[ignore = "needs python-etcd3: `cargo xtask ci --only foreign` runs it"]
-fn the_python_package_etcd3_by_its_own_tests() {
+fn the_python_package_etcd3_passes_its_own_tests() {
     let python = foreign("python-etcd3/bin/python");
     let sources = foreign("etcd3-0.12.0");
     // The tests expect these names, and stop two members to see which reads still work.

@@ -27,7 +27,7 @@ fn etcdctl_command(program: impl AsRef<OsStr>, endpoints: &str) -> Command {
     etcdctl
 }
 
-/// Adds the header by which a request fails if there is no leader.
+/// Adds the header that makes a request fail if there is no leader.
 fn with_leader<T>(message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.metadata_mut().insert("hasleader", "true".parse().unwrap());

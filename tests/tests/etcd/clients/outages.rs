@@ -69,7 +69,7 @@ fn streams_wait_at_a_restarted_node_until_it_has_a_majority() {
     let create = json!({ "create_request": { "key": "ZS8x", "start_revision": 2 } });
     let gateway_watch = begin_call(&cluster, "watch", "", &create);
     let observer = begin_call(&cluster, "election/observe", "", &json!({ "name": "ZQ==" }));
-    // These reads start after the streams, so the streams have met the same refusal by the end.
+    // These reads start after the streams, so by the time they finish, the streams have run into the same refusal.
     for _ in 0..2 {
         let read = RangeRequest { key: "e/1".into(), serializable: true, ..Default::default() };
         let refusal = runtime.block_on(KvClient::new(channel.clone()).range(read)).unwrap_err();
@@ -93,7 +93,8 @@ fn an_observer_that_requires_a_leader_gets_an_error_without_one() {
     let mut observer =
         messages(begin_call(&cluster, "election/observe", header, &json!({ "name": "ZQ==" })));
     assert_eq!(observer.next().unwrap()["result"]["kv"]["value"], "MQ==");
-    // The observer reads once more before it waits. That read must not be what fails, so a later one comes first.
+    // The observer reads once more before it waits. That read must not be what fails, so the test lets a later read
+    // finish before it kills the node.
     read_response(begin_call(&cluster, "kv/range", "", &json!({ "key": "ZS8x" }))).unwrap();
     cluster.nodes[1].kill();
     assert_eq!(observer.next().unwrap()["error"]["message"], "etcdserver: no leader");

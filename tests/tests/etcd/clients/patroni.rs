@@ -16,14 +16,14 @@ use rustix::process::getuid;
 
 use crate::etcd::servers::{Cluster, block_on};
 
-/// The pause between two rows.
+/// The pause between two inserts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The number of rows that are written while a member is down. They take longer than Patroni's `loop_wait`.
 const ROWS_PER_FAULT: usize = 15;
 
 #[test]
 #[ignore = "needs Patroni and PostgreSQL: `cargo xtask ci --only foreign` runs it"]
-fn a_database_outlives_members_of_the_cluster_and_its_own_leader() {
+fn a_database_survives_the_loss_of_cluster_members_and_of_its_own_primary() {
     let mut cluster = Cluster::start_inside_tls(&[]);
     let mut first = Database::start("pg1", &cluster);
     first.wait_until("it leads", |status| status.is_leading);
@@ -121,7 +121,7 @@ impl Database {
 }
 
 impl Drop for Database {
-    /// Patroni starts PostgreSQL as a daemon, which does not end with it.
+    /// Patroni starts PostgreSQL as a daemon, which keeps running after Patroni exits.
     fn drop(&mut self) {
         self.patroni.kill();
         let file = fs::read_to_string(self.folder.join("data/postmaster.pid")).unwrap_or_default();
@@ -142,7 +142,7 @@ fn sql(port: u16, statement: &str) -> String {
 
 /// Inserts rows until it is stopped or dropped. Every insert must succeed.
 struct Writer {
-    /// One message before each row.
+    /// Receives one message before each row is inserted.
     rows: Receiver<()>,
     thread: JoinHandle<u32>,
 }
@@ -155,7 +155,7 @@ impl Writer {
             while sender.send(()).is_ok() {
                 sql(port, &format!("insert into written values ({written})"));
                 written += 1;
-                // The pace of the load.
+                // The sleep paces the load.
                 thread::sleep(PAUSE);
             }
             written

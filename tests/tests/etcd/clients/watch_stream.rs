@@ -44,7 +44,7 @@ impl WatchStream {
         self.requests = None;
     }
 
-    /// The next response, which must be no error and not the end.
+    /// The next response, which must be neither an error nor the end of the stream.
     pub(super) async fn next(&mut self) -> WatchResponse {
         let response = timeout(TIMEOUT, self.responses.message()).await.unwrap();
         response.unwrap().expect("the stream is open")

@@ -6,7 +6,7 @@ use tonic::transport::Channel;
 use super::watch_stream::{WatchStream, connect};
 use crate::etcd::servers::{Cluster, Program, block_on};
 
-/// The most streams that a connection may have open.
+/// The maximum number of open streams per connection.
 const STREAMS_MAX: usize = 4096;
 
 /// Puts a key, and returns the revision.

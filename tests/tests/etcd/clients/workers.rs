@@ -54,10 +54,10 @@ fn work_for(duration: Duration) {
         keys.matches("work/").count() == WORKERS
     });
     for index in 0..cluster.nodes.len() {
-        // The pace of the faults: they are spread over the time for which the workers run.
+        // The sleep spreads the faults over the time for which the workers run.
         thread::sleep(duration / 8);
         cluster.kill_member(index);
-        // A write that is forwarded to a dead leader fails, so a read waits for the next one.
+        // A write that is forwarded to a dead leader fails, so a read first waits for the next leader.
         wait_until("the others serve", || {
             try_to_manage(&cluster, "--user root:rootsown get any").status.success()
         });

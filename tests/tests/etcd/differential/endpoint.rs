@@ -130,7 +130,7 @@ impl Endpoint {
             if listed.get_ref().leases.iter().all(|listed| listed.id != lease) {
                 return ComparableResponse::of_text(String::from("the lease has expired"));
             }
-            // A poll in async code.
+            // This sleep is the polling interval.
             sleep(Duration::from_millis(100)).await;
         }
         ComparableResponse::of_text(String::from("the leases are not listed"))
@@ -163,7 +163,7 @@ impl Endpoint {
             if lease == 0 && given.id > 0 {
                 given.id = 0;
             }
-            // On a slow machine, a short lease expires first.
+            // On a slow machine, a short lease may expire before it is revoked.
             let ttl = Duration::from_secs(given.ttl.unsigned_abs());
             if let Err(status) = self.lease.lease_revoke(revoke).await
                 && (status.code() != Code::NotFound || start.elapsed() < ttl)
@@ -200,7 +200,7 @@ impl Endpoint {
         }
         let mut hash = self.maintenance.hash_kv(HashKvRequest { revision }).await;
         if let Ok(response) = &mut hash {
-            // Older servers lack this field of 3.6.
+            // This field was added in etcd 3.6, so older servers lack it.
             response.get_mut().hash_revision = 0;
         }
         ComparableResponse::of(hash, |response| response.header.as_mut())

@@ -38,7 +38,7 @@ fn forgets_leases(mut operation: Operation) -> Operation {
     operation
 }
 
-/// Replaces "version greater than n" by "version at least n + 1".
+/// Replaces "version greater than n" by "version at least n".
 fn compares_loosely(mut operation: Operation) -> Operation {
     if let Operation::Txn(txn) = &mut operation {
         for compare in &mut txn.compare {

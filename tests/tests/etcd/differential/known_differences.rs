@@ -43,9 +43,9 @@ impl Situation {
 pub(crate) struct KnownDifference {
     /// A one-sentence description.
     pub(crate) sentence: &'static str,
-    /// The source that shows why both are right.
+    /// The reference that shows why both servers are correct.
     pub(crate) source: &'static str,
-    /// Changes an operation, on both servers, into one without this difference.
+    /// Rewrites an operation, for both servers, so that it avoids this difference.
     pub(crate) avoid: fn(&Situation, &mut Operation),
 }
 

@@ -44,7 +44,7 @@ pub(crate) const TWICE_ETCD: Plan<'static> = Plan { second: Program::Etcd, membe
 /// Runs these seeds, several at a time, because servers mostly wait for their disks. Returns all errors that occurred.
 ///
 /// # Panics
-/// If the servers differ. The message contains the shortest history that shows it.
+/// If the servers differ. The message contains the shortest history that shows the difference.
 pub(crate) fn find_nothing(plan: Plan<'_>, seeds: Range<u64>, count: usize) -> BTreeSet<String> {
     let next = AtomicU64::new(seeds.start);
     let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|seed| seeds.contains(seed));
@@ -91,7 +91,7 @@ pub(crate) fn run(
     plan: Plan<'_>,
     operations: &[Operation],
 ) -> Result<BTreeSet<String>, Box<Difference>> {
-    // A flaw is shrunk on many new servers, each of which waits for its first election.
+    // Shrinking a flaw starts many new servers, each of which waits for its first election.
     let fast = ["--heartbeat-interval=20", "--election-timeout=100"];
     let options = if plan.flaw.is_some() { &fast[..] } else { &[] };
     let (first, second) = thread::scope(|scope| {

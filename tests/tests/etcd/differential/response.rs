@@ -7,7 +7,7 @@ use tonic::{Response, Status};
 
 use super::text::format_message;
 
-/// The most seconds of a lease's time that may pass during a run.
+/// An upper bound on how many seconds of a lease can elapse during a run.
 const RUN_S: i64 = 600;
 
 /// A comparable response.
@@ -61,7 +61,7 @@ pub(crate) fn without_time(mut response: LeaseTimeToLiveResponse) -> LeaseTimeTo
     response
 }
 
-/// Sorts the leases, which the server orders by their remaining time. That can be equal.
+/// Sorts the leases. The server orders them by their remaining time, which can tie.
 pub(crate) fn without_order(mut response: LeaseLeasesResponse) -> LeaseLeasesResponse {
     response.leases.sort_by_key(|lease| lease.id);
     response

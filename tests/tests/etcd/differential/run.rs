@@ -13,9 +13,9 @@ use super::{
 /// A difference between two servers.
 #[derive(Clone, Debug)]
 pub(crate) struct Difference {
-    /// The index of the operation that shows it.
+    /// The index of the operation that reveals the difference.
     pub(crate) index: usize,
-    /// The operations up to and including the one that shows it, as text with real revisions.
+    /// The operations up to and including the one that reveals the difference, as text with real revisions.
     pub(crate) script: Vec<String>,
     /// The difference: in a response, a hash or a watch.
     pub(crate) what: String,
@@ -43,7 +43,7 @@ pub(crate) struct Pair<'a> {
 }
 
 impl Pair<'_> {
-    /// Runs the operations, and returns each error that occurred once.
+    /// Runs the operations, and returns the distinct errors that occurred.
     ///
     /// # Errors
     /// The first difference.

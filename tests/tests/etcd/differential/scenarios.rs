@@ -62,7 +62,7 @@ fn keys_are_deleted_when_their_lease_expires() {
 
 #[test]
 #[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
-fn large_deletions_come_in_fragments_where_they_may() {
+fn large_deletions_arrive_in_fragments_if_the_watch_allows_it() {
     let (key, range_end) = everything();
     let watch = |fragment, watch_id| Operation::Watch {
         stream: 0,

@@ -88,7 +88,7 @@ impl Stream {
     }
 
     /// Creates a watch and returns the first response. `compacted` is the compacted revision: a watch from an earlier
-    /// one is cancelled at once.
+    /// revision is cancelled at once.
     pub(crate) async fn create(&mut self, create: WatchCreateRequest, compacted: i64) -> String {
         let start = create.start_revision;
         self.ask(RequestUnion::CreateRequest(create)).await;
@@ -135,7 +135,8 @@ impl Stream {
 
     /// Waits until the watches of past revisions are synced. `revision` is that of a marker write.
     ///
-    /// etcd syncs all such watches in one pass, every 100 ms. The pass that serves a new one also serves the others.
+    /// etcd syncs all such watches in one pass, every 100 ms. So the pass that serves a new watch also serves the
+    /// others.
     pub(crate) async fn catch_up(&mut self, revision: i64) {
         if !mem::take(&mut self.has_past_watch) {
             return;
@@ -154,7 +155,7 @@ impl Stream {
     /// Waits until each watch has delivered all events before the marker write at `revision`.
     pub(crate) async fn wait_until_synced(&mut self, revision: i64) {
         self.wait_for_revision(EVERYTHING, revision).await;
-        // Ours sends several revisions to one watch at once, and reports progress only after all earlier events.
+        // Our server sends several revisions to one watch at once, and reports progress only after all earlier events.
         self.progress().await;
     }
 
@@ -200,7 +201,8 @@ impl Stream {
 
     fn record(&mut self, mut response: WatchResponse) {
         let watch = response.watch_id;
-        // Nothing shows when a marker has reached the other watches, so a comparison or a cancellation may come first.
+        // Markers are dropped from ordinary watches: there is no way to tell when a marker has reached them, so a
+        // comparison or a cancellation may come first.
         if watch < EVERYTHING {
             response.events.retain(|event| !is_marker(event));
         }

@@ -17,7 +17,7 @@ use crate::etcd::servers::{Cluster, Program, block_on};
 
 const GZIP: &[(&str, &str)] = &[("grpc-encoding", "gzip")];
 
-/// A compressed message. At level 0 it is as long as before.
+/// A gzip-compressed message. Level 0 does not reduce its size.
 fn gzip(message: &impl Message, level: u8) -> Bytes {
     let data = message.encode_to_vec();
     let shift = |crc: u32, _| (crc >> 1) ^ ((crc & 1) * 0xedb8_8320);
@@ -40,7 +40,7 @@ fn calls_and_streams_may_use_gzip() {
         let granted = client.call("/etcdserverpb.Lease/LeaseGrant", GZIP, grant).await.unwrap();
         assert_eq!(decode::<LeaseGrantResponse>(granted).id, 7);
 
-        // Each message of a stream has its own flag.
+        // Each message of a stream has its own compression flag.
         let renewal = LeaseKeepAliveRequest { id: 7 };
         let renewals = [gzip(&renewal, 1), plain(&renewal), gzip(&renewal, 0)].concat().into();
         let renewed =
@@ -55,11 +55,11 @@ fn calls_and_streams_may_use_gzip() {
 }
 
 #[test]
-fn a_message_may_be_longer_than_its_last_member() {
+fn a_message_may_be_longer_than_its_last_gzip_member() {
     let cluster = Cluster::start(Program::Archipel, 1);
     block_on(async {
         let client = Client::connect(&cluster).await;
-        // The second member only replaces the key.
+        // The second gzip member only replaces the key.
         let members = [gzip(&put("a", 100_000), 1).slice(5..), gzip(&put("b", 0), 1).slice(5..)];
         client.call(PUT, GZIP, with_prefix(1, &members.concat())).await.unwrap();
         assert_eq!(client.value("b").await.unwrap().len(), 100_000);

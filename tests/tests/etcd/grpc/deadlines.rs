@@ -42,7 +42,7 @@ fn a_call_ends_at_its_deadline() {
 }
 
 #[test]
-fn a_write_that_expires_without_a_leader_is_not_left_to_the_next_one() {
+fn a_write_that_times_out_without_a_leader_is_not_executed_by_the_next_leader() {
     let mut cluster = Cluster::start(Program::Archipel, 2);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let client = runtime.block_on(Client::connect(&cluster));
@@ -59,7 +59,7 @@ fn a_write_that_expires_without_a_leader_is_not_left_to_the_next_one() {
 }
 
 #[test]
-fn a_lock_that_expires_before_its_key_is_committed_is_not_held() {
+fn a_lock_call_that_times_out_before_its_key_is_committed_does_not_hold_the_lock() {
     let cluster = Cluster::start(Program::Archipel, 2);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let client = runtime.block_on(Client::connect(&cluster));
@@ -92,14 +92,14 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 }
 
 fn call_frames(stream: u32, path: &str, body: &[u8]) -> Vec<u8> {
-    // By their numbers in HPACK's static table: POST, http, the path and the content type.
+    // The headers are encoded by their indexes in HPACK's static table: POST, http, the path and the content type.
     let start = b"\x83\x86\x04";
     let length = [u8::try_from(path.len()).unwrap()];
     let block = [start, &length[..], path.as_bytes(), b"\x0f\x10\x10application/grpc"].concat();
     [frame(HEADERS, 0x4, stream, &block), frame(DATA, 0x1, stream, body)].concat()
 }
 
-/// Reads frames until one of this stream has data.
+/// Reads frames until a frame with data arrives on this stream.
 fn wait_for_data(mut socket: &TcpStream, stream: u32) {
     loop {
         let mut head = [0; 9];

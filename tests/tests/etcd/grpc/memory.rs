@@ -1,5 +1,5 @@
-//! Requests that need more memory than a node has left. Here it has 6.1 MB for requests, and as much for
-//! responses.
+//! Requests that need more memory than a node has left. In these tests it has 6.1 MB for requests and the same amount
+//! for responses.
 
 use std::pin::pin;
 
@@ -42,7 +42,8 @@ fn large_reads_wait_for_memory_and_small_ones_do_not() {
             client.call(PUT, &[], plain(&large)).await.unwrap();
         }
         client.call(PUT, &[], plain(&put("small", 20_000))).await.unwrap();
-        // The first response is above the whole budget, and the second one leaves less than a large value of it.
+        // The first response exceeds the whole budget, and the second leaves too little of the budget for one large
+        // value.
         let mut unread = vec![slow.send(RANGE, &[], plain(&list(7))).await];
         assert!(client.value("small").await.is_some() && client.value("large/0").await.is_some());
         unread.push(slow.send(RANGE, &[], plain(&list(6))).await);

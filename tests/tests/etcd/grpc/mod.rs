@@ -1,4 +1,5 @@
-//! What gRPC's libraries do not let a test decide: headers, the bytes of messages, and when a response is read.
+//! Tests of details that gRPC libraries do not let a test control: headers, the bytes of messages, and when a response
+//! is read.
 
 mod compression;
 mod deadlines;
@@ -24,7 +25,7 @@ const RANGE: &str = "/etcdserverpb.KV/Range";
 const TIME_TO_LIVE: &str = "/etcdserverpb.Lease/LeaseTimeToLive";
 const WATCH: &str = "/etcdserverpb.Watch/Watch";
 
-/// The node executes a put of the first size itself, and leaves one of the second size to hyper.
+/// Two value sizes: the node handles a put of the first size directly, and passes a put of the second size to hyper.
 const SIZES: [usize; 2] = [10, 20_000];
 
 /// One HTTP/2 connection.
@@ -40,7 +41,7 @@ impl Client {
         let (sender, connection) = builder.handshake(TokioIo::new(socket)).await.unwrap();
         tokio::spawn(connection);
         let client = Self(sender);
-        // The node has no direct calls before its handshake.
+        // A warm-up call: the node handles no call directly until the handshake is complete.
         client.call(RANGE, &[], plain(&get("any"))).await.unwrap();
         client
     }
@@ -115,7 +116,7 @@ fn too_much_metadata_fails_only_its_call() {
 }
 
 #[test]
-fn the_size_in_use_never_exceeds_that_of_the_database() {
+fn the_size_in_use_never_exceeds_the_database_size() {
     let cluster = Cluster::start(Program::Archipel, 1);
     block_on(async {
         let client = Client::connect(&cluster).await;

@@ -33,7 +33,7 @@ const IGNORED: [(&str, &str); 8] = [
     ("379", "the user's modes: ours has only one, which is always set"),
 ];
 
-/// Requests that change nothing. Presence takes a moment to reach all our nodes, so these are repeated until the
+/// Read-only requests. Presence takes a moment to reach all our nodes, so these requests are retried until the
 /// responses agree.
 const QUERIES: [&str; 6] = ["NAMES", "WHO", "WHOIS", "ISON", "USERHOST", "LIST"];
 
@@ -318,7 +318,7 @@ impl Ngircd {
     }
 }
 
-/// Draws who sends which request. The operator only makes requests that are theirs.
+/// Draws a random user and a request for that user. The operator sends only operator requests.
 fn draw_request(rng: &mut Rng, step: usize) -> (usize, String) {
     let user_index = usize::try_from(rng.below(4)).unwrap();
     let others = &NICKNAMES[..NICKNAMES.len() - 1];
@@ -366,7 +366,7 @@ fn run(seed: u64) -> Result<(), String> {
     for server in [&mut theirs, &mut ours] {
         let created = server.perform(NICKNAMES.len() - 1, "JOIN #a,#b", 0);
         assert!(created.last().unwrap().iter().any(|line| line.ends_with(":@op")), "{created:?}");
-        // Ours accepts no messages from outside anyway.
+        // Our server never accepts messages from outside a channel, even without this mode.
         for line in ["MODE #a +n", "MODE #b +n"] {
             server.perform(NICKNAMES.len() - 1, line, 0);
         }

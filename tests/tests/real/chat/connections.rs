@@ -11,10 +11,10 @@ use serde_json::json;
 use super::{start, start_current, websocket_client::WebSocketClient};
 
 #[tokio::test]
-async fn a_session_of_any_length_belongs_to_its_user_and_client() {
+async fn a_session_id_of_any_length_is_scoped_to_its_user_and_client() {
     let cluster = start_current("chat-sessions");
     let ports = cluster.client_ports();
-    // The example in the documentation, sent by two programs, one of which sends it again to another node.
+    // Two programs send the example from the documentation, and one of them retries it on another node.
     for (port, user, client, sequence) in [
         (ports[0], "bot", "a secret that identifies the client", 1),
         (ports[1], "bot", "a secret that identifies the client", 1),
@@ -38,7 +38,7 @@ async fn a_session_of_any_length_belongs_to_its_user_and_client() {
 }
 
 #[tokio::test]
-async fn connections_without_a_session_use_the_keys_of_their_node() {
+async fn connections_without_a_session_share_the_idempotency_keys_of_their_node() {
     const VISITORS: u64 = 8;
     let cluster = start_current("chat-keys");
     for visitor in 0..VISITORS {
@@ -50,7 +50,7 @@ async fn connections_without_a_session_use_the_keys_of_their_node() {
             assert_eq!(bot.send_until(message, "ack").await["sequence"], 2 * visitor + sequence);
         }
     }
-    // A client id with one key takes over 90 bytes.
+    // A client id with one idempotency key takes more than 90 bytes.
     let bytes = cluster.metric(0, r#"archipel_limit_used{limit="idempotency_key_bytes"}"#);
     assert!(bytes < VISITORS * 90, "{bytes}");
 }
@@ -97,7 +97,7 @@ fn a_node_replies_to_a_close_frame_and_says_why_it_closes_a_connection() {
     for subprotocol in ["none", "text.ircv3.net"] {
         for (frame, code, what) in [
             (masked(&[0x88, 0x82], &1000_u16.to_be_bytes()), 1000, ""),
-            // Without a code there is none in the reply.
+            // If the close frame has no code, neither does the reply.
             (masked(&[0x88, 0x80], &[]), 0, ""),
             (masked(&[0x81, 0x81], &[0xff]), 1007, "not valid UTF-8"),
             (too_long.clone(), 1009, "32 KiB"),

@@ -37,7 +37,7 @@ async fn all_users_see_edits_and_deletions() {
     assert_eq!(page["messages"][0]["deleted"], true, "{page}");
     assert!(!page.to_string().contains("hel"), "{page}");
 
-    // Each line is a message for IRC, and a change is told in words.
+    // IRC clients get each line as a separate message, and a textual notice for each change.
     received += &dora.read_until("* deleted a message");
     let lines: Vec<&str> = received
         .lines()
@@ -72,7 +72,7 @@ async fn a_search_finds_old_messages_in_upper_and_lower_case() {
 }
 
 #[tokio::test]
-async fn conversations_show_typing_and_what_is_unread() {
+async fn conversations_show_typing_and_unread_messages() {
     let cluster = start_current("chat-unread");
     let ports = cluster.client_ports();
     let mut anna = WebSocketClient::connect_as(ports[0], "anna").await;
@@ -97,7 +97,7 @@ async fn conversations_show_typing_and_what_is_unread() {
 }
 
 #[tokio::test]
-async fn a_client_that_follows_the_list_of_rooms_learns_of_new_ones() {
+async fn a_client_that_follows_the_room_list_is_notified_of_new_rooms() {
     let cluster = start_current("chat-opened");
     let ports = cluster.client_ports();
     let mut anna = WebSocketClient::connect_as(ports[0], "anna").await;

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::websocket_client::WebSocketClient;
 use crate::real::{disk_reserve::SmallCluster, full_disk::OPTIONS};
 
-/// A connection may post so many messages at once.
+/// The number of messages that a connection may post in one burst.
 const BURST: usize = 15;
 
 pub(crate) async fn connect_owner(port: u16, request: &str) -> WebSocketClient {

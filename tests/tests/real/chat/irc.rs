@@ -44,7 +44,7 @@ impl IrcClient {
         self.read_until(text).lines().last().unwrap().trim_end().to_owned()
     }
 
-    /// Answers a `PING` of the server, by which it learns what the client has read.
+    /// Answers a `PING`, which the server uses to find out what the client has read.
     fn answer_ping(&mut self, line: &str) {
         if let Some(token) = line.strip_prefix("PING ") {
             self.send(&format!("PONG {}", token.trim_end()));
@@ -151,7 +151,7 @@ async fn a_registered_user_receives_missed_messages_at_another_node() {
     anna.read_line_with("ACK");
     anna.send("AUTHENTICATE PLAIN");
     anna.read_line_with("AUTHENTICATE +");
-    // `anna`, NUL, `anna`, NUL, `sesame-seed`.
+    // The base64 encoding of `anna`, NUL, `anna`, NUL, `sesame-seed`.
     anna.send("AUTHENTICATE YW5uYQBhbm5hAHNlc2FtZS1zZWVk");
     anna.read_line_with(" 903 ");
     anna.send("CAP END");

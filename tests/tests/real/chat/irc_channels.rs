@@ -11,8 +11,8 @@ use harness::{Cluster, TIMEOUT, holds_for, is_ready, wait_for, wait_until};
 use super::irc::{IrcClient, start, start_with_irc};
 
 impl IrcClient {
-    /// Sends a line and returns all responses before the answer to a `PING` that follows. By then the client has also
-    /// got what others did before.
+    /// Sends a line followed by a `PING`, and returns all responses up to the `PONG`. By then the client has also
+    /// received the earlier events of other users.
     #[track_caller]
     pub(super) fn ask(&mut self, line: &str) -> String {
         self.send(&format!("{line}\r\nPING :asked"));
@@ -24,7 +24,7 @@ impl IrcClient {
             .collect()
     }
 
-    /// Returns the next line with this text, which must end like this.
+    /// Reads the next line that contains `text`, and asserts that it ends with `end`.
     #[track_caller]
     fn expect(&mut self, text: &str, end: &str) {
         let line = self.read_line_with(text);
@@ -56,7 +56,7 @@ fn three_users(test: &str) -> (Cluster, [IrcClient; 3]) {
 }
 
 #[test]
-fn a_ban_names_a_user_as_clients_do_and_is_announced_and_listed() {
+fn a_ban_accepts_the_masks_that_clients_send_and_is_announced_and_listed() {
     let (_cluster, [mut anna, mut bo, mut vic]) = three_users("chat-irc-ban");
     anna.send("MODE #den +b *!*vic@host");
     bo.expect(" MODE ", ":anna!anna@user-anna MODE #den +b vic!*@*");
@@ -70,7 +70,7 @@ fn a_ban_names_a_user_as_clients_do_and_is_announced_and_listed() {
     bo.expect(" MODE ", "MODE #den -b vic!*@*");
     vic.join("#den");
     assert!(!bo.ask("MODE #den b").contains(" 367 "));
-    // Some clients ban the host that they see. It belongs to one user.
+    // Some clients ban the host name that they see, which identifies a single user.
     anna.send("MODE #den +b *!*@user-vic");
     bo.expect(" MODE ", "MODE #den +b vic!*@*");
     vic.read_line_with(" KICK ");
@@ -123,7 +123,7 @@ fn outsiders_do_not_see_who_is_in_a_secret_channel() {
 }
 
 #[test]
-fn a_node_that_is_behind_answers_with_what_other_nodes_have_confirmed() {
+fn a_lagging_node_answers_with_what_other_nodes_have_acknowledged() {
     let (cluster, ports) = start_with_irc(Cluster::with_network("chat-irc-behind", 3));
     let leader = cluster.wait_for_leader();
     let behind = (leader + 1) % ports.len();
@@ -153,12 +153,12 @@ fn an_invite_only_channel_keeps_its_users_and_lets_invited_ones_in() {
     anna.send("MODE #den +i");
     bo.expect(" MODE ", ":anna!anna@user-anna MODE #den +i");
     assert!(vic.ask("JOIN #den").contains(" 473 "));
-    // Nobody was removed, and who was there can still speak.
+    // Nobody was removed, and the existing members can still speak.
     bo.send("PRIVMSG #den :still here");
     anna.read_line_with("still here");
     anna.send("MODE #den +o bo");
     bo.expect(" MODE ", "MODE #den +o bo");
-    // An operator who becomes a user again stays too.
+    // An operator who is demoted to an ordinary user stays too.
     bo.send("MODE #den -o bo");
     anna.expect("MODE #den -o", "-o bo");
     bo.send("PRIVMSG #den :here as well");
@@ -195,13 +195,13 @@ fn keys_limits_and_moderation_hold_on_all_nodes() {
 }
 
 #[test]
-fn others_see_who_leaves_why_and_who_has_another_name() {
+fn other_users_see_departures_with_their_reasons_and_nickname_changes() {
     let (_cluster, [mut anna, mut bo, mut vic]) = three_users("chat-irc-reasons");
     vic.send("NICK Vic");
     bo.expect(" NICK ", ":vic!vic@user-vic NICK :Vic");
     vic.send("NICK victor");
     bo.expect(" NICK ", ":Vic!Vic@user-Vic NICK :victor");
-    // A client has its own new name in its list as well.
+    // The client's own `NAMES` list shows its new nickname too.
     assert!(vic.ask("NAMES #den").contains("victor"));
     let quit = vic.ask("AWAY :at lunch");
     assert!(quit.contains(" 306 "), "{quit}");
@@ -280,7 +280,7 @@ fn a_client_of_a_restarted_node_keeps_its_real_name() {
     cluster.start_all();
     cluster.wait_for_latest_format();
     cluster.kill_all();
-    // When the node's own reads of the format have failed many times, it pauses between them.
+    // After many failed attempts to read the group's format, the node backs off between attempts.
     cluster.nodes[0].add_options(&["--request-timeout-ms", "100"]);
     cluster.nodes[0].start();
     let port = cluster.nodes[0].client_port;

@@ -1,4 +1,4 @@
-//! `CHATHISTORY` returns full pages. Clients take a short page for the end of the history.
+//! `CHATHISTORY` returns full pages, because clients treat a short page as the end of the history.
 
 use harness::Cluster;
 use serde_json::json;

@@ -1,5 +1,6 @@
-//! No IRC line exceeds 512 bytes, tags aside, and lists and messages lose nothing by that. [`IrcClient`] checks the
-//! length of every line that it reads. These tests use the longest names and texts, with all capabilities.
+//! No IRC line exceeds 512 bytes, not counting tags, and this limit drops nothing from lists and messages.
+//! [`IrcClient`] checks the length of every line that it reads. These tests use the longest names and texts, with all
+//! capabilities.
 
 use harness::{Cluster, wait_until};
 
@@ -13,12 +14,13 @@ fn nick(number: usize) -> String {
     format!("{}{number:02}", "n".repeat(30))
 }
 
-/// The name of a channel whose room has 64 bytes.
+/// A channel name whose room name is 64 bytes long.
 fn channel(number: usize) -> String {
     format!("#{}{number:02}", "c".repeat(62))
 }
 
-/// A text of 390 bytes, which is the limit for topics and reasons. It cannot be cut at every byte.
+/// A text of 390 bytes, which is the limit for topics and reasons. Its characters take two bytes each, so it cannot be
+/// cut at an arbitrary byte.
 fn long_text() -> String {
     "ä".repeat(195)
 }
@@ -157,6 +159,6 @@ fn no_reply_to_overlong_parameters_is_too_long() {
             client.read_until(" :done");
         }
     }
-    // A long parameter does not displace the explanation behind it.
+    // A long parameter does not push out the explanation that follows it.
     assert!(client.ask(&format!("WHOIS {long}")).contains(" :No such nick\n"));
 }

@@ -20,7 +20,7 @@ fn a_simple_client_gets_what_was_said_after_it_left_a_quiet_channel() {
     bo.join("#old");
     bo.send("PRIVMSG #first,#old :before anna came");
     bo.ask("JOIN #new");
-    // She has joined the first one, and has got a private message, before her nickname has a password.
+    // Anna joins the first channel and receives a private message before her nickname has a password.
     anna.join("#first");
     bo.send("PRIVMSG anna :welcome");
     anna.read_line_with("welcome");
@@ -36,7 +36,7 @@ fn a_simple_client_gets_what_was_said_after_it_left_a_quiet_channel() {
     assert!(!anna.ask("TIME").contains("welcome"));
     for channel in ["#first", "#old", "#new"] {
         let lines = anna.ask(&format!("JOIN {channel}"));
-        // Without capabilities a client gets no tags: some take them for the sender.
+        // A client without capabilities gets no tags, because some clients mistake them for the sender.
         assert!(
             lines.contains(&format!("\n:bo!bo@user-bo PRIVMSG {channel} :missed\n")),
             "{lines}"
@@ -61,7 +61,8 @@ fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
         bo.send(&format!("PRIVMSG #den :seen {number}"));
         anna.read_line_with(&format!("seen {number}"));
     }
-    // The node asks what the client has read. It reports the answer no later than her next change of presence.
+    // The node pings the client to find out what it has read, and reports the result no later than anna's next change
+    // of presence.
     anna.read_line_with("PING ");
     bo.join("#hall");
     anna.join("#hall");
@@ -71,8 +72,8 @@ fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
     let mut anna = log_in(ports[2], "anna");
     let lines = anna.ask("JOIN #den");
     assert!(lines.contains(":missed") && !lines.contains(":seen"), "{lines}");
-    // A guest has nothing to prove who they are. They get the nickname as soon as the cluster has removed the users of
-    // the node that failed.
+    // A guest cannot prove their identity. They get the nickname back as soon as the cluster has removed the users of
+    // the failed node.
     let connect_again = |port, name| {
         let mut guest = IrcClient::connect(port);
         guest.send(&format!("NICK {name}\r\nUSER {name} 0 * :{name}"));

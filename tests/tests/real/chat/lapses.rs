@@ -138,7 +138,8 @@ async fn an_operator_without_a_password_who_reconnects_deletes_nothing() {
     bob.ask("INVITE carol #general\r\nPRIVMSG #general :secret!");
     let mut bob = node.quit(bob, "bob");
     assert!(bob.ask("JOIN #general").contains("@bob"));
-    // He may be another person, so he can neither read the message, nor publish it, nor take it from carol.
+    // The reconnected bob may be a different person, so he can neither read the message, nor make it public, nor take
+    // it away from carol.
     bob.ask("MODE #general -i\r\nPRIVMSG #general :later!");
     assert_eq!(irc_history(&mut bob), ["later!"]);
     assert_eq!(texts(&node.get("/rooms/general/messages")), ["later!"]);
@@ -195,7 +196,7 @@ async fn a_visitor_cannot_take_a_public_history_away_and_root_deletes_hidden_mes
     );
 }
 
-/// Only the report of their read tells the cluster about the accounts that a wildcard admits.
+/// The cluster learns about an account that a wildcard admits only when that account's read is reported.
 #[tokio::test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn reading_a_closed_room_counts_as_using_it() {

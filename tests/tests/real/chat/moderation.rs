@@ -55,7 +55,7 @@ async fn a_ban_covers_the_client_under_every_name_and_a_range_of_addresses() {
     bo.send(json!({ "type": "message", "room": "den", "content": "x" })).await;
     assert_eq!(bo.next_of("error").await["code"], "removed");
 
-    // Another browser at the same address may enter until the address is banned. The owner may always.
+    // Another browser at the same address may enter until the address is banned. The owner may always enter.
     let mut carl = WebSocketClient::connect_as(ports[2], "carl").await;
     carl.join("den").await;
     olga.send_until(json!({ "type": "ban", "room": "den", "range": "127.0.0.0/8" }), "done").await;

@@ -36,7 +36,7 @@ async fn a_token_cannot_create_a_token_or_change_the_password() {
         respond_to(&mut thief, json!({ "type": "register", "password": "stolen" })).await;
     assert_eq!((kind.as_str(), &refusal["code"]), ("error", &json!("who")), "{refusal}");
 
-    // The password itself allows both, and invalidates the token.
+    // Logging in with the password allows both actions. Changing the password invalidates the token.
     let say = json!({ "type": "login", "user": "anna", "password": "first" });
     assert!(respond_to(&mut anna, say).await.1["token"].is_string());
     let (kind, _) =
@@ -49,7 +49,7 @@ async fn a_token_cannot_create_a_token_or_change_the_password() {
 }
 
 #[tokio::test]
-async fn nobody_takes_a_name_that_looks_like_one_with_a_password() {
+async fn nobody_can_take_a_lookalike_of_a_registered_name() {
     let cluster = start("chat-alike");
     let port = cluster.client_ports()[0];
     // A user who already has a similar name keeps it, but cannot register it.

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{start, start_current, websocket_client::WebSocketClient};
 
 #[tokio::test]
-async fn a_browser_gets_the_page_and_a_program_the_rooms() {
+async fn a_browser_gets_the_page_and_a_program_gets_the_room_list() {
     let cluster = start("chat-page");
     let mut client: Client = cluster.client(0);
     let response = client.request("GET", "/", &[("accept", "text/html")], b"").unwrap();
@@ -54,7 +54,7 @@ async fn a_browser_gets_the_page_and_a_program_the_rooms() {
 }
 
 #[tokio::test]
-async fn a_serial_belongs_to_one_message() {
+async fn a_serial_identifies_exactly_one_message() {
     let cluster = start_current("chat-serials");
     let mut client = WebSocketClient::connect_as(cluster.client_ports()[0], "anna").await;
     for room in ["kitchen", "hall"] {

@@ -183,7 +183,7 @@ async fn replace_cluster(cluster: &mut Cluster, messages: &[&str]) {
     cluster.start_all();
 }
 
-/// With a token, the new cluster has the same id.
+/// A cluster with a fixed cluster token, so that its replacement gets the same cluster id.
 fn cluster_with_token(test: &str) -> Cluster {
     let mut cluster = Cluster::new(test, 1);
     cluster.add_options(&[&SYSTEM[..], &["--cluster-token", "same"]].concat());
@@ -221,7 +221,7 @@ async fn the_bots_follow_a_cluster_that_starts_again_on_an_empty_folder() {
 }
 
 #[tokio::test]
-async fn a_cluster_on_an_empty_folder_repeats_no_epoch() {
+async fn a_cluster_on_an_empty_folder_reuses_no_epoch() {
     let mut cluster = cluster_with_token("chat-epochs");
     let mut epochs = Vec::new();
     for _ in 0..2 {

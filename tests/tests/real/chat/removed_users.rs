@@ -14,7 +14,8 @@ use super::{
 const TALKERS: usize = 20;
 const LINES: usize = 20;
 
-/// These requests get responses of 150 kB each: more than the buffers between a node and a client that does not read.
+/// The number of history requests. Each response is 150 kB, so together they overflow the buffers between a node and a
+/// client that does not read.
 const QUESTIONS: usize = 100;
 
 /// Connects a user whose nickname has a password. Such users own the rooms that they create, and can be invited by
@@ -50,7 +51,7 @@ fn messages_in_flight_to_a_removed_user_do_not_rejoin_the_room() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changing_a_nickname_leaves_rooms_that_the_new_one_may_not_join() {
+async fn changing_a_nickname_leaves_rooms_that_the_new_nickname_may_not_join() {
     let (cluster, ports) = start("chat-renamed");
     let mut bo = registered(ports[1], "bo");
     bo.join("#club");

@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The messages that a user has received, in order.
 type Messages = Vec<String>;
 
-/// Sends this user's messages and reads until everybody's messages have arrived, and changes the node when the
+/// Sends this user's messages and reads until everybody's messages have arrived. Switches to another node when the
 /// connection is lost.
 async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages {
     let name = format!("guest{number}");
@@ -34,7 +34,7 @@ async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages 
     let mut sent = 0;
     for port in ports.iter().cycle().skip(number) {
         let Some(mut client) = WebSocketClient::connect(*port).await else {
-            // This is a poll in async code.
+            // This sleep is the polling interval.
             sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -79,7 +79,7 @@ async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages 
     unreachable!("there is always another node");
 }
 
-/// Sends the message that follows this many earlier ones.
+/// Sends the user's next message; `sent` is the number of earlier messages.
 async fn send(client: &mut WebSocketClient, name: &str, sent: u64) {
     if sent < LINES {
         // The pause sets the pace of the load.

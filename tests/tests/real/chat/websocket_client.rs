@@ -39,8 +39,8 @@ impl WebSocketClient {
         self.send_until(json!({ "type": "join", "room": room }), "joined").await;
     }
 
-    /// Joins a room and skips its history. The server reads that after it has sent `joined`, so only a post after this
-    /// call is sure to arrive as a `message`.
+    /// Joins a room and skips its history. The server reads the history after it has sent `joined`, so only a post
+    /// after this call is guaranteed to arrive as a `message`.
     pub(crate) async fn join_and_skip_history(&mut self, room: &str) {
         self.join(room).await;
         self.send_until(json!({ "type": "ping" }), "pong").await;

@@ -1,5 +1,5 @@
-//! Disks that lose, change or mix up data. Each kind of damage has its message and exit code, and a cluster restores
-//! what one disk has lost.
+//! Disks that lose, corrupt or mix up data. Each kind of damage has its own message and exit code, and a cluster
+//! restores what one disk has lost.
 
 pub(super) mod data_folder;
 mod pages;

@@ -79,7 +79,7 @@ fn node_with_segments(test: &str) -> Cluster {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn overwritten_pages_of_a_stopped_node_are_no_answers() {
+fn pages_overwritten_while_a_node_is_stopped_are_never_served() {
     let mut cluster = node_with_segments("pages-stopped");
     let whole = cluster.nodes[0].folder.clone();
     let mut refused = 0;
@@ -100,7 +100,7 @@ fn overwritten_pages_of_a_stopped_node_are_no_answers() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn overwritten_pages_of_a_running_node_are_no_answers() {
+fn pages_overwritten_while_a_node_runs_are_never_served() {
     let mut cluster = node_with_segments("pages-running");
     let node = &mut cluster.nodes[0];
     node.start();
@@ -116,7 +116,7 @@ fn overwritten_pages_of_a_running_node_are_no_answers() {
 }
 
 #[test]
-fn commands_that_read_a_damaged_folder_say_so() {
+fn commands_that_read_a_damaged_folder_report_the_damage() {
     let cluster = node_with_segments("pages-commands");
     let folder = &cluster.nodes[0].folder;
     overwrite_pages(&folder.join("tables/0.redb"), 300, &mut Rng::new(2));

@@ -1,7 +1,7 @@
 //! A disk that goes back in time: a member is started from an old copy of its folder, as after restoring a VM snapshot.
 //!
 //! Once the rollback is detected, the member must never vote again, whichever nodes restart. A member with its current
-//! folder must never be taken for an old copy.
+//! folder must never be mistaken for an old copy.
 
 use std::{
     fs,
@@ -94,7 +94,7 @@ fn a_member_on_an_old_copy_stays_fenced_through_restarts_until_it_joins_again() 
     assert!(!doctor.stdout.contains("network") && !doctor.stdout.contains("options"), "{doctor:?}");
     assert_eq!(doctor.code, Some(7));
 
-    // The remedy that the doctor names.
+    // Applies the remedy that the doctor recommends.
     cluster.nodes[2].kill();
     fs::remove_dir_all(&cluster.nodes[2].folder).unwrap();
     let mut new = joiner(&cluster, "node3", &[]);
@@ -138,10 +138,10 @@ fn restarted_members_detect_an_old_copy_and_accept_the_current_folder_again() {
 fn a_member_that_the_leader_has_stopped_for_lost_entries_is_fenced_at_its_next_start() {
     let mut cluster = Cluster::start_steady("lost-entries", 3, &[]);
     let follower = (cluster.wait_for_leader() + 1) % 3;
-    // The restored node repeats its last incarnation, so only the leader can detect the rollback.
+    // The restored node reuses its last incarnation number, so only the leader can detect the rollback.
     let snapshot = take_snapshot(&mut cluster.nodes[follower]);
     let other = (follower + 1) % 3;
-    // Without the third node, the write proves that the leader has the follower's acknowledgement.
+    // With the third node down, a successful write proves that the leader has received the follower's acknowledgement.
     cluster.nodes[other].kill();
     put_key(cluster.nodes[follower].client_port, "booking", "Ada");
     cluster.nodes[other].start();

@@ -1,5 +1,5 @@
-//! Checks of a node's data folder at startup: a damaged folder is refused before the node sends anything in its old
-//! name.
+//! Checks of a node's data folder at startup: a damaged folder is refused before the node sends anything under its old
+//! identity.
 
 use std::{
     fs::{self, Permissions},

@@ -1,6 +1,7 @@
 //! Torn writes: recovery cuts off the incomplete, never acknowledged end of the log, and nothing is lost.
 //!
-//! The log's own crate makes these writes, in the name of an earlier process of the node that died while it wrote.
+//! The tests make these writes with the log crate itself, acting as an earlier process of the node that died in the
+//! middle of a write.
 
 use std::{fs, path::Path, time::Duration};
 
@@ -69,8 +70,7 @@ fn a_node_with_an_uncertain_log_tail_does_not_vote_until_it_has_caught_up() {
     cluster.wait_until_replicated("a", "10");
 }
 
-/// Opens the node's log as a new process would, and writes an entry of which only the bytes that `tear` leaves reach
-/// the disk.
+/// Opens the node's log as a new process would, and writes an entry. `tear` changes which of its bytes reach the disk.
 fn die_writing(folder: &Path, tear: impl Fn(&mut Vec<u8>)) {
     let mut log = recover(folder);
     let EntryId { term, index } = log.last();

@@ -6,13 +6,13 @@ use tokio::runtime::{Builder, Runtime};
 use super::{DiskFull, Trial, Workload, check, filler};
 use crate::real::chat::{full_disk::connect_owner, websocket_client::WebSocketClient};
 
-/// Together they may keep more messages than the disk has space for.
+/// The number of rooms. Together they may retain more messages than fit on the disk.
 const ROOMS: u64 = 6;
 
-/// A connection may post so many messages at once.
+/// The number of messages that a connection may post in one burst.
 const BURST: u64 = 15;
 
-/// Such a message fills a page of the tables.
+/// A message of this size fills a page of the tables.
 const TEXT_BYTES: u64 = 3900;
 
 struct Chat {

@@ -1,12 +1,13 @@
 //! The key/value store, in which a deletion first adds a tombstone for each key.
 //!
-//! Keys and values are given in base64, which is any text of letters and digits whose length is a multiple of four.
+//! Keys and values are given in base64. Any alphanumeric text whose length is a multiple of four is valid base64.
 
 use serde_json::{Value, json};
 
 use super::{DiskFull, Trial, VALUE_BYTES, Workload, check, filler};
 
-/// The lengths of a key's padding and of a value, in turns by seed. Long keys have tombstones as large as the data.
+/// Pairs of key padding length and value length; the seed selects one. With long keys, the tombstones are as large as
+/// the data.
 const SHAPES: [(u64, u64); 3] = [(200, 200), (0, 1332), (1320, 8)];
 
 struct KeyValue {
@@ -20,7 +21,7 @@ fn delete(trial: &Trial, from: &str, to: &str) -> Result<Value, DiskFull> {
     trial.http("POST", "/v3/kv/deleterange", &json!({ "key": from, "range_end": to }))
 }
 
-/// Compacts up to the current revision, which may have been done before.
+/// Compacts up to the current revision, which may already be compacted.
 fn compact(trial: &Trial) -> Result<(), DiskFull> {
     let read = trial.http("POST", "/v3/kv/range", &json!({ "key": "none" }))?;
     let revision = json!({ "revision": read["header"]["revision"] });
@@ -97,6 +98,6 @@ impl Workload for KeyValue {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn deleting_and_compacting_ends_a_full_disk() {
+fn deleting_and_compacting_recovers_from_a_full_disk() {
     check::<KeyValue>();
 }

@@ -38,7 +38,7 @@ fn check(system: &str, add: fn(&mut Trial) -> Result<Value, DiskFull>) {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn adding_space_ends_a_full_disk() {
+fn adding_space_recovers_from_a_full_disk() {
     check("shop", add_animal);
     check("bank", add_card);
 }

@@ -1,4 +1,4 @@
-//! The Redis-compatible store, in which a short command can write more than the disk has.
+//! The Redis-compatible store, in which a short command can write more than the disk can hold.
 
 use std::thread;
 
@@ -7,7 +7,7 @@ use harness::wait_until;
 use super::{DiskFull, Trial, VALUE_BYTES, Workload, check, filler, recover};
 use crate::redis::resp::Reply;
 
-/// Writes so many keys with values of such a size.
+/// A script that writes a given number of keys with values of a given size.
 const SCRIPT: &str =
     "for i=1,ARGV[1] do redis.call('SET',ARGV[3]..':'..i,string.rep('x',ARGV[2])) end";
 

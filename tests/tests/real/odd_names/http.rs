@@ -66,14 +66,14 @@ impl Request {
         })
     }
 
-    /// The request with `name` in each place that `operation` describes.
+    /// Variants of the request, with `name` in each place that `operation` describes.
     fn variants(&self, template: &str, operation: &Value, name: &str) -> Vec<Self> {
         let mut all = Vec::new();
         let mut vary = |change: &dyn Fn(&mut Self)| {
             all.push(self.clone());
             change(all.last_mut().unwrap());
         };
-        // A head this long is refused before any route, and its connection is closed.
+        // A request head this long is refused before routing, and its connection is closed.
         let parameters =
             if name.len() < 10_000 { operation["parameters"].as_array() } else { None };
         for parameter in parameters.into_iter().flatten() {
@@ -194,7 +194,7 @@ fn sweep_routes(system: &str, example_files: &[&str]) {
 }
 
 #[test]
-fn the_name_of_a_queue_is_refused_if_its_length_exceeds_a_byte() {
+fn a_queue_name_is_refused_if_its_length_does_not_fit_in_one_byte() {
     let (_cluster, port) = start("queue", None);
     let response = Client::new(port).get(&format!("/queues/{}", "n".repeat(256))).unwrap();
     assert_eq!(response.error(), (400, "bad_queue".to_owned()));
@@ -225,7 +225,7 @@ fn the_methods_of_etcd_survive_odd_names() {
             let body = body.replace("NAME", &json!(name).to_string());
             let body = body.replace("BYTES", &json!(base64(&name)).to_string());
             let response = client.request("POST", &format!("/v3/{method}"), &[], body.as_bytes());
-            // As in etcd, some refusals have the status 500. Only this code means a fault.
+            // As in etcd, some refusals have the status 500. Only this error code indicates an internal error.
             let response = response.unwrap().json();
             assert_ne!(response["code"], tonic::Code::Internal as i32, "{method}: {response}");
         }

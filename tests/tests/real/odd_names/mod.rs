@@ -1,23 +1,25 @@
-//! Names that are empty, too long or odd, in each place of each protocol. A node accepts or refuses them, but it never
-//! panics, and never reports a fault of its own. Places that take an address are left out: a node would connect to it.
+//! Tries empty, overlong and unusual names in every position of every protocol. A node may accept or refuse them, but
+//! it never panics and never reports an internal error. Positions that take an address are skipped, because a node
+//! would connect to the address.
 
 mod http;
 mod sockets;
 
 use harness::Cluster;
 
-/// Lengths around the limits of the systems, and around those of one and two bytes.
+/// Lengths around the limits of the systems, and around the limits of one-byte and two-byte length fields.
 const LENGTHS: [usize; 9] = [0, 33, 65, 200, 255, 256, 300, 4097, 65_536];
 
 pub(crate) fn names() -> Vec<String> {
     let odd = [" ", "\0", "..", "a/b", "%", "*", "@", "#", ",", ":", "-", "\u{202e}"];
-    // A cut after any number of bytes splits a character in one of these. The last one grows in lower case.
+    // Truncating at any byte offset splits a character in one of these names. The last name gets longer when it is
+    // lowercased.
     let wide = ["é".repeat(128), format!("a{}", "é".repeat(128)), "İ".repeat(100)];
     let long = LENGTHS.map(|length| "n".repeat(length));
     long.into_iter().chain(odd.map(String::from)).chain(wide).collect()
 }
 
-/// Starts one node of a system. `port_option` opens a second port, which is returned instead of that for HTTP.
+/// Starts one node of a system. `port_option` opens a second port, which is returned instead of the HTTP port.
 fn start(system: &str, port_option: Option<&str>) -> (Cluster, u16) {
     let mut cluster = Cluster::new(&format!("odd-names-{system}"), 1);
     let port = match port_option {

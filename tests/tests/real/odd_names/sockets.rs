@@ -21,7 +21,7 @@ const IRC: &str = "NICK $|JOIN $|JOIN #a $|PART $|PRIVMSG $ hi|NOTICE $ hi|TAGMS
     MODE $ +i|MODE #own +o $|MODE #own +v $|MODE #own +b $|MODE #own -b $|MODE #own +I $|MODE #own +k $|OPER $ x|\
     CHATHISTORY LATEST $ * 5|CHATHISTORY AFTER #own msgid=$ 5|REGISTER $ * x|AWAY $|HELP $|$";
 
-/// Each type of message with its fields that are texts.
+/// Each message type with its string fields.
 const WEBSOCKET: &str = "join room epoch key filter|message room session kind replyTo|private to|edit room|delete room|\
     history room|search room text|rooms after|presence room status|typing room|seen room|topic room topic|\
     settings room|role room user|kick room user|ban room user range|unban room user range|bans room|clear room|\

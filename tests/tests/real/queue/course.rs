@@ -80,7 +80,7 @@ fn a_failed_task_is_tried_again_later_and_is_then_a_dead_letter() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn dead_letters_are_tried_again_or_deleted_all_together() {
+fn dead_letters_are_retried_or_deleted_in_bulk() {
     let cluster = start("queue-dead");
     let mut client = cluster.client(1);
     // More tasks than one log entry handles.

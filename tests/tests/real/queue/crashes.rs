@@ -70,7 +70,7 @@ fn three_workers_share_twelve_tasks_and_one_of_them_leaves() {
         }
         done.lock().unwrap().len() >= ids.len()
     };
-    // The first worker leaves while it has its second task.
+    // The first worker leaves while it holds its second task.
     work(&mut client);
     take(&mut client, "");
     thread::scope(|scope| {
@@ -103,7 +103,7 @@ fn accepted_tasks_survive_a_kill_of_all_nodes() {
     assert_eq!(end(&mut client, "complete", &task, json!({ "result": 1 })), 200, "its lease holds");
 }
 
-/// Cluster time rests while no node runs, but the wall clock does not.
+/// Cluster time stands still while no node runs, but the wall clock does not.
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn delays_pass_while_no_node_runs_and_leases_do_not() {
@@ -118,10 +118,11 @@ fn delays_pass_while_no_node_runs_and_leases_do_not() {
     take(&mut client, &format!("?leaseMs={}", lease.as_millis()));
     let late = put(&mut client, &task(outage));
     cluster.kill_all();
-    // The length of the outage is the input.
+    // The duration of the outage is a test input.
     thread::sleep(outage);
     cluster.start_all();
-    // This task is due first if the delay of the other one has rested. The leader publishes the wall clock long before.
+    // This task would be due first if the other task's delay had stood still during the outage. The leader publishes
+    // the wall clock long before this task is due.
     put(&mut client, &task(Duration::from_secs(3)));
     // On a busy machine, the nodes may run for so long that the lease expires, and its task is delivered again.
     let may_have_expired = || start.elapsed() >= outage + lease;

@@ -92,7 +92,7 @@ fn workers_of_all_languages_finish_their_task_before_they_stop() {
             assert!(status.success(), "{language:?}, {signal:?}: {status}");
             let task = get(&mut client, &id);
             assert_ne!(task["status"], "processing", "{language:?}, {signal:?}: {task}");
-            // An attempt may fail, and the task would be the next one's.
+            // The task is deleted because its attempt may have failed, and the next worker would then get it.
             assert_eq!(client.delete(&format!("/task/{id}")).unwrap().status, 200);
         }
     }

@@ -74,7 +74,7 @@ impl Recorder {
         history.operations().len()
     }
 
-    /// How far the wall clock has advanced further than cluster time.
+    /// How much further the wall clock has advanced than cluster time.
     fn rests_ns(&self, history: &QueueHistory) -> u64 {
         let times = history.operations().iter().filter_map(|operation| match &operation.end {
             OpEnd::Ok(_, response) => response.cluster_time_ns(),

@@ -173,7 +173,7 @@ fn a_reserve_on_a_half_closed_connection_gets_a_job_or_times_out() {
     wait_until("the worker waits", || waiting_consumers(&cluster, 0) == 1);
     assert_eq!(worker.half_close(), "TIMED_OUT\r\n");
 
-    // The node buffers only 64 KiB of a waiting client, so the end is behind bytes that it has not read.
+    // The node buffers only 64 KiB from a waiting client, so the EOF comes after bytes that it has not read.
     let long_put = format!("put 0 0 3600 90000\r\n{}", "y".repeat(90_000));
     let replies = replies_to(&format!("reserve\r\n{long_put}"));
     assert!(replies.starts_with("TIMED_OUT\r\nINSERTED "), "{replies}");
@@ -184,7 +184,7 @@ fn a_half_closed_http_client_gets_its_response_unless_it_waits_for_a_task() {
     let cluster = Cluster::start_steady("queue-half-closed-http", 1, &SYSTEM);
     let node = &cluster.nodes[0];
     let send_and_half_close = |request: String| {
-        // The node finds the request and the end of the connection together.
+        // The pause makes the node see the request and the EOF at the same time.
         node.pause();
         let socket = open(node.address(), request.as_bytes(), TIMEOUT).unwrap();
         socket.shutdown(Shutdown::Write).unwrap();
@@ -204,7 +204,7 @@ fn a_half_closed_http_client_gets_its_response_unless_it_waits_for_a_task() {
 }
 
 #[test]
-fn a_lost_nodes_reservations_end() {
+fn the_reservations_of_a_lost_node_are_released() {
     let (mut cluster, ports) = start_with_beanstalkd("queue-lost-node");
     let leader = cluster.wait_for_leader();
     let victim = (leader + 1) % 3;
@@ -255,7 +255,7 @@ fn requests_in_flight_during_a_failover_take_effect_once() {
 
 #[test]
 #[ignore = "measures time: `cargo xtask soak` runs it"]
-fn benchmark_requests_in_flight_during_a_failover_are_repeated_together() {
+fn benchmark_requests_in_flight_during_a_failover_are_retried_together() {
     put_during_failovers(Duration::from_secs(4));
 }
 
@@ -338,7 +338,7 @@ fn a_client_on_an_event_loop_can_wait_get_long_replies_and_disconnect() {
     assert_eq!(worker.line(), reserved);
     assert!(worker.body(&reserved) == long);
 
-    // More tubes than a client has on a loop, and than are listed in one step.
+    // Watches more tubes than a client may have on an event loop, and more than are listed in one step.
     enter_event_loop(&mut producer);
     let watches: Vec<_> = (0..1100).map(|tube| format!("watch t{tube}")).collect();
     producer.send(&watches.join("\r\n"));

@@ -52,7 +52,8 @@ fn a_lease_is_renewed_while_a_worker_runs() {
         };
         let task = queue.take(&Wants::default()).await.unwrap().unwrap();
         assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), STEADY_LEASE));
-        // The length of the work is the input. Its writes are delayed whenever renewals are.
+        // The duration of the work is a test input. The work sends probe writes, which stall whenever the renewals
+        // stall.
         let work = async {
             let start = Instant::now();
             let later = quick("probe").delay(Duration::from_secs(3600));
@@ -129,7 +130,7 @@ fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
                     _ => {}
                 }
                 work_started.notify_one();
-                // The length of the work is the input.
+                // The duration of the work is a test input.
                 sleep(SHORT).await;
                 Ok(json!("done"))
             }
@@ -161,7 +162,7 @@ async fn wait_until_none_is_left(queue: &Queue) {
     let start = Instant::now();
     while queue.left("default").await != Ok(0) {
         assert!(start.elapsed() < TIMEOUT, "some tasks are never done");
-        // This is a poll in async code.
+        // This sleep is the polling interval.
         sleep(Duration::from_millis(20)).await;
     }
 }

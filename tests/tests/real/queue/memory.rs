@@ -1,4 +1,5 @@
-//! Clients of the beanstalkd protocol wait for memory. The node has 6.1 MB for requests, and as much for replies.
+//! Clients of the beanstalkd protocol wait for memory. The node has 6.1 MB for requests and the same amount for
+//! replies.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -51,7 +52,7 @@ fn large_jobs_wait_for_memory() {
     };
     exchange(&format!("put 0 0 3600 {JOB_BYTES}\r\n{}", "x".repeat(JOB_BYTES)), &[]);
     exchange("\r\n", &["INSERTED"]);
-    // More than the buffers of the sockets hold.
+    // These replies exceed the socket buffers.
     exchange(&"peek-ready\r\n".repeat(8), &[]);
     exchange("", &["FOUND"; 8]);
     exchange("reserve\r\n", &["RESERVED"]);

@@ -31,10 +31,10 @@ fn start(test: &str) -> Cluster {
 /// An hour, for leases and delays that must not end during a test.
 const HOUR_MS: u64 = 3_600_000;
 
-/// A lease that a worker's renewals keep, unless the machine or the cluster stalls for seconds.
+/// A lease long enough for a worker's renewals to keep it alive, unless the machine or the cluster stalls for seconds.
 const STEADY_LEASE: Duration = Duration::from_secs(5);
 
-/// A test may only lose such a lease if one of its own requests has taken this long.
+/// A test may lose a `STEADY_LEASE` only if one of its own requests has taken this long.
 const STALL: Duration = Duration::from_secs(1);
 
 /// The number of consumers that wait at the node with this index.

@@ -49,7 +49,7 @@ fn ask_to_stop(worker: &Process, signal: Signal) {
 const STOP_SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
 
 #[test]
-fn tasks_are_put_shown_done_and_tried_again() {
+fn tasks_are_put_shown_completed_and_retried() {
     let cluster = start("queue-shell");
     let id = json_of(&queue(&cluster, &["put", r#"{"n": 1}"#, "--type", "sum", "--json"]));
     assert_eq!(id["taskId"], "1");

@@ -28,7 +28,7 @@ fn nothing_is_lost_or_held_twice_while_leaders_die() {
             wait_for_tasks(recorder, 20 + random.below(40));
             let leader = cluster.wait_for_leader();
             cluster.nodes[leader].kill();
-            // The length of the fault is part of the input.
+            // The duration of the fault is a test input.
             thread::sleep(Duration::from_millis(random.below(600)));
             cluster.nodes[leader].start();
         }
@@ -109,7 +109,7 @@ fn work<C: HttpClient>(recorder: &Recorder, may_end: &AtomicBool, ports: &[u16],
                     recorded_client.complete(&id, &delivery);
                 }
             }
-            // Any other node can complete it too.
+            // The task can also be completed through any other node.
             5..8 => drop(clients[(index + 1) % ports.len()].complete(&id, &delivery)),
             _ => drop(recorded_client.complete(&id, &delivery)),
         }

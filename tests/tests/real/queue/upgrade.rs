@@ -11,7 +11,7 @@ use crate::real::{
     upgrade::{FailoverClient, LOST_TAKES, start_old, upgrade},
 };
 
-/// The least number of tasks between two steps.
+/// The minimum number of tasks between two upgrade steps.
 const TASKS: u64 = 100;
 
 #[test]

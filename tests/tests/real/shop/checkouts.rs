@@ -79,7 +79,7 @@ fn stock(services: &ShopAndBank, is_empty: &AtomicBool) {
     }
 }
 
-/// Kills a leader `kills` times, at even distances among the `expected` checkouts.
+/// Kills a leader `kills` times, evenly spaced over the `expected` checkouts.
 fn check_out(test: &str, expected: u64, kills: u64) {
     let services = ShopAndBank::start(test, "raft");
     // The first card has too little money for any animal.

@@ -29,7 +29,7 @@ fn open_card(services: &ShopAndBank) -> Value {
     json!({ "cardNumber": number(1) })
 }
 
-/// Places an order, and repeats it until the bank has answered.
+/// Places an order, and retries it until the bank has answered.
 fn pay(services: &ShopAndBank, path: &str, token: &str, order: &Value) -> Value {
     wait_for("an answer of the bank", || {
         Some(services.shop.request_ok("POST", path, token, order))
@@ -62,14 +62,14 @@ fn customers_see_their_own_orders_and_root_sees_all() {
     for (name, count) in [("ann", 1), ("annabel", 2), ("ann", 1)] {
         let token = services.join(name);
         for _ in 0..count {
-            // Between two orders is the basket of somebody who never orders.
+            // Between any two orders lies the basket of a customer who never orders.
             services.join(&format!("guest {}", own_orders.len()));
             let path = fill_basket(&services, &token);
             let paid = pay(&services, &path, &token, &order);
             own_orders.push((name, paid["number"].as_u64().unwrap()));
         }
     }
-    // A basket has its number long before it is ordered.
+    // A basket gets its number long before it is ordered.
     own_orders.sort_unstable_by_key(|(_, number)| *number);
     let expected = |customer: Option<&str>| -> Vec<u64> {
         let own =

@@ -47,7 +47,7 @@ fn the_scripts_pass_if_the_customer_calls_the_bank() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_scripts_pass_if_messages_are_lost_delayed_and_repeated() {
+fn the_scripts_pass_if_messages_are_lost_delayed_and_duplicated() {
     play(ShopAndBank::start("letters", "letters"));
 }
 

@@ -1,4 +1,5 @@
-//! A bank that decides about some payments later than in its response, or responds with the result of another one.
+//! Tests with a bank that leaves some payments undecided when it responds, or responds with the result of a different
+//! payment.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -11,9 +12,9 @@ use serde_json::{Value, json};
 
 use super::{script::number, services::Service};
 
-/// More than the shop sends at once.
+/// More orders than the shop sends to the bank at once.
 const UNDECIDED_ORDERS: u64 = 70;
-// The bank decides by the amount: at once, later, or with the result of another payment.
+// The amount selects the bank's behaviour: it decides at once, decides later, or returns the result of another payment.
 const DECIDED: u64 = 1;
 const UNDECIDED: u64 = 2;
 const CONFUSED: u64 = 3;
@@ -81,7 +82,7 @@ fn an_order_is_paid_while_the_bank_has_not_decided_about_many_others() {
         let path = format!("/basket/{}", animal["id"]);
         let basket = shop.request_ok("PUT", &path, &token, &Value::Null);
         let path = format!("/orders/{}", basket["number"]);
-        // The response would wait for the bank.
+        // The order is sent from another thread, because its response waits for the bank.
         let service = shop.clone();
         let order_path = path.clone();
         let order_token = token.clone();

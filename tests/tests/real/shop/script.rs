@@ -1,4 +1,4 @@
-//! The script language. Animals, cards and customers have names in a script, and are new in each one.
+//! The script language. A script refers to animals, cards and customers by name, and each script gets fresh ones.
 
 use std::{collections::BTreeMap, error::Error, thread};
 

@@ -32,7 +32,7 @@ pub(super) struct ShopAndBank {
 }
 
 impl Service {
-    /// Repeats a request until its outcome is known. Only for requests that may be repeated.
+    /// Retries a request until its outcome is known. Use it only for requests that are safe to retry.
     pub(super) fn request(&self, method: &str, path: &str, token: &str, body: &Value) -> Response {
         let path = format!("{}{path}", self.prefix);
         let body = if body.is_null() { String::new() } else { body.to_string() };
@@ -183,7 +183,7 @@ impl ShopAndBank {
             amount: number(&order["amount"]),
             status: end_of(order["state"].as_str().unwrap()),
         };
-        // The orders are read first: the bank knows each payment before the shop does.
+        // The orders are read first, because the bank records each payment before the shop does.
         let orders = pages(&self.shop, "orders", "number").iter().map(order).collect();
         let payments = pages(&self.bank, "payments", "number").iter().map(payment).collect();
         AccountRecords {

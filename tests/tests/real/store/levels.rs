@@ -17,7 +17,7 @@ fn an_isolated_node_serves_what_each_consistency_level_allows() {
     cluster.start_all_steady(&[SYSTEM, SHORT_REQUEST_TIMEOUT].concat());
     let leader = cluster.wait_for_leader();
     let lonely = (leader + 1) % 3;
-    // A client that does not repeat refused requests.
+    // A client that does not retry refused requests.
     let mut client = Client::new(cluster.client_ports()[lonely]);
     let get = |client: &mut Client, level: &str, last_read: &str| -> Response {
         let headers = [("x-seen", last_read)];

@@ -456,7 +456,8 @@ pub(super) fn requests(seed: u64, count: usize) -> Vec<Request> {
         PATTERNS.iter().copied().filter(|pattern| pattern.starts_with(home)).collect();
     let draw = |number: usize| {
         let mut request = request(&mut random, &patterns);
-        // The same time to live is greater only if a millisecond has passed in between.
+        // With `GT`, the result for an equal time to live would depend on whether a millisecond has passed, so each
+        // request gets a different value.
         if request[0] == "expire" && request.get(3).is_some_and(|option| option == "gt") {
             request[2] = (50_001 + number).to_string();
         }

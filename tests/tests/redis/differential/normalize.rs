@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::Request;
 use crate::redis::resp::Reply;
 
-/// Commands whose replies have no specified order: that of Redis depends on the history of a value, ours on a hash.
+/// Commands whose replies have no specified order. In Redis the order depends on the history of a value, and in our
+/// store on a hash.
 const WITHOUT_ORDER: [&str; 11] = [
     "hgetall", "hkeys", "hvals", "keys", "sdiff", "sinter", "smembers", "sunion", "config",
     "pubsub", "spop",
@@ -58,8 +59,8 @@ pub(crate) fn comparable(request: &Request, reply: Reply) -> Reply {
     }
 }
 
-/// True if both replies are the same, or times that differ by less than the requests have taken, plus the five seconds
-/// that a change of the leader may add to the life of a key.
+/// True if both replies are equal, or are times that differ by less than the duration of the requests plus the five
+/// seconds that a leader change may add to the life of a key.
 pub(crate) fn are_equal(
     request: &Request,
     redis: &Reply,
@@ -95,7 +96,8 @@ fn stream_times(reply: Reply) -> Reply {
     while let Some(index) = items.iter().position(is_unsupported) {
         items.drain(index..index + 2);
     }
-    // Claimed entries are in the order of their deliveries, which may fall into one millisecond on one server only.
+    // Claimed entries are ordered by delivery time, and two deliveries may fall into the same millisecond on only one
+    // of the servers.
     let are_claimed = items.iter().all(|item| {
         let Reply::List(entry) = item else { return false };
         matches!(entry[..], [Reply::Bulk(_), Reply::List(_), Reply::Integer(_), _])
@@ -179,11 +181,12 @@ fn in_order(reply: Reply) -> Reply {
     }
 }
 
-/// Negative zero equals zero. The servers begin to use exponents at different sizes.
+/// Normalizes numbers: negative zero equals zero, and the servers switch to exponent notation at different magnitudes.
 fn numbers(reply: Reply) -> Reply {
     match reply {
         Reply::Bulk(text) => {
-            // Redis adds with 64 bits of precision, ours exactly: the results differ from the 19th digit on.
+            // Redis adds with 64 bits of precision, while our store adds exactly, so the results differ from the 19th
+            // digit on.
             let has_point = text.contains('.') || text.contains('e') || text.len() > 18;
             match text.parse::<f64>() {
                 Ok(number) if has_point && number.is_finite() => Reply::Bulk(number.to_string()),

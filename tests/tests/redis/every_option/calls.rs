@@ -1,5 +1,5 @@
-//! Makes requests for each command from what `COMMAND DOCS` of Redis says of its arguments: each option by itself, all
-//! of them together, and arguments that are wrong.
+//! Generates requests for each command from the argument descriptions in Redis' `COMMAND DOCS`: each option alone, all
+//! options together, and invalid arguments.
 
 use std::collections::BTreeSet;
 
@@ -67,7 +67,7 @@ impl Argument {
         }
     }
 
-    /// The ways to write it.
+    /// All the ways to write this argument.
     fn variants(&self, command: &str, key: &str) -> Vec<Vec<String>> {
         let token: Vec<String> = self.token.iter().cloned().collect();
         let with_token = |rest: Vec<String>| [&token[..], &rest].concat();
@@ -133,7 +133,7 @@ fn combinations(arguments: &[Argument], command: &str, key: &str) -> Vec<Vec<Str
     all
 }
 
-/// The keys whose values a group of commands is for.
+/// The keys that hold values of the type on which a command group operates.
 fn keys_of(group: &str) -> &'static [&'static str] {
     match group {
         "list" => &["list"],
@@ -148,7 +148,7 @@ fn keys_of(group: &str) -> &'static [&'static str] {
     }
 }
 
-/// Valid requests, and wrong ones that are made from the first.
+/// The valid requests, plus invalid requests that are derived from the first valid request.
 pub(super) fn with_mistakes(words: usize, valid: Vec<Request>) -> Vec<Request> {
     let first = valid[0].clone();
     let mut all = valid;
@@ -169,8 +169,8 @@ pub(super) fn with_mistakes(words: usize, valid: Vec<Request>) -> Vec<Request> {
     all
 }
 
-/// The requests for the `known` commands about keys. `docs` is the reply to `COMMAND DOCS`. `vary` makes them from the
-/// number of words in a command's name and its valid requests.
+/// The requests for the `known` key commands. `docs` is the reply to `COMMAND DOCS`. `vary` derives the requests from
+/// the number of words in a command's name and its valid requests.
 pub(super) fn all(
     docs: &Reply,
     known: &[Reply],

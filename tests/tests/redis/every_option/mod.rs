@@ -18,12 +18,12 @@ const CLIENTS: usize = 12;
 /// Commands that can write to the databases 0 and 15. One client sends them, so both servers get them in one order.
 const SHARE_DATABASES: [&str; 2] = ["copy", "move"];
 
-/// The values that every request finds.
+/// Commands that set up the initial data for every request.
 const VALUES: &str = "flushdb|set str hello-world|set num 42|rpush list a b c a|hset hash a 1 b 2|sadd set a b c\
     |zadd zset 1 a 1 b 1 c|geoadd geo 13.361389 38.115556 a 15.087269 37.502669 b|xadd stream 1-1 f v\
     |xadd stream 2-1 f w|xgroup create stream g 0|xreadgroup group g c count 1 streams stream >|pfadd hll a b";
 
-/// Reads what a request can have written.
+/// Commands that read back everything that a request may have written.
 const READS: &str = "get str|get num|lrange list 0 -1|hgetall hash|smembers set|zrange zset 0 -1 withscores\
     |zrange geo 0 -1|xrange stream - +|xpending stream g|pfcount hll|get dest|lrange dest 0 -1|smembers dest\
     |zrange dest 0 -1|xlen dest|pttl str|pttl zset|httl hash fields 2 a b|dbsize";
@@ -60,7 +60,7 @@ fn requests(text: &str) -> Vec<Request> {
     text.split('|').map(words).collect()
 }
 
-/// Sends a request with the values before it, and returns its reply and those of the reads after it.
+/// Sets up the initial data and sends a request. Returns its reply and the replies of the reads that follow it.
 fn run(connection: &mut Connection, request: &Request) -> Vec<Reply> {
     let values = requests(VALUES);
     let reads = requests(READS);
@@ -105,7 +105,7 @@ fn compare(ports: [u16; 2], database: usize, requests: &[Request]) -> String {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn every_option_gets_the_replies_of_redis() {
+fn every_option_gets_the_same_replies_as_from_redis() {
     let docs = include_str!("../../../../docs/store.md");
     for (_, row) in DIFFERENCES {
         assert!(docs.contains(row), "docs/store.md explains {row}");

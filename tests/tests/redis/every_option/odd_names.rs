@@ -17,11 +17,11 @@ const OTHERS: &str = "$|auth $ x|hello 2 setname $|client setname $|client setin
     function delete $|function list libraryname $|pubsub numsub $|pubsub channels $|sentinel master $|watch $|\
     subscribe $|psubscribe $|ssubscribe $|unsubscribe $";
 
-/// The shortest request and that with all options, with `$` in each place.
+/// The shortest request and the request with all options, with `$` substituted for each argument in turn.
 fn with_placeholder(words: usize, valid: Vec<Request>) -> Vec<Request> {
     let mut all = Vec::new();
     for request in [&valid[0], &valid[valid.len() - 1]] {
-        // With an unknown key, it would wait for long.
+        // With an unknown key, a request with `BLOCK` would wait for a long time.
         if request.iter().any(|arg| arg.eq_ignore_ascii_case("block")) {
             continue;
         }

@@ -71,7 +71,7 @@ fn nobody_can_post_without_the_sequencer(example: &RunningExample<'_>) {
 }
 
 fn heartbeats_reveal_a_paused_server(example: &RunningExample<'_>) {
-    // The list of users is sorted, so Cleo's own name ends it.
+    // The list of users is sorted, so Cleo's own name comes last.
     let is_ben_listed = || Some(join(example, 1, "Cleo", "Cleo")?.received.contains("Ben"));
     let _ben = wait_for("n1 lists Ben, who is on n2", || {
         let ben = join(example, 2, "Ben", "joined")?;

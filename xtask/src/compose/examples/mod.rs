@@ -79,7 +79,7 @@ impl<'a> RunningExample<'a> {
         fs::create_dir(&copy)?;
         for entry in folder_listing::read_dir(original.join(language))? {
             let entry = entry?;
-            // Folders come from a run without Docker: they hold its data or its packages.
+            // Subfolders are skipped: they hold data or packages left by a run without Docker.
             if entry.path().is_file() {
                 fs::copy(entry.path(), copy.join(entry.file_name()))?;
             }
@@ -118,7 +118,7 @@ impl<'a> RunningExample<'a> {
         self.learner.run(&self.folder, command)
     }
 
-    /// Connects to a node, or with 0 to the queue.
+    /// Connects to a node, or to the queue if `node` is 0.
     fn connect(&self, node: u16) -> Option<TcpStream> {
         let stream = TcpStream::connect(("127.0.0.1", self.first_port + node)).ok()?;
         stream.set_read_timeout(Some(TIMEOUT)).ok()?;

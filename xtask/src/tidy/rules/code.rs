@@ -14,7 +14,7 @@ enum Scope {
     Shipped,
     /// The shipped code of the core crates.
     Core,
-    /// The same without the Redis-compatible store, because numbers in Redis are floats.
+    /// The shipped code of the core crates, except the Redis-compatible store, because numbers in Redis are floats.
     CoreWithoutStore,
     /// The shipped code of the services.
     Services,
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn the_core_names_neither_std_nor_async() {
+    fn the_core_uses_neither_std_nor_async() {
         assert_eq!(lines(CORE, "use std::fmt;\nasync fn f() {}\nf().await;"), [1, 2, 3]);
         assert_eq!(
             lines(CORE, "use core::fmt;\n#[cfg(test)]\nmod tests { use std::fmt; }"),

@@ -14,7 +14,7 @@ use crate::tidy::{
 };
 
 const MAP: &str = "ARCHITECTURE.md";
-/// The top folders. A crate may build on those before its own.
+/// The top folders. A crate may depend on the groups that come before its own.
 const GROUPS: [&str; 13] = [
     "core",
     "systems",
@@ -94,7 +94,8 @@ fn layer(folder: &str) -> u8 {
     }
 }
 
-/// The crates that `member` is built from. Its tests may use any, such as the checker for a system's histories.
+/// The non-test dependencies of `member` among our crates. Its tests may use any crate, such as the checker for a
+/// system's histories.
 fn built_from(member: &Crate) -> impl Iterator<Item = &str> {
     let shipped = member.dependencies.iter().filter(|line| line.is_ours && !line.is_for_tests);
     shipped.map(|line| line.name.as_str())
@@ -177,7 +178,8 @@ fn may_use(folder: &str, package: &str) -> bool {
     CORE_PACKAGES.contains(&package) || CORE_PACKAGES_OF_ONE.contains(&(folder, package))
 }
 
-/// The workspace's lints, including `unsafe_code`, apply only to crates that enable them. An excluded one cannot.
+/// The workspace's lints, including `unsafe_code`, apply only to crates that enable them. A crate that is excluded from
+/// the workspace cannot enable them.
 fn lints(repository: &Repository, member: &Crate) -> Option<Finding> {
     let manifest = repository.text(&manifest_of(member))?;
     let message = "the workspace's lints are off here: add `[lints]` with `workspace = true`";

@@ -1,5 +1,5 @@
-//! A library without unit tests or examples in its documentation says so in its manifest, which saves a build. Tests
-//! that are added later would silently not run.
+//! A library without unit tests or doctests disables them in its manifest, which saves a build. This rule finds tests
+//! that are added later, which would silently not run.
 
 use crate::tidy::{finding::Finding, repository::Repository};
 

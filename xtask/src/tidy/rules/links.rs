@@ -1,4 +1,4 @@
-//! Checks that files exist which documents link to or name.
+//! Checks that the files which documents link to or mention exist.
 
 use crate::tidy::{finding::Finding, markdown::quoted, repository::Repository};
 
@@ -20,7 +20,7 @@ pub(super) fn check(repository: &Repository) -> Vec<Finding> {
     findings
 }
 
-/// The targets of links to files, without their fragments. Addresses have a colon.
+/// The targets of links to files, without their fragments. URLs are recognized by their colon and skipped.
 fn links(line: &str) -> impl Iterator<Item = &str> {
     let targets = line.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
     targets.filter(|target| !target.is_empty() && !target.contains(':'))

@@ -1,10 +1,10 @@
-//! The quick level of CI selects long tests by name. A test that is renamed would silently leave it.
+//! The quick level of CI selects long tests by name, so a renamed test would silently drop out of that level.
 
 use crate::tidy::{finding::Finding, has_word, repository::Repository};
 
 const SAMPLES: &str = "xtask/src/ci/samples.rs";
 
-/// The names that no Rust file with ignored tests contains.
+/// Reports each name that does not occur in any Rust file with ignored tests.
 pub(super) fn check<'a>(
     repository: &Repository,
     names: impl Iterator<Item = &'a str>,

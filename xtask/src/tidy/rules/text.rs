@@ -1,4 +1,4 @@
-//! Checks every file: size, line width, leftover notes, and paths of one machine.
+//! Checks every file: size, line width, leftover notes, and machine-specific paths.
 
 use crate::tidy::{
     finding::Finding,
@@ -10,7 +10,7 @@ use crate::tidy::{
 const BYTES_MAX: usize = 256 * 1024;
 /// The maximum number of characters in a line.
 const COLUMNS_MAX: usize = 120;
-/// Leftover notes. They are split here, because this file is checked too.
+/// The markers of leftover notes. Their literals are split, because this file is checked too.
 const LEFTOVERS: &[&str] = &[concat!("FIX", "ME"), concat!("XX", "X")];
 /// Folders that exist only on some machines.
 const HOMES: &[&str] = &[concat!("/ho", "me/"), concat!("/Us", "ers/"), concat!("/ro", "ot/")];
@@ -56,7 +56,7 @@ fn may_be_wide(file: &File, line: &str) -> bool {
     let is_row = extension == Some("md") && line.trim_start().starts_with('|');
     // An insert on a page of the course must be one line.
     let is_insert = line.starts_with("{{#");
-    // So must the key of a lab's mutant, which quotes code.
+    // The key of a lab's mutant quotes code, and must also be one line.
     let is_key = file.path.ends_with("/survivors.toml") && line.trim_start().starts_with('\'');
     is_generated || is_row || is_insert || is_key || line.contains("https://")
 }
@@ -87,14 +87,14 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_a_limit_in_bytes() {
+    fn files_have_a_size_limit() {
         let blob = |size| check(&File::new("blob.bin", vec![0xff; size]), "/somewhere/archipel");
         assert_eq!(blob(BYTES_MAX).len(), 0);
         assert_eq!(blob(BYTES_MAX + 1).len(), 1);
     }
 
     #[test]
-    fn a_line_has_a_limit_where_it_can_be_wrapped() {
+    fn lines_that_can_be_wrapped_have_a_width_limit() {
         let wide = "é".repeat(121);
         let narrow = "é".repeat(120);
         assert_eq!(lines("a.rs", &format!("{narrow}\n{wide}\n")), [2]);
@@ -105,13 +105,13 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_left_over() {
+    fn leftover_notes_are_reported() {
         assert_eq!(lines("a.rs", &format!("// {} later\n// fix me\n", LEFTOVERS[0])), [1]);
         assert_eq!(lines("a.sh", &format!("{0}\nmktemp a.{0}{0}\n", LEFTOVERS[1])), [1]);
     }
 
     #[test]
-    fn no_path_is_of_one_machine() {
+    fn machine_specific_paths_are_reported() {
         assert_eq!(lines("a.md", &format!("see {}me/a\n", HOMES[0])), [1]);
         assert_eq!(lines("a.md", "see /somewhere/archipel/raft and core/raft/src\n"), [1]);
         assert_eq!(lines("a.md", "see /somewhere/archipelago\n"), NOWHERE);

@@ -4,18 +4,19 @@ use crate::tidy::{finding::Finding, repository::File};
 
 const HARNESS: &str = "tests/harness/";
 
-/// The sleeps that remain, by file. Each is a poll in async code, or the passing of time is the test's input, such as
-/// the pace of a load or the delay of a link. So a slow machine cannot make the test fail. The numbers only go down.
+/// The number of sleeps that each file may still contain. Each sleep either polls in async code, or makes elapsed time
+/// an input of the test, such as the pace of a load or the delay of a link. So a slow machine cannot make the test
+/// fail. These numbers may only decrease.
 const SLEEPS: &[(&str, usize)] = &[
     ("cli/tests/play/cluster.rs", 1),
     ("client/src/attempts.rs", 1),
     ("servers/etcd/src/http2/tests/mod.rs", 1),
     ("servers/framework/src/head_timeout.rs", 2),
-    // It tests the timers themselves.
+    // This file tests the timers themselves.
     ("host/event-loop/src/tests.rs", 3),
     ("simulator/clusters/src/stopwatch.rs", 1),
     ("cli/supervisor/src/controls/clients/experience.rs", 1),
-    // They only define a virtual clock.
+    // These two files only define a virtual clock.
     ("services/service/src/retry_budget.rs", 1),
     ("simulator/clusters/tests/runs/waiters/node.rs", 1),
     ("tests/tests/deploy/load.rs", 1),
@@ -92,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_exactly_the_sleeps_that_remain_for_it() {
+    fn a_file_must_contain_exactly_its_listed_number_of_sleeps() {
         assert_eq!(lines("tests/load.rs", "\nsleep(a);"), [0; 0]);
         assert_eq!(lines("tests/load.rs", "\nsleep(a);\nsleep(b);"), [2, 3]);
         assert_eq!(lines("tests/load.rs", "\n"), [1]);

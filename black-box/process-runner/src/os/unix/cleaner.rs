@@ -3,8 +3,9 @@
 //! ```text
 //!   lab ══ pipe: the process groups of the nodes ══▶ watchdog
 //! ```
-//! The pipe closes however the lab ends, also by `kill -9`. The watchdog then kills the groups, and removes the folder.
-//! On Linux it also finds processes that have left their group, by a variable that they have inherited.
+//! The pipe closes no matter how the lab exits, even on `kill -9`. The watchdog then kills the process groups and
+//! removes the folder. On Linux, it also uses an inherited environment variable to find processes that have left their
+//! group.
 
 use std::{
     collections::BTreeSet,
@@ -18,7 +19,8 @@ use std::{
 
 use crate::workspace::FOLDER_VARIABLE;
 
-/// Its arguments are the folder and [`FOLDER_VARIABLE`]. Each line of its input lists all groups.
+/// The watchdog's script. Its arguments are the folder and [`FOLDER_VARIABLE`]. Each input line lists all process
+/// groups.
 const WATCHDOG: &str = r#"
 trap '' HUP INT QUIT TERM
 PATH=$PATH:/usr/bin:/bin
@@ -43,7 +45,8 @@ impl Cleaner {
         DirBuilder::new().mode(0o700).create(folder)?;
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", WATCHDOG, "archipel-lab-watchdog"]).arg(folder).arg(FOLDER_VARIABLE);
-        // A lab that has started this one kills all processes with the variable, and this one has work to do then.
+        // If another lab started this lab, it kills every process that has the variable, and the watchdog must survive
+        // that to clean up.
         shell.env_remove(FOLDER_VARIABLE);
         shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         let process = shell.current_dir("/").process_group(0).spawn().inspect_err(|_| {
@@ -66,7 +69,7 @@ impl Cleaner {
         }
     }
 
-    /// Ends what is left of the nodes, so that the folder can be removed.
+    /// Kills the remaining processes of the nodes, so that the folder can be removed.
     pub(crate) fn finish(&mut self) {
         // Waiting closes the pipe first.
         let _ = self.0.get_mut().unwrap_or_else(PoisonError::into_inner).0.wait();

@@ -1,4 +1,4 @@
-//! The files that the name of a command can mean.
+//! Resolves a command name to candidate executables.
 
 use std::{
     fs,

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use process_table::{RunningProcess, proc_fs, ps};
 
-/// The other process groups that descendants of this group have founded. `known` has those that were found earlier.
+/// The other process groups that descendants of this group have created. `known` lists the groups that were found
+/// earlier.
 pub(super) fn find_groups(group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
     let processes = if proc_fs::exists() { proc_fs::started_since(&[group]) } else { ps::all() };
     groups_below(&processes, group, known)

@@ -19,16 +19,16 @@ use crate::os::Signal;
 /// True if [`Group::set_paused`] has an effect.
 pub(crate) const CAN_PAUSE: bool = true;
 
-/// How often the processes that have left a group are looked for, since they can fork while they are killed.
+/// The maximum number of searches for processes that have left a group. They can fork while they are being killed.
 const KILL_ROUNDS_MAX: usize = 10;
-/// How many milliseconds they may take to end.
+/// How long killed processes may take to exit, in milliseconds.
 const END_WAIT_MS_MAX: usize = 2000;
 
-/// A process, and those that it starts.
+/// A process and its descendants.
 #[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) child: Child,
-    /// While it is paused, the process groups that its descendants have founded.
+    /// While the group is paused: the process groups that its descendants have created.
     subgroups: BTreeSet<u32>,
 }
 
@@ -55,7 +55,7 @@ impl Group {
             self.forget_subgroups(cleaner);
             return;
         }
-        // Those that still run can start more.
+        // Processes that are still running can spawn new ones.
         for _ in 0..KILL_ROUNDS_MAX {
             self.send(process::Signal::STOP);
             let found = family::find_groups(self.child.id(), &self.subgroups);
@@ -79,7 +79,7 @@ impl Group {
             .for_each(|group| cleaner.set_watched(group, false));
     }
 
-    /// They may hold what the next start of the program needs, such as shared memory.
+    /// The subgroups may hold resources that the program needs at its next start, such as shared memory.
     fn wait_for_subgroups(&self) {
         let is_running = || {
             let processes = proc_fs::started_since(&[self.child.id()]);

@@ -6,7 +6,7 @@ use process_table::{ProcessState, RunningProcess, proc_fs, ps};
 
 use crate::{process::Process, usage::Usage, workspace::FOLDER_VARIABLE};
 
-/// What each of these nodes uses.
+/// The resource usage of each of these nodes.
 pub(crate) fn measure(nodes: &[&Process]) -> Vec<Usage> {
     if proc_fs::exists() {
         measure_in_proc(&nodes.iter().map(|node| (node.id(), &*node.folder)).collect::<Vec<_>>())

@@ -27,7 +27,7 @@ pub(crate) fn raise_open_files_limit() -> u64 {
     if current < wanted && raise().is_ok() { wanted } else { current }
 }
 
-/// Gives a command its standard input, output and error, and returns their other ends.
+/// Attaches pipes to a command's standard input, output and error, and returns the lab's ends of them.
 pub(crate) fn attach(command: &mut Command) -> io::Result<(Writer, Reader, Reader)> {
     let (stdin, input) = io::pipe()?;
     let (output, stdout) = io::pipe()?;
@@ -76,7 +76,7 @@ impl Writer {
         unless_closed(self.0.write(bytes))
     }
 
-    /// How many bytes are known to wait for the node.
+    /// How many written bytes are known to be still unread by the node.
     pub(crate) fn unread_bytes(&self) -> u64 {
         ioctl_fionread(&self.0).unwrap_or(0)
     }

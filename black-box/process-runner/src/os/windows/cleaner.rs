@@ -17,7 +17,7 @@ const IN_USE: &str = "in-use";
 pub(crate) struct Cleaner(Option<File>);
 
 impl Cleaner {
-    /// Creates a folder among the user's temporary files. If the lab is killed, the next one removes it.
+    /// Creates a folder in the user's temporary folder. If the lab is killed, the next lab to start removes it.
     pub(crate) fn create_folder(folder: &Path) -> io::Result<Self> {
         for other in folder.parent().into_iter().flat_map(fs::read_dir).flatten().flatten() {
             if other.file_name().to_string_lossy().starts_with(FOLDER_PREFIX)

@@ -1,9 +1,10 @@
-//! The files that the name of a command can mean.
+//! Resolves a command name to candidate executables.
 
 use std::path::{Path, PathBuf};
 
 const EXTENSIONS: [&str; 3] = ["exe", "cmd", "bat"];
-/// Most installations have only `python`, and that of python.org puts only its launcher `py` on the path by default.
+/// Most installations only provide `python`, and by default the python.org installer only puts its launcher `py` on the
+/// path.
 const PYTHON_NAMES: [&str; 3] = ["python3", "python", "py"];
 /// Windows comes with a `python3.exe` in this folder, which only advertises the Microsoft Store until Python is
 /// installed from there.

@@ -20,7 +20,7 @@ pub(crate) const CAN_PAUSE: bool = false;
 /// Ctrl-C does not reach such a group, and Ctrl-Break can be sent to it alone.
 const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
 
-/// A process, and those that it starts.
+/// A process and its descendants.
 #[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) child: Child,
@@ -68,7 +68,7 @@ impl Interruptible for Group {
     }
 }
 
-/// The signal that has ended a process. Here each process ends with a code.
+/// The signal that killed a process. On Windows, every process ends with an exit code instead.
 pub(crate) const fn fatal_signal(_: ExitStatus) -> Option<i32> {
     None
 }

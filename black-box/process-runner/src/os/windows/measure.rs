@@ -7,7 +7,7 @@ use win32job::utils::get_process_memory_info;
 use super::group::Group;
 use crate::{process::Process, usage::Usage};
 
-/// What each of these nodes uses. The memory is that of its first process.
+/// The resource usage of each of these nodes. Only the memory of a node's first process is counted.
 pub(crate) fn measure(nodes: &[&Process]) -> Vec<Usage> {
     let usage = |node: &&Process| {
         let memory = get_process_memory_info(node.group.child.as_raw_handle() as isize);
@@ -17,7 +17,7 @@ pub(crate) fn measure(nodes: &[&Process]) -> Vec<Usage> {
     nodes.iter().map(usage).collect()
 }
 
-/// `None` if the system counts no time for jobs, like Wine.
+/// `None` if the system does not account CPU time to jobs, as under Wine.
 fn measure_job(group: &Group) -> Option<Usage> {
     let job = group.job.as_ref()?;
     let times = job.query_basic_and_io_accounting_info().ok()?;

@@ -6,8 +6,8 @@
 //!                                        stderr ─▶ thread ─▶ Reader
 //!                                           ▲────── MARK ──────┘
 //! ```
-//! The log must be complete when a turn ends, but its thread may lag behind that of standard output. So its reader
-//! writes a mark into the pipe, and waits until the thread has passed it.
+//! The log must be complete when a turn ends, but the log's thread may lag behind the thread for standard output. So
+//! the log's reader writes a mark into the pipe, and waits until the thread has read past the mark.
 
 use std::{
     io::{self, PipeReader, PipeWriter, Read, Write},
@@ -21,7 +21,7 @@ use std::{
     time::Duration,
 };
 
-/// A thread reads so much at a time, and waits if as much has not been taken yet.
+/// A thread reads up to this many bytes at a time, and waits while this many are still unconsumed.
 const READ_BYTES: usize = 64 << 10;
 /// UTF-8 never contains this byte.
 const MARK: u8 = 0xff;
@@ -31,7 +31,7 @@ pub(crate) const fn raise_open_files_limit() -> u64 {
     u64::MAX
 }
 
-/// Gives a command its standard input, output and error, and returns their other ends.
+/// Attaches pipes to a command's standard input, output and error, and returns the lab's ends of them.
 pub(crate) fn attach(command: &mut Command) -> io::Result<(Writer, Reader, Reader)> {
     let (stdin, input) = io::pipe()?;
     let (output, stdout) = io::pipe()?;
@@ -104,7 +104,7 @@ impl State {
 #[derive(Debug)]
 pub(crate) struct Reader {
     inbox: Arc<Inbox>,
-    /// The node's end of the log. While it is open here, that stream has no end.
+    /// The node's end of the log pipe. As long as it is open here, the log never reaches end of file.
     marker: Option<PipeWriter>,
 }
 
@@ -177,7 +177,7 @@ impl Writer {
         self.queue.send(bytes.to_vec()).ok().map(|()| bytes.len())
     }
 
-    /// How many bytes are known to wait for the node.
+    /// How many written bytes are known to be still unread by the node.
     pub(crate) fn unread_bytes(&self) -> u64 {
         self.queued_bytes.load(Ordering::Relaxed)
     }

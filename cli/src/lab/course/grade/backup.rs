@@ -1,4 +1,4 @@
-//! Backups of gradebooks: the file that a new one replaces may hold marks that the teacher has entered by hand.
+//! Backs up a gradebook before it is replaced, because it may hold marks that the teacher entered by hand.
 
 use std::{
     env,
@@ -34,9 +34,9 @@ pub(super) fn write_sheet(path: &Path, text: &str, language: Language) -> Comman
     write(path, text)
 }
 
-/// The path of the backup, unless writing `text` loses nothing.
+/// Backs up the file and returns the backup's path; `None` if overwriting the file with `text` loses nothing.
 fn back_up(path: &Path, text: &str) -> io::Result<Option<PathBuf>> {
-    // Redirected output looks like a file, but is no earlier sheet.
+    // Redirected output looks like a file, but is not an earlier sheet.
     let is_stream =
         ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|name| path.starts_with(name));
     if is_stream || !path.is_file() {

@@ -162,7 +162,7 @@ impl GradeOptions {
         Grading::new(&self.class, part, rubric, self.json)
     }
 
-    /// The journal beside the gradebook, and the options with the random seed of an interrupted run.
+    /// Returns the journal beside the gradebook, and the options, which reuse the random seed of an interrupted run.
     fn resume(&self) -> (Journal, PartOptions) {
         let language = self.language.get();
         let mut part = self.part.clone();
@@ -236,7 +236,7 @@ pub(super) struct Grading<'a> {
 }
 
 impl<'a> Grading<'a> {
-    /// Fails if a report could not be written afterwards, or an option does not fit the rubric.
+    /// Fails early if a report will not be writable, or if an option does not fit the rubric.
     pub(super) fn new(
         options: &'a ClassOptions,
         part: &PartOptions,
@@ -357,7 +357,7 @@ impl<'a> Grading<'a> {
         Ok(if passed == total { Exit::Success } else { Exit::CHECK_FAILED })
     }
 
-    /// Says what was found, and which seeds it gets.
+    /// Prints which submissions were found, and the seeds that they are checked with.
     fn describe(&self, class: &Class, language: Language) {
         let layouts = class.layouts().into_iter().map(|(name, count)| format!("{name} ({count})"));
         let layouts = layouts.collect::<Vec<_>>().join(", ");
@@ -403,7 +403,7 @@ impl<'a> Grading<'a> {
     }
 }
 
-/// Fails if a file cannot be written, as while Excel has it open. Nothing is changed.
+/// Fails if a file is not writable, for example because Excel has it open. The file is not changed.
 fn check_writable(path: &Path) -> CommandResult<()> {
     let is_new = !path.exists();
     File::options().append(true).create(true).open(path).map_err(cannot_write(path))?;

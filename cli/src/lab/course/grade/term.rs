@@ -60,7 +60,7 @@ pub(super) fn weights(
     Ok(weights)
 }
 
-/// Grades one assignment after the other. `weights` and `classes` are in their order.
+/// Grades one assignment after the other. `weights` and `classes` are in the same order as the assignments.
 pub(super) fn grade(
     options: &GradeOptions,
     assignments: &[Assignment],
@@ -84,7 +84,7 @@ pub(super) fn grade(
         // The seeds are meant for the labs.
         Assignment::Project(_) => options.grading(assignment, &PartOptions::default()),
     };
-    // An option that does not fit the last lab must not be noticed only after an hour.
+    // Validates the options up front, so that a mistake that affects the last lab does not surface after an hour.
     for assignment in assignments {
         prepare(*assignment, &options.part)?;
     }

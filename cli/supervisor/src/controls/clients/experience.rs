@@ -11,7 +11,7 @@ use api::controls;
 const REQUESTS_MAX: usize = 60;
 /// How many of the last interruptions are kept.
 const INTERRUPTIONS_MAX: usize = 5;
-/// A client that waits longer than this for a response is interrupted.
+/// A wait for a response that is longer than this counts as an interruption.
 const DELAY_MAX: Duration = Duration::from_millis(300);
 
 /// The result of a request.
@@ -35,7 +35,7 @@ struct SentRequest {
     lasted: Duration,
 }
 
-/// The time from the first request that failed or waited to the next one that was done.
+/// The time from the first failed or delayed request to the next successful request.
 #[derive(Debug)]
 struct Interruption {
     started_ms: u64,
@@ -52,7 +52,7 @@ pub(super) struct Experience {
 }
 
 impl Experience {
-    /// A request is sent.
+    /// Records that a request was sent.
     pub(super) fn send(&mut self, name: &'static str) {
         if self.requests.len() == REQUESTS_MAX {
             self.requests.pop_front();
@@ -67,7 +67,7 @@ impl Experience {
         });
     }
 
-    /// The last request has ended.
+    /// Records the outcome of the last request.
     pub(super) fn complete(&mut self, outcome: Outcome) {
         self.note_interruption(Instant::now());
         let Some(request) = self.requests.back_mut() else {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_waits_is_interrupted() {
+    fn a_long_wait_counts_as_an_interruption() {
         let mut experience = Experience::default();
         let start = Instant::now();
         experience.send("write");

@@ -1,5 +1,5 @@
-//! Steady clients: one for each node, which sends it a few requests a second. They show what clients experience during
-//! a fault. Their keys are removed at the end.
+//! Steady clients: one per node, each sending its node a few requests a second. They show what clients experience
+//! during a fault. Their keys are removed at the end.
 
 mod experience;
 mod requests;
@@ -28,10 +28,11 @@ const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
 /// A node responds within 3 seconds, if it can.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The clients stop when nobody has asked about them for this long. A browser lets a hidden page ask once a minute.
+/// The clients stop when nobody has polled their state for this long. A browser lets a hidden page poll only once a
+/// minute.
 const ATTENTION_MAX: Duration = Duration::from_secs(90);
 
-/// The clients of one cluster, which run or do not run.
+/// The steady clients of one cluster, whether running or stopped.
 pub(super) struct Clients {
     system: String,
     nodes: Vec<(String, u16)>,
@@ -44,13 +45,13 @@ struct Running {
     experiences: Vec<Arc<Mutex<Experience>>>,
     stop: watch::Sender<bool>,
     tasks: Vec<JoinHandle<()>>,
-    /// When somebody last asked about them.
+    /// When the clients' state was last polled.
     asked_at: Instant,
 }
 
 /// One client.
 struct SteadyClient {
-    /// The node of this client, and then the others. These are asked only to remove its keys.
+    /// This client's node, followed by the other nodes, which are only used to remove the client's keys.
     addresses: VecDeque<String>,
     entry: ConnectOptions,
     /// Complete header lines.
@@ -67,7 +68,8 @@ impl Clients {
         Self { system: cluster_state.system.clone(), nodes, entry, running: Mutex::default() }
     }
 
-    /// Starts the clients, unless they run. `authorization` is what the page sends to the nodes, if it has logged in.
+    /// Starts the clients, unless they are already running. `authorization` is what the page sends to the nodes, if it
+    /// has logged in.
     pub(super) fn start(&self, authorization: Option<&str>) -> Result<(), String> {
         let headers = match authorization {
             Some(value) if value.chars().any(char::is_control) => {
@@ -166,7 +168,7 @@ impl SteadyClient {
         self.remove_keys().await;
     }
 
-    /// Removes what this client has written. If its node does not do so, another one does.
+    /// Removes what this client has written, through another node if its own node fails to.
     async fn remove_keys(&mut self) {
         let mut nodes_left = self.addresses.len();
         while let Some(request) = self.workload.next_removal() {

@@ -35,7 +35,7 @@ impl ClientRequest {
         Request { method: self.method, path: &self.path, body: &self.body }
     }
 
-    /// True if a status other than success is an answer, too: what is read may not exist.
+    /// True if this unsuccessful status is still a valid answer, because the item being read may not exist.
     pub(super) fn accepts(&self, status: u16) -> bool {
         status == 404 && self.method != "POST"
     }
@@ -52,7 +52,7 @@ enum Style {
     Dynamo,
     /// Tasks in a queue of its own.
     Queue,
-    /// A chat or shop keeps what clients write, so they only read this path.
+    /// A chat or shop keeps everything that is written, so its clients only read this path.
     ReadOnly(&'static str),
 }
 
@@ -111,7 +111,7 @@ impl Workload {
                 format!("/counter/{key}"),
                 to_json(&CounterChange { add: 1, context: None }),
             ),
-            // A queue must not grow, so each second write removes the task of the one before.
+            // The queue must not grow, so every second write removes the task that the previous write added.
             Style::Queue => match self.tasks.last() {
                 Some(task) => write("DELETE", format!("/task/{task}"), String::new()),
                 None => {
@@ -148,7 +148,7 @@ impl Workload {
             Style::KeyValueStore => remove(format!("/kv/{key}")),
             Style::Store => remove(format!("/key/{key}")),
             Style::Dynamo => remove(format!("/counter/{key}")),
-            // A write without a response may have added a task, so the queue tells what is left.
+            // A write without a response may have added a task, so the queue is asked which tasks remain.
             Style::Queue => match self.tasks.last() {
                 Some(task) => remove(format!("/task/{task}")),
                 None => Some(ClientRequest::read(format!("/peek?queue={key}"))),
@@ -171,7 +171,7 @@ mod tests {
 
     use super::Workload;
 
-    /// Runs requests of a workload. Returns them with the number of tasks in a queue.
+    /// Runs `count` requests of a workload and then its removals, and lists the requests.
     fn paths(system: &str, count: usize) -> Vec<String> {
         let mut workload = Workload::new(system, "node1");
         let requests = (0..count).map(|_| {

@@ -1,10 +1,11 @@
 //! [`Cursor`]: walks through the writes of a tree, and marks the nodes in whose keys a scan has found no row.
 //!
-//! Each node covers an interval of keys, which ends where the next node begins. A node is vacant if its interval has no
-//! row: all its writes are deletions, and they hide all that the layers below have there. Those layers keep their rows
-//! for as long as the tree exists, so the node stays vacant until a write changes it. Scans skip it in one step.
+//! Each node covers an interval of keys, which ends where the next node begins. A node is vacant if its interval
+//! contains no row: all its writes are deletions, and they hide every row of the lower layers in that interval. Those
+//! layers keep their rows for as long as the tree exists, so the node stays vacant until a write changes it. Scans skip
+//! it in one step.
 //!
-//! A deletion is thus passed once by some scan, and not by every scan until the next flush.
+//! A deletion is thus visited by one scan, rather than by every scan until the next flush.
 
 use alloc::vec::Vec;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -37,7 +38,7 @@ pub(in crate::tables) struct Cursor<'a> {
     root: Option<&'a Node>,
     /// From the root to the current node.
     path: Vec<Step<'a>>,
-    /// So many nodes at the start of the path have a row, or were not walked from their beginning.
+    /// The number of nodes at the start of `path` that contain a row, or were not walked from their beginning.
     occupied: usize,
 }
 
@@ -90,7 +91,7 @@ impl<'a> Cursor<'a> {
         Place::End(None)
     }
 
-    /// Passes what [`Cursor::peek`] has returned. All rows before it must have been noted.
+    /// Moves past the item that [`Cursor::peek`] returned. All rows before it must have been noted.
     pub(in crate::tables) fn advance(&mut self) {
         let Some(step) = self.path.last_mut() else { return };
         if step.next_slot < step.node.count {
@@ -112,7 +113,7 @@ impl<'a> Cursor<'a> {
 }
 
 impl<'a> Step<'a> {
-    /// Enters the next child. If that is vacant, the error is the end of its interval.
+    /// Enters the next child. If the child is vacant, returns the end of its interval as the error.
     fn enter(&mut self, nodes: &'a [Option<Child>; WIDTH]) -> Result<Self, &'a [u8]> {
         let node = &*child(nodes, self.next_slot).node;
         let following = nodes.get(self.next_slot + 1).and_then(Option::as_ref);

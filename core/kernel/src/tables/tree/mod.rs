@@ -11,9 +11,9 @@
 //! ```text
 //!   key     prefix │ shared │ head │ rest
 //! ```
-//! The prefix follows from the node's neighbours, so a search need not compare it. The first and the last node of each
-//! level lack a neighbour, and numbers that count up are inserted just there. So a node also stores up to eight further
-//! bytes that its present keys share.
+//! The prefix is derived from the node's neighbours, so a search need not compare it. But the first and the last node
+//! of each level lack a neighbour, and that is exactly where ascending numbers are inserted. So a node also stores up
+//! to eight further bytes that its current keys share.
 
 mod cursor;
 
@@ -29,7 +29,7 @@ use super::{
 use cursor::Vacancy;
 pub(super) use cursor::{Cursor, Place};
 
-/// The slots of a node.
+/// The number of slots in a node.
 const WIDTH: usize = 16;
 
 const SLOT_IS_USED: &str = "all slots below the count are in use";
@@ -44,11 +44,12 @@ pub(super) struct Tree {
 struct Node {
     /// The length of the prefix that all keys of this node share, now and later.
     prefix_len: usize,
-    /// The bytes after the prefix that its keys share at present, as a head with zeros after them, and their length.
+    /// The bytes after the prefix that the node's current keys share, as a zero-padded head, and their length.
     shared: u64,
     shared_len: u8,
     count: usize,
-    /// The eight bytes of each key after those. Unused slots have the largest number, and the first child has 0.
+    /// The eight bytes of each key that follow the shared bytes. Unused slots hold `u64::MAX`, and the first child's
+    /// slot holds 0.
     heads: [u64; WIDTH],
     slots: Slots,
     vacancy: Vacancy,
@@ -80,7 +81,8 @@ impl Tree {
         }
     }
 
-    /// Prefetches the nodes and rows of a group of keys, and leaves those in it that the tree seems to lack.
+    /// Prefetches the nodes and rows for a group of keys. The keys that the tree does not appear to contain stay in the
+    /// group.
     pub(super) fn prefetch(&self, group: &mut KeyGroup<'_>) {
         let Some(root) = self.root.as_deref() else { return };
         let mut places = [(root, 0, false); PREFETCHED_KEYS_MAX];
@@ -153,7 +155,7 @@ impl Tree {
 }
 
 impl Node {
-    /// A node for any keys.
+    /// A node without a prefix, which can hold any keys.
     fn new(slots: Slots, count: usize) -> Self {
         let heads = [u64::MAX; WIDTH];
         let vacancy = Vacancy::default();
@@ -163,8 +165,8 @@ impl Node {
         node
     }
 
-    /// Lets the heads start after a longer prefix. A leaf keeps heads that already differ, because new ones would cost
-    /// a cache miss for each row.
+    /// Makes the heads start after a longer prefix. A leaf keeps its heads if they already differ, because recomputing
+    /// them would cost a cache miss per row.
     fn extend_prefix(&mut self, prefix_len: usize) {
         let are_distinct = self.heads[..self.count].is_sorted_by(|head, next| head < next);
         if !are_distinct || matches!(self.slots, Slots::Nodes(_)) {
@@ -186,7 +188,7 @@ impl Node {
         }
     }
 
-    /// What a key has in the place of the shared bytes.
+    /// The bytes of `key` at the position of the shared bytes.
     fn shared_of(&self, key: &[u8]) -> u64 {
         let after = u64::MAX.checked_shr(u8::BITS * u32::from(self.shared_len)).unwrap_or(0);
         key_head(key, self.prefix_len) & !after
@@ -203,7 +205,7 @@ impl Node {
         }
     }
 
-    /// The number of smaller heads. Searching all slots needs no branch, which would often be mispredicted.
+    /// The number of smaller heads. Searching all slots avoids a branch that would often be mispredicted.
     fn count_below(&self, head: u64) -> usize {
         self.heads.partition_point(|slot_head| *slot_head < head)
     }
@@ -223,7 +225,8 @@ impl Node {
         if self.heads.get(slot) == Some(&head) { self.find_from(slot, key) } else { Err(slot) }
     }
 
-    /// As [`Node::find`], where `slot` is the first one with the head of the key. Only this reads the node's keys.
+    /// Like [`Node::find`], given the first `slot` whose head matches the key's. Only this part of the search reads the
+    /// node's keys.
     #[inline(never)]
     fn find_from(&self, mut slot: usize, key: &[u8]) -> Result<usize, usize> {
         let head = self.heads[slot];
@@ -329,8 +332,8 @@ fn common_prefix_len(first: &[u8], second: &[u8]) -> usize {
     first.iter().zip(second).take_while(|(first, second)| first == second).count()
 }
 
-/// Collects the writes below `node`, except for those in nodes that it shares with `earlier`. That is the node which
-/// had its keys in an earlier clone. After a split it may be another one, and then more is collected.
+/// Collects the writes below `node`, skipping the nodes that it shares with `earlier`, the node that held its keys in
+/// an earlier clone. After a split, `earlier` may not be the corresponding node, and then more writes are collected.
 fn collect_unshared<'a>(
     node: &'a Arc<Node>,
     earlier: Option<&Arc<Node>>,
@@ -355,7 +358,7 @@ fn collect_unshared<'a>(
     }
 }
 
-/// Inserts `write`, and replaces it by the old write of its key. Returns the new right node if this one was split.
+/// Inserts `write`, and leaves the key's old write in its place. Returns the new right node if `node` was split.
 fn insert(node: &mut Arc<Node>, key: &[u8], write: &mut Option<Write>) -> Option<Child> {
     let node = Arc::make_mut(node);
     node.vacancy = Vacancy::default();
@@ -374,7 +377,7 @@ fn insert(node: &mut Arc<Node>, key: &[u8], write: &mut Option<Write>) -> Option
             let slot = child_slot(slot);
             let left = nodes[slot].as_mut().expect(SLOT_IS_USED);
             let mut right = insert(&mut left.node, key, write)?;
-            // All keys between two others share their common prefix.
+            // Every key between two keys shares the common prefix of those two.
             let left_len = if slot > 0 { common_prefix_len(&left.least, &right.least) } else { 0 };
             Arc::make_mut(&mut left.node).extend_prefix(left_len);
             let next = nodes.get(slot + 1).and_then(Option::as_ref);

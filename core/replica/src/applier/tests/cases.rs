@@ -213,7 +213,7 @@ fn a_read_waits_for_its_index_and_its_view_never_changes() {
 }
 
 #[test]
-fn the_tables_are_never_durable_further_than_the_log() {
+fn the_durable_tables_are_never_ahead_of_the_durable_log() {
     let mut storage = MapStorage::default();
     let mut applier = applier(peer(1), &storage);
     applier.set_flush_bytes(1);
@@ -242,7 +242,7 @@ fn entries_that_write_nothing_also_cause_a_flush() {
 }
 
 #[test]
-fn a_repeat_takes_effect_once_also_after_a_restart_and_a_snapshot() {
+fn a_retried_command_takes_effect_once_even_after_a_restart_and_a_snapshot() {
     let mut storage = MapStorage::default();
     let mut first = applier(peer(1), &storage);
     apply(&mut first, &[Entry::new(in_session(1, 3, 10), &[7, 5])]);
@@ -295,7 +295,7 @@ fn a_snapshot_discards_the_flush_of_the_previous_generation() {
 }
 
 #[test]
-fn repeats_from_before_the_window_are_not_executed_again() {
+fn retries_from_before_the_window_are_not_executed_again() {
     let mut applier = applier(peer(1), &MapStorage::default());
     let count = WINDOW + 1;
     for index in 1..=count {

@@ -18,8 +18,8 @@ use crate::{
 const KIB: u64 = 1 << 10;
 const DONE: &str = "done";
 
-/// A command has a key, the size of the value to write there in KiB, and that of its response in bytes. Those with the
-/// key 0 count as deletions.
+/// A command consists of a key, the size in KiB of the value to write there, and the size of its response in bytes.
+/// Commands with key 0 count as deletions.
 struct Filler;
 
 impl StateMachine for Filler {
@@ -79,7 +79,7 @@ impl Replica {
         self.applier.apply(&[Entry::new(head, data)], &mut Vec::new()).unwrap();
     }
 
-    /// Applies a command, perhaps with a client and a serial number, and describes its end.
+    /// Applies a command, optionally with a client id and a serial number, and describes its outcome.
     fn send(&mut self, command: [u8; 3], session: Option<(u128, u64)>) -> String {
         let session = session.map(|(client, serial)| Session::new(ClientId(client), serial));
         let entry = Entry::new(EntryHead { session, ..self.next_head() }, &command);
@@ -133,7 +133,7 @@ fn earlier_formats_ignore_the_limits() {
 
 #[test]
 fn at_their_limit_sessions_do_not_grow_and_still_detect_retries() {
-    // One size is counted at a start, and the other one is stored.
+    // With one limit, the size of the sessions is recounted at startup; with the other, it is stored.
     for session_bytes_max in [4 * KIB, 1100 * KIB] {
         let limits = DiskLimits { session_bytes_max, ..DiskLimits::NONE };
         let mut replica = Replica::new(DISK_LIMITS_SINCE, limits);
@@ -206,7 +206,7 @@ fn a_table_that_is_full_before_the_upgrade_accepts_pooled_keys_and_deletions_aft
 }
 
 #[test]
-fn a_slot_of_a_pool_serves_for_hours_and_executes_no_late_copy() {
+fn a_pooled_key_stays_usable_for_hours_and_late_duplicates_are_not_executed() {
     let replica = &mut with_full_sessions(HEADROOM_SINCE);
     let key = |minute: u64| Some((pooled_client(0).0, minute * WINDOW));
     for minute in 1..200 {

@@ -24,7 +24,7 @@ const COUNT: TableId = TableId(17);
 /// A command that fails after some of its writes.
 const POISON: [u8; 2] = [u8::MAX, 0];
 
-/// A command with more work than an entry may have.
+/// A command that exceeds the work limit of an entry.
 const OVERSIZED: [u8; 2] = [u8::MAX, 1];
 
 /// The work of any other command.
@@ -89,8 +89,8 @@ fn peer(incarnation: u64) -> PeerId {
     PeerId { node: NodeId(1), incarnation: Incarnation(incarnation) }
 }
 
-/// The head of an entry at `index`, requested by the first incarnation of this replica with a ticket of the same
-/// number, at as many minutes of cluster time.
+/// The head of the entry at `index`, requested by this replica's first incarnation with ticket number `index`, at
+/// `index` minutes of cluster time.
 fn head(index: u64) -> EntryHead {
     EntryHead {
         id: EntryId::new(Term(1), Index(index)),

@@ -66,7 +66,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
         Some(message.reply(body))
     }
 
-    /// Lets time pass until the node sends a wanted message, for at most so many milliseconds.
+    /// Waits up to the given number of milliseconds for the node to send a wanted message.
     pub(crate) fn wait_for(
         &mut self,
         milliseconds: u64,
@@ -97,7 +97,8 @@ impl<'s, 'a> Cluster<'s, 'a> {
         self.wait_for_reply(&client)
     }
 
-    /// Sends the request of a new client, which the story tells when it arrives. Returns the name of that client.
+    /// Sends a request from a new client, and adds `sentence` to the story when the request arrives. Returns the
+    /// client's name.
     pub(crate) fn request_told(&mut self, mut body: Value, sentence: String) -> String {
         let client = self.new_client();
         body["msg_id"] = json!(1);

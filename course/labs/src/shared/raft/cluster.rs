@@ -1,9 +1,9 @@
 //! [`Cluster`]: the peers and clients of a Raft node, and the steps from which the scenes are made.
 //!
-//! No step expects a particular next message. Each one repeats its request as a real peer would, and waits until the
-//! node has done what every correct node does sooner or later. So a node may batch, pipeline, begin a term with an
-//! empty entry, ignore candidates while it has a leader, or stop leading when no majority answers. The rulebook judges
-//! what it sends; a step fails only if it has waited in vain.
+//! No step expects a particular next message. Each step retries its request as a real peer would, and waits until the
+//! node has done what every correct node eventually does. So a node may batch, pipeline, begin a term with an empty
+//! entry, ignore candidates while it has a leader, or step down when no majority answers. The rulebook judges what the
+//! node sends; a step fails only if its wait times out.
 
 use std::collections::BTreeMap;
 
@@ -26,9 +26,9 @@ use crate::registry::raft_snapshots;
 
 pub(crate) const HEARTBEAT_MS: u64 = 50;
 pub(crate) const ELECTION_TIMEOUT_MIN_MS: u64 = 150;
-/// A wait in which every node has had an election timeout.
+/// Long enough for any node's election timeout to expire.
 pub(crate) const LONG_WAIT_MS: u64 = 400;
-/// The time after which a node has failed to do what it must.
+/// How long a step waits for a required action of the node before it fails.
 pub(crate) const TIMEOUT_MS: u64 = 2000;
 /// More than the solution sends in one `append`.
 pub(crate) const MANY_ENTRIES: usize = 70;
@@ -53,16 +53,16 @@ pub(crate) struct Peer {
     pub term: u64,
     pub log: Vec<Entry>,
     pub is_cut_off: bool,
-    /// It stores and acknowledges no entry of this term, as if those were still waiting for its disk.
+    /// The peer neither stores nor acknowledges entries of this term, as if they were still waiting for its disk.
     pub withheld_term: Option<u64>,
-    /// What the node has sent to it, if a script counts that.
+    /// The number of bytes that the node has sent to this peer, if a script counts them.
     pub received_bytes: Option<usize>,
-    /// The network loses so many more of the snapshots that would reach it.
+    /// How many more snapshots to this peer the network drops.
     pub snapshots_to_lose: usize,
 }
 
 impl Peer {
-    /// Returns whether the entries fit, and the index for the answer.
+    /// Returns whether the entries match the peer's log, and the index for the answer.
     pub(crate) fn append(&mut self, append: &Append) -> (bool, usize) {
         let previous = append.previous;
         self.term = self.term.max(append.term);
@@ -89,7 +89,7 @@ impl Peer {
     }
 }
 
-/// A peer that the lab lets lead.
+/// A peer that the lab makes the leader.
 #[derive(Clone)]
 pub(crate) struct Leader {
     pub name: &'static str,
@@ -99,7 +99,7 @@ pub(crate) struct Leader {
 }
 
 impl Leader {
-    /// The `append` with all entries behind this index.
+    /// The `append` with all entries after this index.
     pub(crate) fn append_after(&self, index: usize) -> Append {
         let (before, entries) = self.log.split_at(index);
         let term = self.term;
@@ -156,7 +156,7 @@ impl<'s, 'n> Cluster<'s, 'n> {
         }
     }
 
-    /// A term that is later than all so far, also if the node has begun one and is still flushing it.
+    /// A term later than all terms so far, even if the node has begun a term and is still flushing it.
     pub(crate) const fn new_term(&mut self) -> u64 {
         self.skip_terms(2)
     }
@@ -233,7 +233,7 @@ impl<'s, 'n> Cluster<'s, 'n> {
         self.stage.send(leader, append.to_json());
     }
 
-    /// Sends a message of a peer, and tells it when it arrives.
+    /// Sends a peer's message, and adds it to the story when it arrives.
     pub(crate) fn send_and_tell(&mut self, peer: &str, body: Value) {
         let sentence = describe_received(self.stage, peer, &body);
         self.stage.send_told(peer, body, sentence);
@@ -364,7 +364,7 @@ impl Cluster<'_, '_> {
         }
     }
 
-    /// Gives the log of a leader to itself and to these peers.
+    /// Installs a leader's log on the leader itself and on these peers.
     pub(crate) fn spread(&mut self, leader: &Leader, peers: &[&str]) {
         for name in peers.iter().chain([&leader.name]) {
             let peer = self.peer(name);
@@ -373,7 +373,7 @@ impl Cluster<'_, '_> {
         }
     }
 
-    /// Sends the entries behind `previous`, and earlier ones after a rejection. Returns at the moment when the node has
+    /// Sends the entries after `previous`, and earlier entries after a rejection. Returns as soon as the node has
     /// acknowledged the whole log.
     pub(crate) fn replicate(&mut self, leader: &Leader, mut previous: usize) -> Result<(), Stop> {
         let name = leader.name;
@@ -422,8 +422,8 @@ impl Cluster<'_, '_> {
         self.replies.contains_key(client)
     }
 
-    /// Sends a request to the node as leader, and returns at the moment when it sends the result. A new leader may
-    /// refuse requests for a while, so they are repeated after a definite error.
+    /// Sends a request to the node as leader, and returns as soon as it sends the result. A new leader may refuse
+    /// requests for a while, so the request is retried after a definite error.
     pub(crate) fn call(&mut self, request: &Value) -> Result<(), Stop> {
         let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
         loop {

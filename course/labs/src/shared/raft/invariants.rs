@@ -1,8 +1,8 @@
 //! [`Invariants`]: the safety properties of Raft (figure 3 of the paper), as far as messages show them.
 //!
-//! They need no model of a node, so they also hold in `lab test` and `lab serve`. A leader's log is known only where
-//! its `append` messages have shown it. A served node sees neither what its peers receive nor when they crash, so there
-//! nobody's votes are counted, and a campaign is not yet a vote.
+//! The invariants need no model of a node, so they also hold in `lab test` and `lab serve`. A leader's log is known
+//! only as far as its `append` messages have shown it. A served node sees neither what its peers receive nor when they
+//! crash, so in that setting votes are not counted, and a campaign does not count as a vote.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -63,12 +63,12 @@ pub(crate) struct Invariants {
     leaders: Facts<u64, String>,
     /// The event in which the first `append` of a term has reached a node.
     first_appends: BTreeMap<NodeInTerm, usize>,
-    /// The records of a node when the first `request_vote` of a candidate in a term has reached it.
+    /// The number of a node's records when a candidate's first `request_vote` of a term reached it.
     records_at_request: BTreeMap<(NodeInTerm, String), usize>,
     /// The highest index that an `append` of the term has brought to a follower.
     offered: Facts<NodeInTerm, usize>,
     entries: Facts<LogEnd, SentEntry>,
-    /// By the term of a leader and an index: the term of an entry that it has shown, and has not committed yet.
+    /// Keyed by a leader's term and an index: the term of an entry that the leader has sent but not yet committed.
     uncommitted: Facts<(u64, usize), u64>,
     committed: Facts<usize, Commit>,
     power_cuts: BTreeMap<String, PowerCuts>,
@@ -110,7 +110,7 @@ impl Invariants {
             )
         };
         let violation = violation.citing(campaign.map(|(_, event)| *event));
-        // A node that becomes a follower often forgets its vote on that occasion.
+        // A common mistake is to clear the vote when becoming a follower.
         let violation = violation.citing(self.first_appends.get(&key).copied());
         Err(match (earlier, self.power_cuts.get(&at.name)) {
             (Some(vote), Some(cuts)) => {
@@ -170,7 +170,7 @@ impl Invariants {
             .citing(voters.into_iter().flatten().map(|(_, event)| *event)))
     }
 
-    /// A log that has a committed entry ends with that entry, or later (§5.4.1).
+    /// A log that contains a committed entry ends at or after that entry (§5.4.1).
     fn check_completeness(&self, at: &Moment, term: u64) -> Judged {
         let last = self.committed.0.iter().rfind(|(_, (commit, _))| commit.leader_term < term);
         let (Some((end, event)), Some((&index, first))) =
@@ -242,7 +242,7 @@ impl Invariants {
         let leader_term = append.term;
         let places = [append.previous].into_iter().chain(append.places().map(|(place, _)| place));
         for LogEnd { term, index } in places.filter(|place| place.index > 0) {
-            // A leader that has been replaced may still send entries that lost against committed ones.
+            // A deposed leader may still send entries that conflict with committed entries.
             if let Some(first) = self.committed.0.get(&index)
                 && first.0.leader_term <= leader_term
             {
@@ -310,7 +310,7 @@ impl Model for Invariants {
         })?;
         match sent {
             Sent::RequestVote { term, end } => {
-                // After a crash that nobody has seen, a node may campaign in the same term with another log.
+                // After an unobserved crash, a node may campaign in the same term with a different log.
                 let key = (term, at.name.clone());
                 if self.campaigns.first(at, key.clone(), end).0 != end {
                     self.campaigns.0.insert(key.clone(), (end, at.event));
@@ -389,7 +389,7 @@ fn compare_with_committed(
     Err(lost_commit(at, index, first, &sentence))
 }
 
-/// The sentence says how the node has shown that it lacks the committed entry at this index.
+/// The violation for a node that lacks the committed entry at this index. `sentence` states the evidence.
 fn lost_commit(
     at: &Moment,
     index: usize,

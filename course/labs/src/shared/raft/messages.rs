@@ -1,5 +1,5 @@
-//! The five messages of Raft, as a node under test sends them. Further fields and other types are ignored, but a node
-//! may pass a client's request on to a peer as its own, and gets a client's reply.
+//! The five messages of Raft, as a node under test sends them. Extra fields and other types are ignored, but a node may
+//! forward a client's request to a peer as its own request, and is then answered like a client.
 //!
 //! | message | fields |
 //! |---|---|
@@ -70,7 +70,7 @@ impl Op {
     }
 }
 
-/// The term and the index of the last entry of a log. The order is that of "up to date" (§5.4.1).
+/// The term and the index of the last entry of a log. Values are ordered by how "up to date" the log is (§5.4.1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LogEnd {
     pub term: u64,
@@ -130,7 +130,7 @@ pub(crate) enum Sent {
         term: u64,
         index: usize,
     },
-    /// An `appended` that does not.
+    /// An `appended` that reports failure.
     Rejection {
         term: u64,
         hint: usize,

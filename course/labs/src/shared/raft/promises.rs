@@ -32,7 +32,7 @@ impl Promise {
 struct PowerCut {
     /// The last event before it.
     event: usize,
-    /// The number of records that it has left, with the deleted ones.
+    /// The number of records that survived the power cut, including deleted records.
     records: usize,
     has_erased: bool,
     /// True if the node had deleted records before it.
@@ -84,8 +84,8 @@ impl PowerCuts {
         }
     }
 
-    /// What the disk has lost since a promise, if the power has failed. It asks about a flush only if a record was
-    /// erased.
+    /// Describes what the disk has lost since a promise, if the power has failed. The text suggests a missing flush
+    /// only if a record was erased.
     fn describe_loss(&self, promise: Promise, durable: Rule, language: Language) -> Option<String> {
         let cuts = || self.since(promise.event);
         let records = cuts().next()?.records;

@@ -18,7 +18,7 @@ pub(crate) const TIMEOUT_MS: u64 = 1010;
 
 /// The other nodes of a scene.
 pub(crate) trait Peers: Default {
-    /// Takes a message that the node has sent to a peer.
+    /// Handles a message that the node has sent to a peer.
     fn receive(&mut self, stage: &mut Stage<'_>, message: Message);
 
     /// When [`Self::wake`] has something to do.
@@ -65,7 +65,7 @@ impl<'s, 'a, P: Peers> Cluster<'s, 'a, P> {
         Self { stage, peers: P::default(), told: BTreeMap::new(), replies: BTreeMap::new() }
     }
 
-    /// Lets time pass until a condition holds, for at most so many milliseconds.
+    /// Waits up to the given number of milliseconds for a condition to hold.
     pub(crate) fn run_until(
         &mut self,
         milliseconds: u64,
@@ -127,7 +127,7 @@ impl<'s, 'a, P: Peers> Cluster<'s, 'a, P> {
         self.replies.contains_key(client)
     }
 
-    /// Waits for the reply to a client, and stops time at the moment when it is sent. It is `null` if none comes.
+    /// Waits for the reply to a client, and stops the clock when the reply is sent. Returns `null` if no reply comes.
     pub(crate) fn wait(&mut self, client: &str) -> Result<Value, Stop> {
         self.run_until(TIMEOUT_MS, |cluster| cluster.is_answered(client))?;
         Ok(self.replies.get(client).cloned().unwrap_or_default())
@@ -139,7 +139,7 @@ impl<'s, 'a, P: Peers> Cluster<'s, 'a, P> {
         self.wait(&client).map(drop)
     }
 
-    /// The same without a word in the story. It returns the reply.
+    /// Sends a request and returns its reply, leaving both out of the story.
     pub(crate) fn ask_quietly(&mut self, body: Value) -> Result<Value, Stop> {
         let client = self.request(body);
         self.wait(&client)

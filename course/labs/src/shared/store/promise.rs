@@ -66,12 +66,12 @@ impl Promise {
         !self.has_survived && self.kept.is_some_and(|kept| kept < self.appended)
     }
 
-    /// True if the node has started again, and its recovery got a record that may have the change.
+    /// True if the node has restarted, and its recovery loaded a record that may contain the change.
     pub(crate) fn may_be_on_disk(&self) -> bool {
         self.kept.is_some_and(|kept| kept.min(self.appended) > self.records_before)
     }
 
-    /// Puts this reply in front of a violation that contradicts it, and the possible causes behind it.
+    /// Prepends this reply to a violation that contradicts it, and appends the possible causes.
     pub(crate) fn explain(&self, at: &Moment, violation: RuleViolation) -> RuleViolation {
         let src = &*self.request.src;
         let request = format_body(&self.request.body);
@@ -93,7 +93,7 @@ impl Promise {
         RuleViolation { sentence, ..violation }.citing([self.request.id, self.event])
     }
 
-    /// The format of the records is free, so only their numbers are known.
+    /// The format of the records is up to the program, so only their counts are known.
     fn describe_disk(&self, at: &Moment) -> [&'static str; 2] {
         let deleted = at.power_cuts.last().map_or(0, |cut| cut.deleted);
         match self.may_be_erased() {

@@ -138,7 +138,7 @@ const IGNORES_INSTEAD_OF_REFUSING: Edits = &[
     ("        self.send_after_flush(candidate, ", "            self.send_after_flush(candidate, "),
 ];
 
-/// Thesis §4.2.3, also right after a start.
+/// Applies the rule of thesis §4.2.3, even right after the node starts.
 const IGNORES_CANDIDATES_WHILE_IT_HAS_A_LEADER: Edits = &[
     ("import random\n", "import random\nimport time\n"),
     (
@@ -179,7 +179,7 @@ const STEPS_DOWN_WITHOUT_A_MAJORITY: Edits = &[
     ),
 ];
 
-/// It needs [`NO_OP`].
+/// This variant requires [`NO_OP`].
 const REFUSES_REQUESTS_UNTIL_ITS_FIRST_COMMIT: Edits = &[(
     r#"        op = {"request""#,
     r#"        if self.role == "leader" and self.log[self.commit]["term"] != self.term:
@@ -187,7 +187,7 @@ const REFUSES_REQUESTS_UNTIL_ITS_FIRST_COMMIT: Edits = &[(
         op = {"request""#,
 )];
 
-/// It answers at once with what is durable, and again after the flush.
+/// A follower acknowledges its durable entries at once, and answers again after the flush.
 const ACKNOWLEDGES_IN_TWO_STEPS: Edits = &[(
     "        # The log is cut only",
     r#"        if disk._flushed == disk._appended:
@@ -221,7 +221,7 @@ const ANNOUNCES_COMMITS_AT_ONCE: Edits = &[(
     "        if index > self.commit:\n            self.commit_through(index)\n            self.send_heartbeats()\n",
 )];
 
-/// It looks at a deadline every 10 ms, as many published programs do.
+/// The node polls a deadline every 10 ms, as many published programs do.
 const POLLS_ITS_TIMER: Edits = &[
     (
         "self.timer = node.after(seconds, action)",
@@ -252,7 +252,7 @@ pub(super) const DISK: &[Combination] = &[(
     &[TWO_TIMEOUTS, FLUSHES_BEFORE_EVERY_MESSAGE, SENDS_EVERYTHING_TWICE],
 )];
 
-/// These play all scenes.
+/// These combinations play all scenes.
 pub(super) const CLIENTS: &[Combination] = &[
     (
         "sends little",
@@ -279,7 +279,7 @@ pub(super) const CLIENTS: &[Combination] = &[
     ),
 ];
 
-/// This one plays all scenes, and shares a cluster with our solution.
+/// This combination plays all scenes, and shares a cluster with our solution.
 pub(super) const TOGETHER: &[Combination] = &[(
     "pipelines, with fields of its own",
     &[
@@ -295,7 +295,7 @@ pub(super) const TOGETHER: &[Combination] = &[(
     ],
 )];
 
-/// Only the soak test plays this one.
+/// Only the soak test plays this combination.
 pub(super) const SOAK: &[Combination] = &[(
     "pipelines and batches flushes",
     &[
@@ -307,7 +307,7 @@ pub(super) const SOAK: &[Combination] = &[(
     ],
 )];
 
-/// The variants that only work together with [`NO_OP`] get it; all others stand alone.
+/// Each variant on its own, except that [`NO_OP`] is added to the variants that require it.
 pub(super) fn each_alone() -> Vec<Vec<Edits>> {
     let combinations = [VOTE, LOG, LEADERS, DISK, CLIENTS, TOGETHER, SOAK].concat();
     let all: BTreeSet<Edits> = combinations.iter().flat_map(|(_, parts)| *parts).copied().collect();

@@ -65,7 +65,7 @@ fn assert_random_runs_are_valid(languages: &[CodeLanguage], seeds: impl Iterator
 }
 
 #[test]
-fn a_scene_repeats_with_its_seed() {
+fn a_scene_is_reproducible_from_its_seed() {
     let play = |seed| play("crash-after-commit", &[], seed);
     let first = play(1);
     assert_eq!(first, play(1));

@@ -1,4 +1,4 @@
-//! What only the labs that build Raft are tested for. Their alternatives combine edits that several labs share.
+//! Tests that are specific to the Raft labs. Their alternatives combine edits that several labs share.
 
 mod alternatives;
 mod clusters;
@@ -43,7 +43,7 @@ pub(crate) fn alternatives(lab: &str) -> Vec<Patch> {
     combine(lab, combinations)
 }
 
-/// If the lab has scenes of Raft, each is among those that have caught its mistakes.
+/// Asserts that each Raft scene of the lab has caught at least one of the lab's mistakes.
 pub(crate) fn assert_each_scene_is_the_first_to_catch_a_mistake(lab: &str, catching: &[&str]) {
     for group in suite().groups().filter(|group| group.lab == lab) {
         for scene in group.scenes {
@@ -53,14 +53,14 @@ pub(crate) fn assert_each_scene_is_the_first_to_catch_a_mistake(lab: &str, catch
 }
 
 #[test]
-fn scenes_and_groups_have_names_of_their_own() {
+fn the_names_of_scenes_and_groups_are_unique() {
     let groups = suite().groups().map(|group| group.group.1);
     let names: Vec<&str> = suite().scenes().map(|scene| scene.name).chain(groups).collect();
     assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
 }
 
 #[test]
-fn a_generated_failure_is_shrunk_and_its_name_plays_it_again() {
+fn a_generated_failure_is_shrunk_and_can_be_replayed_by_name() {
     let lab = Lab::named("raft-vote").unwrap();
     let text = judge::mistake("raft-vote", "follows a leader of an earlier term");
     let fail = |name: &str| {
@@ -99,7 +99,7 @@ fn a_harmless_departure_from_the_paper_passes_with_advice() {
 }
 
 #[test]
-fn a_name_selects_only_steps_that_a_generated_scene_has() {
+fn a_name_selects_only_steps_that_exist_in_the_generated_scene() {
     let exists = |name| Lab::named("raft-vote").unwrap().scene_named(name).is_some();
     assert!(
         ["random", "random-0", "random-7", "random-7:", "random-7:3.9"].into_iter().all(exists)
@@ -185,7 +185,7 @@ fn broken_rule(lab: &str, node: &mut dyn Nodes, seed: u64) -> Option<&'static st
 
 #[test]
 #[ignore = "takes many minutes"]
-fn soak_scenes_judge_alike_with_other_seeds_and_each_variant_alone() {
+fn soak_scenes_give_the_same_verdicts_with_other_seeds_and_each_variant_alone() {
     const LAST: &str = "raft-clients";
     let folder = Folder::new("raft-soak");
     let play = |lab, text: &str, seed| {
@@ -216,7 +216,7 @@ fn soak_scenes_judge_alike_with_other_seeds_and_each_variant_alone() {
 
 #[test]
 #[ignore = "runs by the wall clock, and needs an idle machine"]
-fn benchmark_scenes_judge_alike_in_real_time() {
+fn benchmark_scenes_give_the_same_verdicts_in_real_time() {
     let folder = Folder::new("raft-real-time");
     let play = |lab, text: &str| broken_rule(lab, &mut Paced::new(program(&folder, text)), 1);
     assert_eq!(play("raft-clients", &judge::edited("raft-clients", &[])), None);

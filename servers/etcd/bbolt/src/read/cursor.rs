@@ -11,7 +11,7 @@ use super::{
 };
 use crate::format::PageId;
 
-/// The deepest tree. With only two elements in each page, it would have 2^32 leaves.
+/// The maximum depth of a tree. Even with only two elements per page, such a tree would have 2^32 leaves.
 const DEPTH_MAX: usize = 32;
 
 /// The position in a tree: the pages from the root to a leaf, each read up to its current child.

@@ -71,12 +71,12 @@ pub enum PageFlaw {
         /// The size of the file.
         file_bytes: u64,
     },
-    /// The page's header has another number.
+    /// The page's header contains a different page number.
     Id {
         /// The number in the header.
         found: PageId,
     },
-    /// The page is neither a leaf nor a branch, or not the one that is needed here.
+    /// The page is neither a leaf nor a branch, or is not of the kind that is needed here.
     Kind {
         /// The page's flags.
         flags: u16,

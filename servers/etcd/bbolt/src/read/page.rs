@@ -13,7 +13,7 @@ use crate::format::{ELEMENT_BYTES, Element, Kind, PAGE_HEADER_BYTES, PageHeader,
 /// its size.
 #[derive(Debug)]
 pub(super) struct Page {
-    /// The page's number. If it is that of an inline bucket, this is the page that contains it.
+    /// The page number. For an inline bucket, this is the page that contains the bucket.
     pub(super) id: PageId,
     bytes: Vec<u8>,
     is_leaf: bool,

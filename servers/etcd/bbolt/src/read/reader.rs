@@ -137,7 +137,7 @@ impl<S: Source> Reader<S> {
         Page::new(id, bytes).map_err(flawed)
     }
 
-    /// Extends `bytes` until they have `count` pages from `id` on.
+    /// Extends `bytes` until it holds `count` pages, starting at page `id`.
     fn read_pages(
         &self,
         id: PageId,
@@ -220,8 +220,8 @@ fn bucket_of<E>(entry: &Entry<'_>) -> Result<Bucket, ReadError<E>> {
     Ok(Bucket { name: entry.key.to_vec(), root })
 }
 
-/// The meta of page 1. The first meta has the page size, and so the position of the second. If the first one is
-/// invalid, all page sizes are tried.
+/// The meta of page 1. The first meta gives the page size, and hence the position of the second meta. If the first meta
+/// is invalid, all page sizes are tried.
 fn second_meta<S: Source>(
     source: &S,
     first: Result<Meta, MetaFlaw>,
@@ -233,7 +233,7 @@ fn second_meta<S: Source>(
     for bits in PAGE_BITS {
         match second_meta_at(source, 1 << bits)? {
             Ok(meta) => return Ok(Ok(meta)),
-            // Most positions have no meta at all. A damaged one is the more useful error.
+            // Most of the tried offsets hold no meta at all, so a damaged meta is the more useful error.
             Err(MetaFlaw::Magic { .. } | MetaFlaw::CutOff) if flaw != MetaFlaw::CutOff => {}
             Err(found) => flaw = found,
         }

@@ -63,7 +63,7 @@ impl<S: Sink> Pages<S> {
         self.next
     }
 
-    /// Writes a page and the overflow pages that it needs. `data` has the keys and values of the elements.
+    /// Writes a page and the overflow pages that it needs. `data` holds the keys and values of the elements.
     pub(super) fn write(
         &mut self,
         kind: Kind,

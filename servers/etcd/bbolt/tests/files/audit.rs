@@ -1,5 +1,5 @@
-//! Checks that bbolt makes beyond what is needed for reading: those of its own `check` command, and assumptions of its
-//! changes to a tree.
+//! The checks that bbolt makes beyond what reading needs: the checks of its `check` command, and the assumptions that
+//! it makes when it modifies a tree.
 //!
 //! - Each page in use belongs to one position of one tree, and no page is unused.
 //! - The key in a branch is the first key of its child: bbolt finds a page in its parent by it.
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 const PAGE_BYTES: usize = 4096;
 
-/// Asserts all of this for a file that was written here.
+/// Asserts that a file written by this crate passes all of bbolt's checks.
 pub(crate) fn audit(file: &[u8]) {
     let end = file.len() / PAGE_BYTES;
     let mut audit = Audit { file, used: BTreeSet::from([0, 1, 2]) };

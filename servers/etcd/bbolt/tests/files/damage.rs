@@ -31,7 +31,7 @@ fn is_bounded(model: &Model, file: &[u8]) -> bool {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only foreign` runs it"]
-fn a_flipped_bit_gives_an_error_or_a_bounded_file() {
+fn a_flipped_bit_gives_an_error_or_a_bounded_number_of_pairs() {
     let model = small();
     let mut file = write(&model);
     let mut refused = 0;
@@ -118,7 +118,7 @@ fn a_truncated_file_is_refused_wherever_it_ends() {
 }
 
 #[test]
-fn other_files_are_refused_as_no_bbolt_file() {
+fn files_of_other_formats_are_refused_as_not_being_bbolt_files() {
     for length in [0, 1, 100, 10_000] {
         let error = read(&vec![b'x'; length][..]).unwrap_err();
         assert!(error.to_string().contains("not a bbolt file"), "{error}");
@@ -190,7 +190,7 @@ fn a_cycle_of_pages_ends_the_traversal() {
 
 #[test]
 fn a_shared_child_page_is_refused_at_its_second_visit() {
-    // Thirty levels with two ways each: a traversal of all ways would take 2^30 steps.
+    // Thirty levels with two references each: following all paths would take 2^30 steps.
     let mut image = Image::new(1024, 40);
     image.one_bucket(4);
     for page in 4..34 {
@@ -246,7 +246,7 @@ fn the_root_may_only_hold_buckets() {
 }
 
 #[test]
-fn an_inline_bucket_is_one_leaf_as_long_as_its_value() {
+fn an_inline_bucket_must_be_a_single_leaf_that_fits_in_its_value() {
     let found = |value: Vec<u8>| {
         let mut image = Image::new(1024, 8);
         image.leaf(3, &[(1, b"bucket", &value)]);

@@ -40,7 +40,7 @@ fn tiny() -> Model {
 }
 
 #[test]
-fn a_tiny_file_has_these_bytes() {
+fn a_tiny_file_matches_the_golden_bytes() {
     let mut golden = vec![0; 5 * 4096];
     for (offset, bytes) in TINY {
         golden[*offset..*offset + bytes.len()].copy_from_slice(bytes);

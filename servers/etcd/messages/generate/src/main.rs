@@ -1,5 +1,5 @@
 //! Generates Rust code from the proto files: messages, services, and their JSON. Does not need `protoc`. The arguments
-//! are the folder of the proto files, and that for the generated code.
+//! are the folder of the proto files and the output folder.
 
 mod used;
 
@@ -28,7 +28,7 @@ const SERVICES: &[&str] = &[
 /// The packages whose messages need JSON. The service Health is called only by gRPC.
 const JSON_PACKAGES: &[&str] =
     &[".etcdserverpb", ".mvccpb", ".authpb", ".v3lockpb", ".v3electionpb"];
-/// Field names that the generators make of `peerURLs` and `clientURLs`, and better ones.
+/// The field names that the generators derive from `peerURLs` and `clientURLs`, each with a better replacement.
 const FIELD_RENAMES: &[(&str, &str)] =
     &[("peer_ur_ls", "peer_urls"), ("client_ur_ls", "client_urls")];
 

@@ -148,7 +148,7 @@ fn a_oneof_is_written_even_if_its_value_is_zero() {
 }
 
 #[test]
-fn a_transaction_and_its_response() {
+fn a_transaction_and_its_response_use_the_json_format_of_the_gateway() {
     let request: TxnRequest = read(
         r#"{"compare":[{"key":"YQ==","target":"VERSION","version":0}],
             "success":[{"requestPut":{"key":"YQ==","value":"Yg=="}}],

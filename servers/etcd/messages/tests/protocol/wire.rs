@@ -33,13 +33,13 @@ fn text(text: &'static str) -> Bytes {
 }
 
 #[test]
-fn a_header() {
+fn a_response_header_matches_its_wire_bytes() {
     let header = ResponseHeader { cluster_id: 1, member_id: 2, revision: 3, raft_term: 4 };
     assert_wire(&header, "08 01  10 02  18 03  20 04");
 }
 
 #[test]
-fn a_pair_and_an_event() {
+fn a_pair_and_an_event_match_their_wire_bytes() {
     let kv = KeyValue {
         key: text("foo"),
         create_revision: 2,
@@ -79,14 +79,14 @@ fn a_range_request_has_thirteen_fields() {
 }
 
 #[test]
-fn a_range_response() {
+fn a_range_response_matches_its_wire_bytes() {
     let kvs = vec![KeyValue { key: text("a"), ..KeyValue::default() }];
     let response = RangeResponse { header: None, kvs, more: true, count: 9 };
     assert_wire(&response, "12 03 0a 01 61  18 01  20 09");
 }
 
 #[test]
-fn a_put_as_an_operation() {
+fn a_put_operation_matches_its_wire_bytes() {
     let put = PutRequest {
         key: text("k"),
         value: text("v"),
@@ -100,7 +100,7 @@ fn a_put_as_an_operation() {
 }
 
 #[test]
-fn a_comparison_ends_its_range_with_field_64() {
+fn the_range_end_of_a_comparison_is_field_64() {
     let compare = Compare {
         result: compare::CompareResult::NotEqual.into(),
         target: compare::CompareTarget::Lease.into(),
@@ -117,7 +117,7 @@ fn a_comparison_ends_its_range_with_field_64() {
 }
 
 #[test]
-fn a_watch_create_request() {
+fn a_watch_create_request_matches_its_wire_bytes() {
     let create = WatchCreateRequest {
         key: text("a"),
         range_end: text("b"),
@@ -150,14 +150,14 @@ fn events_of_a_watch_are_field_11() {
 }
 
 #[test]
-fn the_time_to_live_of_a_lease() {
+fn a_lease_time_to_live_response_matches_its_wire_bytes() {
     let keys = vec![text("a")];
     let response = LeaseTimeToLiveResponse { header: None, id: 2, ttl: 3, granted_ttl: 4, keys };
     assert_wire(&response, "10 02  18 03  20 04  2a 01 61");
 }
 
 #[test]
-fn a_member() {
+fn a_member_matches_its_wire_bytes() {
     let member = Member {
         id: 1,
         name: "n".to_owned(),
@@ -169,7 +169,7 @@ fn a_member() {
 }
 
 #[test]
-fn a_status_has_thirteen_fields_with_those_of_3_6() {
+fn a_status_has_thirteen_fields_including_those_added_in_etcd_3_6() {
     let info = DowngradeInfo { enabled: true, target_version: "t".to_owned() };
     let status = StatusResponse {
         header: None,
@@ -192,7 +192,7 @@ fn a_status_has_thirteen_fields_with_those_of_3_6() {
 }
 
 #[test]
-fn hashes_snapshots_and_alarms() {
+fn hash_snapshot_and_alarm_messages_match_their_wire_bytes() {
     let hash = HashKvResponse { header: None, hash: 2, compact_revision: 3, hash_revision: 4 };
     assert_wire(&hash, "10 02  18 03  20 04");
     let version = "v".to_owned();
@@ -203,7 +203,7 @@ fn hashes_snapshots_and_alarms() {
 }
 
 #[test]
-fn users_and_permissions() {
+fn user_and_permission_messages_match_their_wire_bytes() {
     let options = UserAddOptions { no_password: true };
     let add = AuthUserAddRequest {
         name: "n".to_owned(),
@@ -221,7 +221,7 @@ fn users_and_permissions() {
 }
 
 #[test]
-fn locks_elections_and_health() {
+fn lock_election_and_health_messages_match_their_wire_bytes() {
     assert_wire(&LockRequest { name: text("n"), lease: 2 }, "0a 01 6e  10 02");
     let header = Some(ResponseHeader::default());
     assert_wire(&LockResponse { header, key: text("k") }, "0a 00  12 01 6b");

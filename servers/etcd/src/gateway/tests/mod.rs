@@ -197,7 +197,7 @@ async fn unreadable_json_is_an_invalid_argument() {
     ] {
         let response = post(&FakeServices::default(), "/v3/kv/range", body).await;
         assert_eq!(response.status, StatusCode::BAD_REQUEST, "{body}: {}", response.body);
-        // etcd has other texts.
+        // etcd words these errors differently.
         assert!(response.body.ends_with(r#","code":3,"details":[]}"#), "{}", response.body);
     }
 }

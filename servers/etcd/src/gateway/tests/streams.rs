@@ -81,7 +81,7 @@ async fn an_invalid_first_request_is_a_server_error_as_in_etcd() {
         assert_eq!(response.status, StatusCode::INTERNAL_SERVER_ERROR);
         assert!(response.body.ends_with(r#","code":2,"details":[]}"#), "{}", response.body);
     }
-    // If the requests are no stream, it is a client error, as elsewhere.
+    // For a method without a request stream, invalid JSON is a client error, as elsewhere.
     let response = post(&FakeServices::default(), "/v3/maintenance/snapshot", "{").await;
     assert_eq!(response.status, StatusCode::BAD_REQUEST);
     let text = "EOF while parsing an object at line 1 column 1";

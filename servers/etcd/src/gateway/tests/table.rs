@@ -57,7 +57,7 @@ const ROUTES: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn every_path_has_its_method() {
+fn every_gateway_path_maps_to_its_method() {
     for (path, method) in ROUTES {
         let (_, found) = Method::find_in_gateway(path).unwrap().path.rsplit_once('/').unwrap();
         assert_eq!(found.to_lowercase(), method.replace('_', ""), "{path}");

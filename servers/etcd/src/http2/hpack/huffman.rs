@@ -6,7 +6,8 @@
 /// The longest padding at the end of a string, in bits.
 const PADDING_BITS_MAX: u32 = 7;
 
-/// Each length of a code in bits, with its symbols. The last code of 30 bits ends the stream, and no string has it.
+/// Each code length in bits, with its symbols. The last 30-bit code is the EOS symbol, which must not occur in a
+/// string.
 #[rustfmt::skip] // A table.
 const SYMBOLS: [(u32, &[u8]); 21] = [
     (5, b"012aceiost"),
@@ -106,7 +107,7 @@ mod tests {
 
     #[test]
     fn invalid_endings_are_refused() {
-        // A padding of eight bits, a padding of zeros, and the end of the stream.
+        // A padding of eight bits, a padding of zeros, and the EOS symbol.
         for coded in [&b"\x07\xff"[..], b"\x00", b"\xff\xff\xff\xff"] {
             assert_eq!(decode(coded), None, "{coded:x?}");
         }

@@ -9,7 +9,7 @@ use std::{
 
 use bytes::Bytes;
 
-/// The most bytes of a request's headers, as [`Field::size`] counts them (RFC 9113, section 6.5.2).
+/// The maximum size of a request's headers in bytes, as [`Field::size`] counts them (RFC 9113, section 6.5.2).
 pub(crate) const HEADER_LIST_BYTES_MAX: usize = 64 << 10;
 
 /// The size of the dynamic table in bytes, unless the peer makes it smaller.
@@ -47,7 +47,7 @@ pub(super) struct Field {
 }
 
 impl Field {
-    /// What the field counts in a table (section 4.1).
+    /// The size that the field occupies in a table (section 4.1).
     const fn size(&self) -> usize {
         self.name.len() + self.value.len() + 32
     }
@@ -57,7 +57,8 @@ impl Field {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct FieldList {
     pub(super) fields: Vec<Arc<Field>>,
-    /// True if some are left out, because they exceed [`HEADER_LIST_BYTES_MAX`]. One byte can stand for a whole field.
+    /// True if fields were dropped because the list exceeds [`HEADER_LIST_BYTES_MAX`]. One encoded byte can expand to a
+    /// whole field.
     pub(super) is_too_large: bool,
 }
 

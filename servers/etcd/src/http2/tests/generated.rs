@@ -26,7 +26,7 @@ const VALID: [(&str, &str); 5] = [
     ("content-type", GRPC),
 ];
 
-/// Fields that are added to those of a valid call, or replace the one with their name.
+/// Unusual fields. Each is added to the fields of a valid call, or replaces the field of the same name.
 #[rustfmt::skip] // A table.
 const ODD: [(&str, &str); 26] = [
     (":method", "GET"), (":method", "P OST"), (":scheme", "https"), (":scheme", "a b"), (":authority", "a b"),
@@ -115,7 +115,7 @@ async fn outcome(client: &mut RawClient, stream: u32, frames: &[u8]) -> Outcome 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_ends_alike_on_both_paths_and_never_ends_the_connection() {
+async fn a_request_has_the_same_outcome_on_both_paths_and_never_closes_the_connection() {
     let seed = std::env::var("ARCHIPEL_SEED").map_or(SEED, |seed| seed.parse().unwrap());
     let mut rng = Rng::new(seed);
     let mut direct = RawClient::connect().await;

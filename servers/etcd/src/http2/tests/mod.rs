@@ -43,7 +43,7 @@ struct Shared {
     /// All calls are left to hyper.
     declines: AtomicBool,
     stop: Notify,
-    /// Calls with an empty body never end, and hold this.
+    /// Calls with an empty body never finish, and each holds a clone of this `Arc`.
     held: Arc<()>,
 }
 
@@ -104,7 +104,8 @@ fn connect(capacity: usize) -> (DuplexStream, Arc<Shared>) {
 
 #[tokio::test]
 async fn calls_on_both_paths_share_a_connection_with_any_windows() {
-    // The first client sends more than a megabyte of direct requests, all that hyper allows without an update.
+    // The first client sends over a megabyte of direct requests, which exhausts what hyper allows without a window
+    // update.
     for (rounds, capacity, stream_window, connection_window) in
         [(45, 1 << 20, 65_535, 65_535), (4, 1 << 20, 1_000, 1 << 20), (4, 700, 1 << 20, 65_535)]
     {
@@ -120,7 +121,7 @@ async fn calls_on_both_paths_share_a_connection_with_any_windows() {
             let path = if number.is_multiple_of(3) { "other" } else { "direct" };
             let times = if number.is_multiple_of(50) { 500 } else { number % 4 };
             let body = format!("{number:5}").repeat(if number % 97 == 1 { 9_000 } else { 60 });
-            // Fields that are always new fill the tables of HPACK, and evict others.
+            // Unique fields fill HPACK's tables, and evict older entries.
             let request = Request::post(format!("http://host/{path}")).header("times", times);
             let request = request.header("content-type", GRPC);
             let request =
@@ -177,7 +178,7 @@ impl RawClient {
         self.socket.write_all(&call_frames(stream, parts)).await.unwrap();
     }
 
-    /// The next frame of a kind; `None` if the connection is closed before.
+    /// The next frame of this kind; `None` if the connection closes first.
     async fn next(&mut self, kind: u8) -> Option<Frame> {
         loop {
             match Frame::take(&mut self.received) {
@@ -254,7 +255,7 @@ async fn a_reset_cancels_a_call_and_late_frames_are_ignored() {
 }
 
 #[tokio::test]
-async fn a_server_that_stops_does_not_invite_the_client_to_repeat_a_direct_call() {
+async fn a_stopping_server_does_not_invite_the_client_to_retry_a_direct_call() {
     let mut client = RawClient::connect().await;
     client.call(1, ["host", "/other", "1", "a"]).await;
     // The rest of this response waits for the windows.

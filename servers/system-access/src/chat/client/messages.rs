@@ -63,7 +63,7 @@ impl ChatClient {
         wait
     }
 
-    /// Posts a message. It is posted once, however often the request is repeated.
+    /// Posts a message. It is posted only once, even if the request is retried.
     ///
     /// # Errors
     /// If it was not posted, or if the outcome is unknown.
@@ -112,7 +112,7 @@ impl ChatClient {
         }
     }
 
-    /// True if the client has proven the password of `root`.
+    /// True if the client has authenticated as `root`.
     #[must_use]
     pub fn is_root(&self) -> bool {
         casefold(&self.user) == ROOT && self.subscription.has_password()
@@ -146,7 +146,7 @@ impl ChatClient {
         if self.has_edits() { Ok(()) } else { Err(earlier_version()) }
     }
 
-    /// Executes a command with the client's idempotency key, or else with one of the node.
+    /// Executes a command with the client's idempotency key, or else with a key that the node provides.
     pub(super) async fn execute_once(
         &self,
         command: &Command,
@@ -167,8 +167,8 @@ impl ChatClient {
         Ok(())
     }
 
-    /// Searches the messages before a number for a text, in upper or lower case. The page has at most `limit` of them,
-    /// the newest first. The second value is the number before which the search can be continued, if there is more.
+    /// Searches the messages before a given message number for a text, ignoring case. The page contains at most `limit`
+    /// matches, newest first. If messages remain, the second value is the number before which to continue the search.
     ///
     /// # Errors
     /// If the client may not read the room.
@@ -231,7 +231,7 @@ impl ChatClient {
     }
 }
 
-/// The error for a request that some nodes do not know yet.
+/// The error for a request that some nodes do not support yet.
 pub fn earlier_version() -> ApiError {
     let message = "Some nodes of this cluster run an earlier version that does not support this. Try again when all \
                    nodes are updated.";

@@ -43,7 +43,7 @@ use crate::chat::{
 /// How long a nickname that the node assigned stays reserved after its client disconnects, in milliseconds.
 const ASSIGNED_NICK_HOLD_MS: u64 = 60_000;
 
-/// A request for a nickname, and what proves that it belongs to the client.
+/// A request for a nickname, with the credentials that prove ownership.
 #[derive(Debug, Default)]
 pub struct NickRequest {
     /// The nickname.
@@ -79,7 +79,7 @@ pub struct ChatClient {
     client_id: ClientId,
     /// The rooms from which the client was removed. It must join them again before it can write there.
     removed_from: BTreeSet<Bytes>,
-    /// When the next message would be due if all had been posted at an even rate.
+    /// Rate limiter state: when the next message would be due if all messages had been posted at a steady rate.
     next_message_at: Instant,
 }
 
@@ -103,7 +103,7 @@ impl ChatClient {
         }
     }
 
-    /// The room that a name means to this client: `@bo` is its direct conversation with bo.
+    /// Resolves a room name for this client: `@bo` is its direct conversation with bo.
     #[must_use]
     pub fn parse_room(&self, name: &str) -> Bytes {
         match name.strip_prefix('@') {
@@ -174,7 +174,7 @@ impl ChatClient {
         let links = self.server.node.links();
         let may_be_connected = |node: &NodeId| {
             if *node == self.service.node.me().node {
-                // If not, the node has been restarted since.
+                // If the user is not connected here, this node has restarted since it reported them.
                 return self.service.is_connected(user);
             }
             links.iter().any(|link| link.node == *node && link.state == LinkState::Connected)
@@ -182,7 +182,7 @@ impl ChatClient {
         Ok(!nodes.is_empty() && !nodes.iter().any(may_be_connected))
     }
 
-    /// Returns the hash of the nickname's password if the client has proven it by the password or by a token; otherwise
+    /// Returns the nickname's password hash if the client presents the right password or a valid token; otherwise
     /// nothing.
     async fn verify_password(
         &self,
@@ -254,8 +254,8 @@ impl ChatClient {
     /// Sets or changes the nickname's password.
     ///
     /// # Errors
-    /// If the new password is too short or too long, if the client has not entered the present one, if the nickname
-    /// no longer belongs to it, or if it is `root` and the client is not the operator.
+    /// If the new password is too short or too long, if the client has not entered the current password, if the client
+    /// no longer owns the nickname, or if the nickname is `root` and the client is not the operator.
     pub async fn register(&mut self, password: String) -> Result<(), ApiError> {
         self.ensure_nick_claimed().await?;
         if self.subscription.has_password() && !self.has_entered_password {
@@ -302,7 +302,7 @@ impl ChatClient {
         Ok(())
     }
 
-    /// Fails if the nickname's password has changed since the client proved it, or if another client has taken the
+    /// Fails if the nickname's password has changed since the client authenticated, or if another client has taken the
     /// nickname.
     ///
     /// # Errors
@@ -324,8 +324,8 @@ impl ChatClient {
         }
     }
 
-    /// A view of this node's replica, unless the nickname belongs to another client in it. That happens if this node
-    /// was silent for so long that its users counted as disconnected.
+    /// A view of this node's replica. Fails if the view shows that another client owns the nickname, which can happen
+    /// if this node was silent for so long that its users counted as disconnected.
     async fn own_view(&self) -> Result<ReadView, ApiError> {
         let view = self.service.local_view().await?;
         if !self.subscription.has_password()
@@ -402,7 +402,7 @@ impl ChatClient {
     /// Checks that the client may read a room as far as the mode `s` is concerned.
     ///
     /// # Errors
-    /// If the room is secret, and the client has neither joined it nor a role in it.
+    /// If the room is secret, and the client has not joined it and holds no role in it.
     pub async fn check_secrecy(&self, room: &Bytes) -> Result<(), ApiError> {
         if self.subscription.has_joined(room) {
             return Ok(());
@@ -422,8 +422,8 @@ impl ChatClient {
         self.enter_room(room, since, None).await
     }
 
-    /// Joins a room like [`Self::join_room`]. A client that gives a `key` becomes the operator of a room that has
-    /// nobody else. IRC clients always give one, which can be empty.
+    /// Joins a room like [`Self::join_room`]. A client that passes a `key` becomes the operator if nobody else is in
+    /// the room. IRC clients always pass a key, which can be empty.
     ///
     /// # Errors
     /// If the client may not enter it.
@@ -450,7 +450,8 @@ impl ChatClient {
         self.removed_from.insert(room.clone());
     }
 
-    /// Reads the next messages of a room and advances the read cursor past them. A page may not have all of them.
+    /// Reads the next messages of a room and advances the read cursor past them. The unread messages may span several
+    /// pages.
     ///
     /// # Errors
     /// If the client may not read the room any more.
@@ -472,7 +473,8 @@ impl ChatClient {
         range: HistoryRange,
         limit: u32,
     ) -> Result<Page, ApiError> {
-        // One view serves both, so that no message is read that was posted after the room became secret.
+        // The secrecy check and the query share one view, so the client cannot read a message posted after the room
+        // became secret.
         let view = self.own_view().await?;
         let secrecy = if self.subscription.has_joined(room) {
             Ok(())

@@ -1,4 +1,4 @@
-//! What only IRC clients send: messages that are not stored, reasons for leaving, and what users say about themselves.
+//! Features that only IRC clients use: unstored messages, reasons for leaving, and user profiles.
 
 use bytes::Bytes;
 use chat::{Command, MODES_SINCE, Profile, Response, UnstoredMessage};
@@ -27,7 +27,7 @@ impl ChatClient {
         }
     }
 
-    /// Fails while the cluster has nodes that do not know the modes of rooms.
+    /// Fails while some nodes of the cluster do not support room modes.
     ///
     /// # Errors
     /// The message for the client.
@@ -49,8 +49,8 @@ impl ChatClient {
         rooms.iter().for_each(|room| self.service.give_reason(room, &self.user, reason.clone()));
     }
 
-    /// Stores up to where the client has received its rooms, unless a position is stored. Otherwise a client that has
-    /// just set a password would later miss what is said in quiet rooms, and get private messages again.
+    /// Stores the client's read position in each room, unless a position is already stored. Otherwise a client that has
+    /// just set a password would later miss messages in quiet rooms, and receive private messages again.
     pub fn record_first_positions(&self) {
         if self.server.written_format() >= MODES_SINCE {
             for (room, cursor) in
@@ -61,7 +61,7 @@ impl ChatClient {
         }
     }
 
-    /// Notes what the user says about themselves.
+    /// Records the user's profile.
     pub fn set_profile(&self, profile: Profile) {
         if self.subscription.is_nick_claimed && self.server.written_format() >= MODES_SINCE {
             self.service.set_profile(&self.user, profile);

@@ -1,5 +1,5 @@
-//! Every command of every system, at its largest and many times over, stays within the budget of a turn. What does not
-//! fit leaves no trace, and what fits has the same result as on a replica without a budget.
+//! Every command of every system, at its largest and repeated many times, stays within the budget of a turn. A command
+//! that does not fit has no effect, and a command that fits has the same result as on a replica without a budget.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod redis;
@@ -27,7 +27,7 @@ use replica::{Applier, ApplierOutput, SHORT_WORK_MAX, ShortLimits};
 /// The step that exhausts a budget is counted too: at most a row or a response of a few megabytes.
 const WORK_MAX: u64 = 2 * TURN_WORK_MAX;
 
-/// So many copies of a command are committed together, as far as they fit into [`COMMITTED_BYTES_MAX`].
+/// The number of copies of a command that are committed together, as far as they fit into [`COMMITTED_BYTES_MAX`].
 const COPIES: usize = 250;
 const COMMITTED_BYTES_MAX: usize = 2 << 20;
 
@@ -101,7 +101,7 @@ impl<S: StateMachine + Default> Replica<S> {
         }
     }
 
-    /// Another replica with what this one has flushed.
+    /// A new replica with this replica's flushed state.
     fn copy(&self) -> Self {
         Self::open(Arc::clone(&self.disk), self.meta.clone(), self.now)
     }
@@ -159,7 +159,7 @@ impl<S: StateMachine + Default> Replica<S> {
         result
     }
 
-    /// Applies entries in one turn. Returns the responses of those that fit, and how far the turn has come.
+    /// Applies entries in one turn. Returns the responses of the entries that fit, and the turn's progress.
     fn turn(&mut self, what: &str, entries: &[Entry]) -> (Vec<Bytes>, replica::ShortProgress) {
         let mut outputs = Vec::new();
         let progress = self.in_turn(what, |applier, budget| {
@@ -180,7 +180,8 @@ impl<S: StateMachine + Default> Replica<S> {
         })
     }
 
-    /// Gives many copies of an entry to one turn of a copy of this replica. Returns the responses of those that fit.
+    /// Applies many copies of an entry in one turn, on a copy of this replica. Returns the responses of the entries
+    /// that fit.
     fn check_entry(&self, what: &str, kind: EntryKind, data: &[u8]) -> Vec<Bytes> {
         let count = (COMMITTED_BYTES_MAX / data.len().max(1)).clamp(1, COPIES);
         let entries = self.entries(kind, data, count);
@@ -194,8 +195,8 @@ impl<S: StateMachine + Default> Replica<S> {
         short_responses
     }
 
-    /// Checks these commands, among which must be every kind that decodes from zeros, and the entries without a command
-    /// after all timers have run out.
+    /// Checks these commands, which must cover every command kind that can be decoded from its tag followed by zeros.
+    /// Also checks tick and no-op entries after all timers have expired.
     fn check_all<C: Wire + Debug>(&mut self, commands: &[C]) {
         self.flush();
         for command in commands {

@@ -10,8 +10,8 @@ use store::{
 
 use super::{Replica, filler};
 
-/// Commands are separated by `;`. In them, `a,b*3` is three times `a b` with a number for each `#`, `@9` is nine bytes,
-/// and `~` is a space.
+/// Commands are separated by `;`. Within a command, `a,b*3` repeats `a b` three times and replaces each `#` with a
+/// number, `@9` stands for nine bytes, and `~` for a space.
 const DATA: &str = "mset key#,1*45000; set mib @1048576; setrange big 16000000 x; set text @10000; rpush list #*45000;
     hset hash #,#*45000; sadd set #*45000; zadd zset #,#*45000; geoadd geo 1.#,2.#,#*45000; pfadd hll #*1500;
     hset wide field @1048576; sadd few a b; xgroup create stream group 0 mkstream;
@@ -184,7 +184,7 @@ fn deleted_rows_that_a_scan_passes_cost_budget_but_no_work() {
 }
 
 #[test]
-fn the_cost_of_iterating_over_keys_follows_the_live_ones() {
+fn the_cost_of_iterating_over_keys_depends_on_the_number_of_live_keys() {
     for is_flushed in [false, true] {
         let mut replica = filled("set kept 1; msetex 20000 key#,1*20000 ex 100");
         if is_flushed {
@@ -207,7 +207,8 @@ fn the_cost_of_iterating_over_keys_follows_the_live_ones() {
     }
 }
 
-/// A script that lacks steps because of the budget must not end with an error that other replicas do not have.
+/// A script that runs out of steps because of the budget must not fail with an error that other replicas do not
+/// produce.
 #[test]
 fn a_script_has_the_same_result_with_any_budget() {
     let mut replica = filled("set a 1");

@@ -23,7 +23,7 @@ fn all_keys() -> kv::KeyRange {
     kv::KeyRange::with_prefix("key".into())
 }
 
-/// A key/value store with so many hundred keys, all on lease 1.
+/// A key/value store with `hundreds` times 100 keys, all attached to lease 1.
 fn store_with_keys(hundreds: usize) -> Replica<kv::KvMachine> {
     let mut replica = Replica::new();
     replica.run(&kv::Command::Grant { lease: kv::LeaseId(1), seconds: 10 });
@@ -49,7 +49,7 @@ fn many_short_entries_share_one_budget() {
 }
 
 #[test]
-fn the_cost_of_a_range_follows_the_live_keys() {
+fn the_cost_of_a_range_depends_on_the_number_of_live_keys() {
     for is_flushed in [false, true] {
         let mut replica = store_with_keys(100);
         if is_flushed {
@@ -66,7 +66,7 @@ fn the_cost_of_a_range_follows_the_live_keys() {
 }
 
 #[test]
-fn the_cost_of_a_take_follows_the_live_tasks() {
+fn the_cost_of_a_take_depends_on_the_number_of_live_tasks() {
     use queue::{Command, Put, Schedule, Take, TaskId};
     for is_flushed in [false, true] {
         let mut replica = Replica::<queue::QueueMachine>::new();
@@ -393,7 +393,7 @@ fn every_command_of_the_bank_stays_within_a_turn() {
 }
 
 #[test]
-fn every_command_of_the_store_without_a_leader_stays_within_a_turn() {
+fn every_command_of_the_leaderless_store_stays_within_a_turn() {
     use dynamo::{Change, Command, Key, Kind, Object, Part, Rules};
     let mut replica = Replica::<dynamo::DynamoMachine>::new();
     let key = Key { kind: Kind::Set, name: "set".into() };

@@ -34,7 +34,7 @@ fn post(room: &'static str) -> Command {
 }
 
 #[test]
-fn a_message_costs_the_same_beside_one_subscriber_of_another_room_and_beside_many() {
+fn the_cost_of_a_message_does_not_grow_with_the_subscribers_of_other_rooms() {
     let cost = |count| {
         let mut node = TestNode::<ChatMachine>::new(FormatVersion::LATEST);
         let service = ChatService::start(node.local.clone());
@@ -60,7 +60,7 @@ fn a_message_costs_the_same_beside_one_subscriber_of_another_room_and_beside_man
 }
 
 #[test]
-fn a_guest_does_not_become_operator_while_the_format_would_delete_messages_for_it() {
+fn a_guest_does_not_become_operator_in_a_format_where_that_would_delete_messages() {
     for (format, role) in
         [(FormatVersion(16), Role::Guest), (FormatVersion::LATEST, Role::Operator)]
     {
@@ -92,7 +92,7 @@ fn a_guest_does_not_become_operator_while_the_format_would_delete_messages_for_i
 }
 
 #[test]
-fn without_room_for_its_key_a_message_is_deleted_once_but_neither_posted_nor_edited() {
+fn without_space_for_idempotency_keys_a_message_is_deleted_once_but_not_posted_or_edited() {
     let mut node = TestNode::<ChatMachine>::new(FormatVersion::LATEST);
     let service = ChatService::start(node.local.clone());
     node.write(&claim(USER));

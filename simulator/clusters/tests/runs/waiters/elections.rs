@@ -1,4 +1,4 @@
-//! Locks and elections: calls that are cancelled and repeated, and the cost of those that wait.
+//! Locks and elections: calls that are cancelled and retried, and the cost of waiting calls.
 
 use std::sync::Arc;
 
@@ -73,7 +73,7 @@ impl Lock {
         self.lock_by(self.client(2), lease)
     }
 
-    /// A call that is cancelled before its first write. Each permit lets it make one.
+    /// A call that is cancelled before its first write. Each permit lets the call make one write.
     fn cancelled_call(&mut self, lease: i64) -> Arc<Semaphore> {
         let client = self.client(0);
         let writes = Arc::clone(&client.writes);
@@ -106,7 +106,7 @@ impl Lock {
 const FORMATS: [FormatVersion; 2] = [FormatVersion(13), FormatVersion::LATEST];
 
 #[test]
-fn a_cancelled_call_does_not_release_the_lock_that_its_repetition_holds() {
+fn a_cancelled_call_does_not_release_the_lock_that_its_retry_holds() {
     for (format, writes_before) in FORMATS.into_iter().flat_map(|format| [(format, 0), (format, 1)])
     {
         let mut lock = Lock::new(format);
@@ -123,7 +123,7 @@ fn a_cancelled_call_does_not_release_the_lock_that_its_repetition_holds() {
 }
 
 #[test]
-fn a_cancelled_call_does_not_take_the_place_from_its_waiting_repetition() {
+fn a_cancelled_call_does_not_remove_its_waiting_retry_from_the_line() {
     for (format, writes_before) in FORMATS.into_iter().flat_map(|format| [(format, 0), (format, 1)])
     {
         let mut lock = Lock::new(format);
@@ -183,7 +183,7 @@ fn a_late_withdrawal_leaves_a_later_key_alone() {
 }
 
 #[test]
-fn a_write_costs_the_same_beside_one_candidate_and_beside_many_and_they_win_in_order() {
+fn the_cost_of_a_write_does_not_grow_with_waiting_candidates_and_they_win_in_order() {
     let cost = |count: i64| {
         let mut lock = Lock::new(FormatVersion::LATEST);
         let mut calls: Vec<_> = (0..=count).map(|number| lock.lock(1000 - number)).collect();
@@ -199,12 +199,12 @@ fn a_write_costs_the_same_beside_one_candidate_and_beside_many_and_they_win_in_o
 }
 
 #[test]
-fn a_write_costs_the_same_beside_few_observers_and_beside_many() {
+fn the_cost_of_a_write_does_not_grow_with_the_number_of_observers() {
     let cost = |count: usize| {
         let mut lock = Lock::new(FormatVersion::LATEST);
         let first = lock.lock(1).result().unwrap();
         let _second = lock.lock(2);
-        // Every second one observes an election without candidates.
+        // Half of the observers observe an election without candidates.
         let observe = |name: &'static [u8]| {
             let elections = lock.elections.clone();
             let client = lock.client(0);

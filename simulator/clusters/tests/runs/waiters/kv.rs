@@ -47,7 +47,7 @@ fn poll(
 }
 
 #[test]
-fn a_write_costs_the_same_beside_one_long_poll_and_beside_many() {
+fn the_cost_of_a_write_does_not_grow_with_the_number_of_long_polls() {
     let cost = |count| {
         let (mut node, hub) = start(FormatVersion::LATEST);
         let mut polls: Vec<_> =

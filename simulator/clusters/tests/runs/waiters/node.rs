@@ -28,7 +28,7 @@ pub(super) struct TestNode<M> {
     polls: u64,
 }
 
-/// What a node has done.
+/// The amount of work that a node has done.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Cost {
     wake_ups: u64,

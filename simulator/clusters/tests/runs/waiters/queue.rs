@@ -20,7 +20,7 @@ impl Queue {
         Self { node, service }
     }
 
-    /// Waits for a task, and returns its id. With `is_connection`, the consumer is one of beanstalkd.
+    /// Waits for a task, and returns its id. With `is_connection`, the consumer acts like a beanstalkd connection.
     fn wait(&mut self, queues: &[&str], kinds: &[&str], is_connection: bool) -> Call<u64> {
         let bytes =
             |names: &[&str]| names.iter().map(|name| Bytes::from(name.to_string())).collect();
@@ -49,7 +49,7 @@ fn results(calls: &mut [Call<u64>]) -> Vec<Option<u64>> {
 }
 
 #[test]
-fn a_put_costs_the_same_beside_few_consumers_of_other_tasks_and_beside_many() {
+fn the_cost_of_a_put_does_not_grow_with_the_consumers_of_other_tasks() {
     let cost = |count| {
         let mut queue = Queue::start();
         let mut calls = Vec::new();
@@ -106,7 +106,7 @@ fn consumers_with_different_filters_are_served_in_the_order_of_arrival() {
 }
 
 #[test]
-fn a_new_consumer_does_not_get_a_task_that_was_just_put_before_one_that_waits() {
+fn a_new_consumer_does_not_overtake_a_waiting_consumer_for_a_task_that_was_just_put() {
     let mut queue = Queue::start();
     let first = queue.wait(&["a", "b"], &[], true);
     let service = Arc::clone(&queue.service);

@@ -141,7 +141,7 @@ fn a_history_that_can_be_explained_has_no_violation() {
         // An edit of unknown outcome may have taken effect, also after a later one.
         "say a 1\n edit 1 b 2 ?\n read 0 1 a\n edit 1 c 3\n read 0 1 b b~1 b~1",
         "last 1 anna\n last 2 bo\n people\n pass 300\n people anna bo",
-        // Another room may take the name of one that may have been deleted.
+        // A new room may take the name of a room that may have been deleted.
         "say a 1\n say b 2\n giveup ?\n hole 0 3 2\n born 2 c 1\n born 2 d 2",
     ];
     for script in consistent {

@@ -7,7 +7,7 @@ use archipel_history_checker::{
 
 use crate::queue::script::history;
 
-/// A drained run with terms that began at 0 and 1,000, and leases that then last for 30 at least.
+/// A drained run with terms that began at 0 and 1,000. Leases last for at least 30 after a term begins.
 fn drained() -> Guarantees {
     Guarantees {
         is_drained: true,
@@ -46,7 +46,7 @@ fn a_history_that_can_be_explained_has_no_violation() {
         "put a\n take 1 as=1.1.7 a.1@50\n letgobefore 1.2 1\n take 20 a.2@70\n done a.2 30",
         // A new term extended the lease.
         "put a\n take 990 a.1@1020\n done a.1 1025",
-        // The waits are 10 and 20, each up to half as long again.
+        // The waits are 10 and 20, each with up to 50% jitter.
         "put a wait=10\n take 1 a.1@50\n look 20\n fail a.1 32\n look 21\n take 40 a.2@90\n \
          look 50\n fail a.2 75\n look 50\n take 80 a.3@99\n done a.3 81",
         // A kick ends the delay.
@@ -190,7 +190,7 @@ fn a_task_left_over_is_a_violation_only_if_it_cannot_be_explained() {
     assert_eq!(find_violation("put a\n take 0 ?", &drained()), Some((Rule::Lost, vec![0])));
 }
 
-/// Only if the starts of terms are known is it certain that a lease had run out.
+/// A lease has certainly expired only if the start times of the terms are known.
 #[test]
 fn a_late_request_is_a_violation_only_if_terms_are_known() {
     let script = "put a\n take 1 a.1@50\n done a.1 51";
@@ -212,7 +212,7 @@ fn a_history_is_well_formed() {
 }
 
 #[test]
-fn a_history_reads_as_lines() {
+fn a_history_is_printed_with_one_line_per_operation() {
     let text = history("put a p=3\n take 1000000 a.1@2500000\n done a.1 0 ?").to_string();
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(lines[0], "    0 101: put q a priority 3 tries 0 every 0.000ms: task 1");

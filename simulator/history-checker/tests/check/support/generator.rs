@@ -10,7 +10,7 @@ pub(crate) struct Shape {
     pub(crate) clients: usize,
     pub(crate) keys: usize,
     pub(crate) operations: usize,
-    /// One in so many operations has an unknown outcome.
+    /// One in this many operations has an unknown outcome.
     pub(crate) unknown_one_in: usize,
     /// The number of values. 0 writes each value once.
     pub(crate) values: usize,
@@ -48,7 +48,8 @@ impl SimulatedStore {
         number.to_string().into_bytes()
     }
 
-    /// Two reads, two writes, one compare-and-set and one delete in six.
+    /// Draws a call. Out of six calls, on average two are reads, two are writes, one is a compare-and-set and one is a
+    /// delete.
     fn draw_call(&mut self, key: usize) -> OpInput {
         match self.rng.below(6) {
             0 | 1 => OpInput::Read,

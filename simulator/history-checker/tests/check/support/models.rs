@@ -24,7 +24,8 @@ pub(crate) fn satisfies(history: &History, model: Consistency) -> bool {
     }
 }
 
-/// The history of only these operations. Of a compare-and-set that found what none of them wrote, only the write stays.
+/// The history of only these operations. A compare-and-set that read a value that none of them wrote keeps only its
+/// write.
 pub(crate) fn part(history: &History, indexes: &[usize]) -> History {
     let mut part = History::default();
     for (at, event) in history.events().iter().enumerate() {
@@ -48,7 +49,7 @@ pub(crate) fn part(history: &History, indexes: &[usize]) -> History {
     part
 }
 
-/// True if the writes of all values that are only read in `indexes` are there too.
+/// True if `indexes` also contains the writes of all values that its read-only operations read.
 pub(crate) fn is_closed(operations: &[Operation], indexes: &[usize]) -> bool {
     indexes.iter().all(|index| {
         written_value(&operations[*index]).is_some() || has_all_writers(operations, indexes, *index)
@@ -248,7 +249,7 @@ fn try_views(
 }
 
 /// True if for each process and key there is an order of the key's writes that keeps each process's order and in which
-/// the process's operations satisfy `is_satisfied`. Writes are ranked from 1, and no value has rank 0.
+/// the process's operations satisfy `is_satisfied`. Writes are ranked from 1; rank 0 stands for the absence of a value.
 fn holds_for_each_session(
     operations: &[Operation],
     is_satisfied: impl Fn(&[(Option<usize>, Option<usize>)]) -> bool + Copy,

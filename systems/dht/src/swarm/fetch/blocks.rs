@@ -19,8 +19,8 @@ impl Fetch {
         }
     }
 
-    /// The next block to request from a peer: one of a piece that it has begun, or else of the next missing piece that
-    /// it has.
+    /// The next block to request from a peer: from a piece that is already being downloaded from this peer, or else
+    /// from the next missing piece that the peer offers.
     fn next_block(&mut self, now: Instant, at: Endpoint) -> Option<Block> {
         let info = self.info.as_ref()?;
         let missing = self.missing.as_mut()?;

@@ -71,7 +71,7 @@ impl Fetch {
         }
         match Info::parse(bytes) {
             Ok(info) => {
-                // The hash of a single piece is the root.
+                // If the file is a single piece, that piece's hash is the root.
                 let count = if info.pieces() == 1 { 1 } else { 0 };
                 self.hashes = alloc::vec![info.root; count];
                 self.info = Some(info);

@@ -86,9 +86,9 @@ pub enum BadData {
 pub struct Fetch {
     id: FileId,
     info: Option<Info>,
-    /// The hashes of the first pieces, and in the end of all.
+    /// The piece hashes received so far, starting with the first piece.
     hashes: Vec<Hash>,
-    /// Pieces that were not requested yet; nothing until the existing ones are known.
+    /// The pieces that have not been requested yet; `None` until the pieces already in the output are known.
     missing: Option<BTreeSet<u32>>,
     peers: BTreeMap<Endpoint, Peer>,
     /// Peers that were found, but not contacted yet.
@@ -158,7 +158,7 @@ impl Fetch {
         self.info.as_ref().is_some_and(|info| Some(info.piece_hash(blocks)) == expected)
     }
 
-    /// The number of complete pieces; nothing until the existing ones are known.
+    /// The number of complete pieces; `None` until the pieces already in the output are known.
     #[must_use]
     pub fn pieces_done(&self) -> Option<u32> {
         let missing = self.missing.as_ref()?.len();

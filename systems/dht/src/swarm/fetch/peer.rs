@@ -22,7 +22,7 @@ const REQUESTS_AHEAD_MAX: u64 = 128;
 /// could send.
 const REQUEST_WINDOW: Duration = Duration::from_secs(2);
 
-/// A peer, from the first attempt to connect on.
+/// A peer, tracked from the first connection attempt.
 #[derive(Debug)]
 pub(super) struct Peer {
     pub(super) is_connected: bool,

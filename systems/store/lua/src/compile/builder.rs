@@ -36,7 +36,8 @@ pub(super) struct Builder {
     lines: Vec<u32>,
     constants: Vec<Value>,
     pub(super) captures: Vec<Capture>,
-    /// The variables in scope, with the instruction from which on they exist. The index of a variable is its register.
+    /// The variables in scope, each with the instruction at which its scope begins. The index of a variable is its
+    /// register.
     pub(super) locals: Vec<(StringId, u32)>,
     closed_locals: Vec<LocalName>,
     pub(super) blocks: Vec<Block>,
@@ -50,7 +51,7 @@ pub(super) struct Builder {
     pub(super) parameters: u8,
     pub(super) is_vararg: bool,
     pub(super) needs_arg_table: bool,
-    /// The last jump target. An instruction before it must not be merged with one behind it.
+    /// The last jump target. Instructions must not be merged across it.
     last_target: usize,
     /// The function needs more registers than there are.
     pub(super) is_too_complex: bool,
@@ -127,7 +128,7 @@ impl Builder {
         index as u32
     }
 
-    /// Sets registers to `nil`, by extending the instruction before it if possible.
+    /// Sets registers to `nil`, by extending the previous instruction if possible.
     pub(super) fn emit_nil(&mut self, first: u8, count: usize) {
         let last = first as usize + count - 1;
         if self.code.len() > self.last_target
@@ -150,7 +151,7 @@ impl Builder {
         self.emit(Instruction::Jump { to: 0 })
     }
 
-    /// Sets the target of jumps, where the tested values are not needed.
+    /// Sets the target of these jumps and discards the values that they test.
     pub(super) fn patch_jumps(&mut self, jumps: &[usize], index: usize) {
         for jump in jumps {
             self.discard_value(*jump);

@@ -207,7 +207,7 @@ impl Parser<'_> {
         Ok(Location::Pending(builder.emit(instruction)).into())
     }
 
-    /// Puts the left operand where the right one, which may need registers, does not overwrite it.
+    /// Moves the left operand to where it is not overwritten by the right operand, which may need registers.
     fn fix_left_operand(&mut self, operator: BinaryOperator, left: &mut Operand) {
         let builder = self.builder();
         match operator {
@@ -384,7 +384,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses a primary expression with the fields, indexes and calls behind it.
+    /// Parses a primary expression and its suffixes: fields, indexes and calls.
     pub(super) fn suffixed(&mut self) -> Result<Operand, Vec<u8>> {
         let mut operand = self.primary()?;
         loop {
@@ -418,7 +418,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses `[expression]` behind a table.
+    /// Parses `[expression]` after a table.
     fn index_key(&mut self, table: u8) -> Result<Location, Vec<u8>> {
         self.advance()?;
         let mut key = self.expression()?;
@@ -475,7 +475,8 @@ impl Parser<'_> {
         Ok(Location::Call(index).into())
     }
 
-    /// Parses a list of expressions and puts all but the last one into registers. Returns their number too.
+    /// Parses a list of expressions and puts all but the last into registers. Returns the number of expressions and the
+    /// last operand.
     pub(super) fn expressions(&mut self) -> Result<(usize, Operand), Vec<u8>> {
         let mut last = self.expression()?;
         let mut count = 1;
@@ -498,7 +499,7 @@ impl Parser<'_> {
         let mut fields = 0_usize;
         let mut items = 0_usize;
         let mut pending = 0;
-        // The last item may have several values, so each item waits until another one follows.
+        // The last item may yield several values, so each item is held back until another item follows.
         let mut last_item: Option<Operand> = None;
         loop {
             if let Some(mut item) = last_item.take() {

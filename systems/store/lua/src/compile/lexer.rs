@@ -24,7 +24,7 @@ pub(crate) struct Lexer<'a> {
 impl<'a> Lexer<'a> {
     pub(crate) fn new(chunk: &'a [u8], source: &'a [u8], names: &'a mut dyn Names) -> Self {
         let mut lexer = Self { source, offset: 0, token_start: 0, line: 1, chunk, names };
-        // A first line that begins with `#`, for the shell, is skipped.
+        // Skips a shebang: a first line that begins with `#`.
         if source.first() == Some(&b'#') {
             while !matches!(lexer.peek(0), None | Some(b'\n')) {
                 lexer.offset += 1;
@@ -187,7 +187,7 @@ impl<'a> Lexer<'a> {
 
     fn long_string(&mut self, level: usize, unfinished: &str) -> Result<Vec<u8>, Vec<u8>> {
         let mut text = Vec::new();
-        // A line break right behind the bracket is not part of the string.
+        // A line break right after the bracket is not part of the string.
         if matches!(self.peek(0), Some(b'\n' | b'\r')) {
             self.new_line();
         }

@@ -76,7 +76,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// The token behind the current one.
+    /// The token after the current token.
     pub(super) fn peek(&mut self) -> Result<Token, Vec<u8>> {
         let token = self.lexer.next()?;
         self.ahead = Some(token);
@@ -314,7 +314,8 @@ impl<'a> Parser<'a> {
         self.block()?;
         self.expect_closing(Token::Until, Token::Repeat, line)?;
         let if_false = self.condition()?;
-        // Only `Jump` instructions lead back, since they count steps. Captured variables are closed on both paths.
+        // Only `Jump` instructions may jump backwards, since they count steps. Captured variables are closed on both
+        // paths.
         let exit = self.builder().jump();
         self.builder().patch_jumps_here(&if_false);
         if let Some(first) =

@@ -9,7 +9,7 @@ use crate::{
 };
 
 impl Builder {
-    /// Requests all results of a call or `...`, if the operand is one, in the next registers.
+    /// If the operand is a call or `...`, requests all its results in the next registers.
     pub(super) fn open_results(&mut self, operand: &mut Operand) -> bool {
         if operand.has_jumps() {
             return false;

@@ -1,4 +1,4 @@
-//! The garbage collector, a mark-and-sweep one.
+//! The mark-and-sweep garbage collector.
 //!
 //! It runs between two instructions, when everything that a script can still reach is reachable from the stack or the
 //! library's tables. It is triggered by counted bytes alone, so it runs at the same instruction on every replica.
@@ -34,7 +34,7 @@ impl Heap {
         while let Some(value) = pending.pop() {
             self.mark(value, &mut pending, &mut is_reachable);
         }
-        // Near the memory limit collections are frequent, so the script is charged for each.
+        // Collections are frequent near the memory limit, so the script is charged for each collection.
         let slots =
             self.strings.len() + self.tables.len() + self.closures.len() + self.upvalues.len();
         self.steps_left = self.steps_left.saturating_sub(slots as u64 / 4);

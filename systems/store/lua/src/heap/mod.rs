@@ -166,7 +166,7 @@ impl Heap {
         Ok(())
     }
 
-    /// Releases bytes that are held.
+    /// Releases bytes that were counted as held outside the heap.
     pub(crate) const fn release(&mut self, bytes: u64) {
         if let Some(held_bytes) = &mut self.held_bytes {
             *held_bytes -= bytes;
@@ -179,7 +179,8 @@ impl Heap {
         self.bytes_max
     }
 
-    /// Bytes as text for a new string. Each invalid byte becomes three, so the length is checked first.
+    /// Converts bytes to UTF-8 text for a new string. Each invalid byte expands to three bytes, so the length is
+    /// checked first.
     pub(crate) fn lossy_text(&self, bytes: &[u8]) -> Result<String, Error> {
         let length = |chunk: Utf8Chunk<'_>| {
             chunk.valid().len()

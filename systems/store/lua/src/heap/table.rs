@@ -33,8 +33,8 @@ pub(crate) struct Field {
 pub(crate) struct Table {
     pub(crate) items: Vec<Value>,
     pub(crate) fields: Vec<Field>,
-    /// A hash table with linear probing: one more than a position in `fields`, or 0. Its length is a power of two, and
-    /// at most half of the slots are in use.
+    /// A hash table with linear probing. Each slot holds a position in `fields` plus one, or 0 if it is empty. The
+    /// length is a power of two, and at most half of the slots are in use.
     index: Vec<u32>,
     /// The seed of the hash, which changes after too many collisions.
     seed: u64,
@@ -177,7 +177,8 @@ impl Table {
         }
     }
 
-    /// Replaces the value of a string key and returns true, if it has a value and the table is not read-only.
+    /// Replaces the value of a string key and returns true, if the key already has a value and the table is not
+    /// read-only.
     #[inline]
     pub(crate) fn replace_name(&mut self, name: StringId, value: Value) -> bool {
         match self.find_name(name) {
@@ -210,7 +211,7 @@ impl Table {
         self.bytes().saturating_sub(before)
     }
 
-    /// Appends an item. Fields with the following numbers move to the array part too.
+    /// Appends an item. Fields whose numeric keys continue the sequence move to the array part too.
     pub(crate) fn push(&mut self, value: Value) {
         self.items.push(value);
         while self.has_numbers {
@@ -293,8 +294,8 @@ impl Table {
         }
     }
 
-    /// Finds the entry behind a key, or the first one if the key is `nil`, and returns the number of positions that
-    /// were passed with it. Behind the last entry the key is `Nil`. Returns `None` if the table does not have the key.
+    /// Finds the entry after a key, or the first entry if the key is `nil`, and also returns the number of positions
+    /// scanned. After the last entry, the returned key is `Nil`. Returns `None` if the table does not contain the key.
     pub(crate) fn next(&self, key: Value) -> Option<(u64, Value, Value)> {
         let position = match key {
             Value::Nil => 0,
@@ -310,7 +311,7 @@ impl Table {
         Some(((next - position) as u64, key, value))
     }
 
-    /// The first entry at or behind a position, and the position behind it. Items come before fields.
+    /// The first entry at or after a position, and the position that follows that entry. Items come before fields.
     pub(crate) fn next_from(&self, position: usize) -> Option<(usize, Value, Value)> {
         for position in position..self.items.len() {
             if !self.items[position].is_nil() {

@@ -31,7 +31,7 @@ impl Call<'_> {
         self.error(&message)
     }
 
-    /// Creates the error of an argument that has another type.
+    /// Creates the error for an argument of the wrong type.
     #[cold]
     pub(crate) fn expected(&mut self, argument: usize, what: &str) -> Error {
         let found =
@@ -95,7 +95,7 @@ impl Call<'_> {
         self.lua.heap.bytes(string)
     }
 
-    /// A table. If it belongs to the library, its functions are added before.
+    /// A table argument. If it is a library table, its functions are added first.
     #[inline]
     pub(crate) fn table(&mut self, argument: usize) -> Result<TableId, Error> {
         match self.get(argument) {

@@ -14,10 +14,11 @@ use crate::{
 /// The maximum number of values on the stack of a C function, which limits `unpack`.
 const VALUES_MAX: i64 = 8000;
 
-/// An estimate: the instructions and names of a chunk take so many times the size of its source.
+/// The estimated size of a chunk's instructions and names, per byte of source.
 const COMPILED_BYTES_PER_BYTE: u64 = 8;
 
-/// The ids of the first three are constants. Functions with a name in parentheses are not globals.
+/// The ids of the first three functions are hard-coded as constants. Functions with a name in parentheses are not
+/// globals.
 pub(super) const FUNCTIONS: &[(&str, Function)] = &[
     ("next", next),
     ("(ipairs)", next_item),
@@ -359,7 +360,7 @@ fn load(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
         }
     }
     let name = chunk_name_of(call, b"=(load)");
-    // This fails if a part is missing.
+    // This fails if the buffer omitted a part of the source that did not fit.
     count_chunk(call, source.len())?;
     compile_text(call, &source.bytes, name)
 }
@@ -381,7 +382,7 @@ fn chunk_name_of(call: &Call<'_>, default: &[u8]) -> Vec<u8> {
     }
 }
 
-/// Counts the steps and the memory of a chunk before it is compiled. It is never freed.
+/// Charges the steps and the memory for a chunk before it is compiled. A chunk is never freed.
 fn count_chunk(call: &mut Call<'_>, source_bytes: u64) -> Result<(), Error> {
     let heap = &mut call.lua.heap;
     heap.charge(source_bytes)?;

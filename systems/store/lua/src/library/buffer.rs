@@ -4,11 +4,12 @@ use alloc::vec::Vec;
 
 use crate::{Error, heap::Heap, value::Value};
 
-/// The first capacity, in bytes.
+/// The initial capacity, in bytes.
 const FIRST_BYTES: usize = 32;
 
-/// Parts that do not fit are only counted. The function goes on to its next check of the length, so it takes the same
-/// steps and raises the same errors as on a replica of an earlier version, which stores all parts.
+/// A string buffer that counts, but does not store, parts that exceed its limit. The caller continues until its next
+/// length check, so it takes the same steps and raises the same errors as on a replica of an earlier version, which
+/// stores all parts.
 #[derive(Debug)]
 pub(super) struct Buffer {
     /// The parts that fit. Short ones, such as numbers, are written here directly.

@@ -84,7 +84,7 @@ fn resume_wrapped(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let arguments: Vec<Value> = call.rest(0).into();
     match run(call, id, &arguments)? {
         Ok(()) => Ok(ReturnValues::Many),
-        // The line of this call precedes a text.
+        // A string error is prefixed with the position of this call.
         Err(error @ Value::String(_)) => {
             let position = if call.is_direct { call.lua.position(1) } else { Vec::new() };
             Err(call.lua.raise_at(position, error))

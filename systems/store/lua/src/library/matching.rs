@@ -19,7 +19,7 @@ struct PatternMatch {
     captures: Vec<Capture>,
 }
 
-/// Finds the first match of a pattern at or behind `from`.
+/// Finds the first match of a pattern at or after `from`.
 fn search(
     call: &mut Call<'_>,
     text: StringId,
@@ -207,7 +207,7 @@ pub(super) fn gsub(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
             break;
         };
         count += 1;
-        // A function may free memory before the length is checked, so this part is always stored.
+        // A replacement function may free memory before the length is checked, so this part is always stored.
         result.bytes.extend_from_slice(&call.bytes(text)[copied..found.start]);
         replace(call, text, &found, replacement, &mut result)?;
         result.check(&call.lua.heap)?;
@@ -260,7 +260,7 @@ fn replace(
     Ok(())
 }
 
-/// How often a replacement string has `%0`.
+/// Counts the occurrences of `%0` in a replacement string.
 fn whole_matches(replacement: &[u8]) -> usize {
     let mut bytes = replacement.iter();
     let mut count = 0;

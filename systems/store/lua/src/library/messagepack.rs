@@ -188,10 +188,10 @@ fn unpack_from(call: &mut Call<'_>, limit: i64, offset: i64) -> Result<ReturnVal
 /// A table that is being read.
 struct Level {
     table: TableId,
-    /// The number of missing values; in a map, keys count too.
+    /// The number of values still to be read; in a map, keys count too.
     missing: u64,
     is_map: bool,
-    /// The last key, whose value is missing.
+    /// The last key read, whose value comes next.
     key: Value,
 }
 

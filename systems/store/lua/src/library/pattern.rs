@@ -5,7 +5,7 @@
 
 /// The maximum number of captures.
 const CAPTURES_MAX: usize = 32;
-/// The maximum recursion. A pattern needs one level for each repetition and capture.
+/// The maximum recursion depth. A pattern needs one level for each repetition and capture.
 const DEPTH_MAX: u32 = 300;
 
 /// The error that stopped a match.
@@ -238,8 +238,8 @@ impl<'a> Matcher<'a> {
         Ok(None)
     }
 
-    /// Matches `%f[set]`, the frontier between a character that is not in the set and one that is. Returns the offset
-    /// behind the set in the pattern.
+    /// Matches `%f[set]`, the frontier between a character that is not in the set and one that is. Returns the pattern
+    /// offset after the set.
     fn match_frontier(&mut self, text_at: usize, set: usize) -> MatchResult {
         if self.pattern_byte(set) != Some(b'[') {
             return Err(PatternError::Invalid("missing '[' after '%f' in pattern"));

@@ -42,7 +42,8 @@ struct Sorter<'a, 'b> {
 }
 
 impl Sorter<'_, '_> {
-    /// An item, counted from 1. An inconsistent comparison function may lead beyond the ends, where items are `nil`.
+    /// An item, counted from 1. An inconsistent comparison function may drive the index out of bounds, where items are
+    /// `nil`.
     fn get(&self, item: usize) -> Value {
         let index = (self.start + item).checked_sub(1).filter(|index| *index >= self.start);
         index.and_then(|index| self.call.lua.pinned.get(index)).copied().unwrap_or_default()
@@ -117,7 +118,7 @@ impl Sorter<'_, '_> {
             }
             self.swap(up, down);
         }
-        // An inconsistent comparison function may have led beyond the end.
+        // An inconsistent comparison function may have driven the index past the end.
         let up = up.min(high);
         self.swap(high - 1, up);
         Ok(up)

@@ -195,7 +195,7 @@ fn unpack(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let mut layout = Layout::new(call)?;
     let data = call.string(1)?;
     let data = call.bytes(data).to_vec();
-    // A negative offset wraps around to one far behind the data, as in C.
+    // A negative offset wraps around to far past the end of the data, as in C.
     let Some(mut position) = (call.integer_or(2, 1)? as u64).checked_sub(1) else {
         return Err(call.bad_argument(2, "offset must be 1 or greater"));
     };
@@ -255,7 +255,7 @@ fn read_number(field: Field, bytes: &[u8]) -> f64 {
         kind if kind.is_ascii_uppercase() => bits as f64,
         _ => {
             let unused = 64 - 8 * length as u32;
-            // A number of zero bytes has no sign bit.
+            // A zero-length integer has no sign bit.
             if unused == 64 { 0.0 } else { ((bits << unused) as i64 >> unused) as f64 }
         }
     }

@@ -93,7 +93,7 @@ fn insert(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     call.lua.heap.charge((end - position) as u64 / 8)?;
     if position > 0 && end == length + 1 && length as usize == call.lua.heap.at(table).items.len() {
         call.lua.heap.push(table, value)?;
-        // The item was appended; move it to its position and the others one further.
+        // The item was appended. Move it to its position and shift the following items up by one.
         call.lua.heap.at_mut(table).items[position as usize - 1..end as usize].rotate_right(1);
         return Ok(ReturnValues::Nothing);
     }

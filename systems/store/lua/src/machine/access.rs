@@ -13,7 +13,7 @@ impl Lua {
     pub(crate) fn metamethod(&self, value: Value, event: StringId) -> Value {
         match value {
             Value::Table(table) => match self.heap.at(table).metatable {
-                // This is the content of the metatable, which may not be built yet.
+                // The metatable of the globals may not be built yet, so its `__index` is returned directly.
                 Some(library::GLOBALS_META) if event == library::INDEX => library::UNKNOWN_GLOBAL,
                 Some(metatable) => self.heap.at(metatable).name(event),
                 None => Value::Nil,

@@ -51,7 +51,7 @@ pub(crate) fn modulo(left: f64, right: f64) -> f64 {
     left - number::floor(left / right) * right
 }
 
-/// Squares are the most frequent powers.
+/// Exponentiation, with a fast path for squares, which are the most common case.
 #[inline]
 pub(crate) fn power(left: f64, right: f64) -> f64 {
     if right == 2.0 { left * left } else { libm::pow(left, right) }
@@ -88,7 +88,7 @@ impl Lua {
         Err(self.type_error(culprit, "perform arithmetic on", usize::from(!is_first)))
     }
 
-    /// Calls the metamethod of the first of two values that has one.
+    /// Calls the metamethod of the first operand or, if it has none, of the second operand.
     fn call_metamethod(
         &mut self,
         host: &mut dyn Host,

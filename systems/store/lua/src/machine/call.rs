@@ -11,7 +11,7 @@ use crate::{
     value::{ClosureId, LibraryId, Value},
 };
 
-/// The maximum recursion of the interpreter, since each level uses the thread's stack.
+/// The maximum recursion depth of the interpreter. It is limited because each level uses the thread's stack.
 pub(super) const NESTED_MAX: u32 = 190;
 /// The maximum number of values on the stack.
 const STACK_MAX: usize = 4 << 20;
@@ -119,7 +119,8 @@ impl Call<'_> {
         Ok(self.lua.return_values.first().copied().unwrap_or_default())
     }
 
-    /// Counts the bytes of an unfinished result while `run` calls the script, which may begin further ones.
+    /// Charges the memory of a partial result while `run` calls back into the script, which may start building further
+    /// results.
     pub(crate) fn holding<T>(
         &mut self,
         bytes: usize,
@@ -364,8 +365,7 @@ impl Lua {
         Ok(values)
     }
 
-    /// Copies results to `slot`, as many as the call requests: `results` is one more than their number, and 0 requests
-    /// all.
+    /// Copies the requested number of results to `slot`. `results` is that number plus one, or 0 for all results.
     #[inline]
     pub(super) fn place_results(
         &mut self,

@@ -1,11 +1,11 @@
-//! Coroutines: functions that pause and continue later.
+//! Coroutines: functions that yield and are resumed later.
 //!
 //! ```text
 //!   stack   [ frames of the resumer ][ frames of the coroutine ]      while it runs
 //!                                     └─ yield ─▶ Coroutine ─ resume ─▶ back, perhaps to another place
 //! ```
-//! A coroutine that pauses leaves the interpreter like an error does ([`Error::Yielded`]), but its frames are kept. As
-//! in Lua 5.1 it cannot pause while a library function or a metamethod runs, since those use the thread's stack.
+//! A yield unwinds the interpreter like an error ([`Error::Yielded`]), but the coroutine's frames are kept. As in Lua
+//! 5.1, a coroutine cannot yield across a library function or a metamethod, since those use the thread's stack.
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -21,7 +21,7 @@ use crate::{
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Coroutine {
     pub(crate) status: Status,
-    /// Its values while it is paused. Before it begins, only its function.
+    /// The coroutine's stack while it is suspended. Before the first resume, it holds only the function.
     pub(crate) stack: Vec<Value>,
     frames: Vec<Frame>,
     /// Variables on its stack that closures have captured: the position and the upvalue.
@@ -32,25 +32,25 @@ pub(crate) struct Coroutine {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Status {
-    /// It has not begun.
+    /// The coroutine has not started.
     Created,
     Paused,
-    /// It runs, or waits for one that it has resumed.
+    /// The coroutine is running, or is waiting for another coroutine that it has resumed.
     Active,
-    /// It has ended. Its place in the heap can be used again.
+    /// The coroutine has finished. Its heap slot can be reused.
     #[default]
     Dead,
 }
 
-/// A coroutine that runs, or waits for one that it has resumed.
+/// A coroutine that is running, or is waiting for another coroutine that it has resumed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ActiveCoroutine {
     pub(super) id: u32,
-    /// The recursion of the interpreter in which its functions run.
+    /// The interpreter's recursion depth at which the coroutine's functions run.
     nested: u32,
 }
 
-/// What the interpreter had when it resumed a coroutine.
+/// The interpreter's state at the moment when it resumed a coroutine.
 struct Resumer {
     frames: usize,
     pinned: usize,
@@ -93,13 +93,13 @@ impl Lua {
         self.active.last().map(|active| active.id)
     }
 
-    /// True if the running coroutine can pause: no library function or metamethod is between it and this call.
+    /// True if the running coroutine can yield: there is no library function or metamethod between it and this call.
     pub(crate) fn can_yield(&self) -> bool {
         self.active.last().is_some_and(|active| active.nested == self.nested)
     }
 
-    /// Runs a coroutine that is suspended until it pauses or ends. The values that it passes out are in
-    /// `return_values`. The inner error is one that it has raised.
+    /// Resumes a suspended coroutine and runs it until it yields or ends. The yielded or returned values are in
+    /// `return_values`. The inner error is an error that the coroutine raised.
     pub(crate) fn resume(
         &mut self,
         host: &mut dyn Host,
@@ -174,7 +174,7 @@ impl Lua {
         Ok(())
     }
 
-    /// Moves a coroutine back to the stack, and returns the arguments from the call in which it has paused.
+    /// Moves a coroutine back onto the stack. The arguments become the results of the call in which it yielded.
     fn continue_coroutine(
         &mut self,
         host: &mut dyn Host,
@@ -214,7 +214,7 @@ impl Lua {
         Ok(())
     }
 
-    /// Completes the call of `yield`, and runs the coroutine further.
+    /// Completes the pending call to `yield` and continues the coroutine.
     fn finish_yield(&mut self, host: &mut dyn Host) -> Result<(), Error> {
         let frame = *self.frames.last().expect("a paused coroutine has a function");
         let chunk_id = self.heap.closures[frame.closure.0 as usize].chunk;

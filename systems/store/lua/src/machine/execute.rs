@@ -70,7 +70,7 @@ impl Lua {
             return false;
         };
         let called = &self.heap.closures[closure.0 as usize];
-        // The functions of other chunks and of the library have other numbers.
+        // Library functions and functions of other chunks have a different chunk id.
         if called.chunk != chunk_id {
             return false;
         }
@@ -98,7 +98,7 @@ impl Lua {
         true
     }
 
-    /// Returns from a function to such a call.
+    /// The fast path for returning to a Lua caller; the counterpart of `try_fast_call`.
     #[inline(always)]
     fn try_fast_return(&mut self, instruction: Op, base: usize) -> bool {
         let (Op::Return { a, count: count @ 1.. }, [.., frame]) = (instruction, &self.frames[..])
@@ -129,7 +129,8 @@ impl Lua {
         true
     }
 
-    /// Runs instructions as long as the fast path can, and returns the index behind the one at which it stopped.
+    /// Runs instructions for as long as the fast path applies, and returns the index after the instruction at which it
+    /// stopped.
     // This loop is not inlined, so that it has the processor's registers for itself.
     #[inline(never)]
     fn run_simple(
@@ -190,7 +191,7 @@ impl Lua {
     }
 }
 
-/// Executes arithmetic on numbers. The functions of this file are inlined into one.
+/// Executes arithmetic on numbers. The functions of this file are inlined into a single function.
 #[inline(always)]
 fn calculate(regs: &mut Registers, constants: &[Value], instruction: Op, at: &mut usize) -> bool {
     let add = |left, right| left + right;

@@ -30,7 +30,7 @@ use crate::{
     value::{ClosureId, TableId, Value},
 };
 
-/// The functions that the program around a script provides to it.
+/// The functions that the embedding program provides to a script.
 pub trait Host {
     /// Calls the function with the number that was given to [`Value::host`].
     ///
@@ -42,8 +42,8 @@ pub trait Host {
     fn call(&mut self, function: u16, lua: &mut Lua, arguments: &[Value]) -> Result<Value, Error>;
 }
 
-/// The number of registers that an instruction can address. The stack has as many values behind the base of each frame,
-/// so no access needs a bounds check.
+/// The number of registers that an instruction can address. The stack holds at least this many values above the base of
+/// each frame, so no access needs a bounds check.
 const WINDOW: usize = 256;
 
 /// The stack frame of a Lua function.
@@ -77,7 +77,8 @@ pub struct Lua {
     open: Vec<(u32, u32)>,
     /// The results of the last function that was called from the library or the host.
     pub(crate) return_values: Vec<Value>,
-    /// Values that a library function needs while it calls others, which protects them from garbage collection.
+    /// Values that are protected from garbage collection because a library function needs them while it calls other
+    /// functions.
     pub(crate) pinned: Vec<Value>,
     /// Values that the host needs until the end.
     kept: Vec<Value>,
@@ -87,10 +88,10 @@ pub struct Lua {
     free: usize,
     /// The end of a list of values whose length is not part of the instruction.
     top: usize,
-    /// The current recursion of the interpreter.
+    /// The current recursion depth of the interpreter.
     nested: u32,
     depth_max: usize,
-    /// A library function is running. Error messages have no line then.
+    /// True while a library function is running, in which case error messages have no line number.
     is_in_library: bool,
     /// The line on which the last error was raised.
     raised_at: Option<u32>,
@@ -177,8 +178,8 @@ impl Lua {
         self.heap.steps_left
     }
 
-    /// Ends the run with [`Error::TooMuchMemory`] when it builds a string of more than about `bytes_max`. The steps of
-    /// a string are counted after it is built, so a few steps can otherwise take long.
+    /// Makes the run fail with [`Error::TooMuchMemory`] if it builds a string longer than about `bytes_max`. A string's
+    /// steps are charged only after it is built, so without this limit a few steps could take a long time.
     pub const fn limit_new_strings(&mut self, bytes_max: u64) {
         self.heap.string_bytes_max = bytes_max;
     }
@@ -202,7 +203,8 @@ impl Lua {
         self.heap.steps_left = steps;
     }
 
-    /// About how much memory a clone takes. Unlike [`Limits::memory_bytes`], this includes the slots of freed values.
+    /// The approximate memory that a clone takes. Unlike [`Limits::memory_bytes`], this includes the slots of freed
+    /// values.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
         let counted = self.heap.used_bytes + self.heap.held_bytes.unwrap_or(0);
@@ -214,7 +216,7 @@ impl Lua {
         self.settings.random.seed(seed);
     }
 
-    /// Adds the library `coroutine`, which is not there from the start.
+    /// Adds the `coroutine` library, which is not loaded by default.
     ///
     /// # Errors
     /// A limit of the run is reached.
@@ -273,7 +275,7 @@ impl Lua {
         }
     }
 
-    /// Converts bytes to text of which a string will be created. Invalid UTF-8 is replaced.
+    /// Converts bytes to text for a new string, replacing invalid UTF-8.
     ///
     /// # Errors
     /// [`Error::TooMuchMemory`] if that string would not fit.
@@ -338,7 +340,7 @@ impl Lua {
         self.heap.set(table, Value::String(name), value)
     }
 
-    /// Sets the value of any key. `nil` and NaN, which are no valid keys, are ignored.
+    /// Sets the value of any key. `nil` and NaN are not valid keys and are ignored.
     ///
     /// # Errors
     /// A limit of the run is reached.
@@ -350,7 +352,7 @@ impl Lua {
         }
     }
 
-    /// The entry behind a key in the order of `pairs`, or the first one if the key is `nil`. Returns `None` behind the
+    /// The entry after a key in the order of `pairs`, or the first entry if the key is `nil`. Returns `None` after the
     /// last entry.
     #[must_use]
     pub fn next(&self, table: TableId, key: Value) -> Option<(Value, Value)> {
@@ -378,7 +380,7 @@ impl Lua {
         self.raise(text)
     }
 
-    /// Creates an error of a position and a message of the script, which is a string or a number.
+    /// Creates an error from a position and the script's message, which is a string or a number.
     pub(crate) fn raise_at(&mut self, mut position: Vec<u8>, message: Value) -> Error {
         match self.bytes(message) {
             Some(bytes) if bytes.len() as u64 > self.heap.bytes_left() => {

@@ -13,7 +13,8 @@ use crate::{
     value::Value,
 };
 
-/// The most items and fields for which a constructor allocates room. They count as memory only once they are set.
+/// The maximum number of items and fields that a table constructor preallocates. They count as memory only once they
+/// are set.
 const UNCOUNTED_SLOTS_MAX: usize = 8;
 
 /// The instruction with which the interpreter continues.
@@ -200,7 +201,7 @@ impl Lua {
         Ok(if holds? == when { Flow::Jump(to) } else { Flow::Next })
     }
 
-    /// The number of values from `first` on: `count` is one more than that, or 0 for all up to the top.
+    /// The number of values starting at `first`. `count` is that number plus one, or 0 for all values up to the top.
     fn value_count(&self, count: u8, first: usize) -> usize {
         usize::from(count).checked_sub(1).unwrap_or_else(|| self.top.wrapping_sub(first))
     }
@@ -285,7 +286,7 @@ impl Lua {
     pub(super) fn return_from_function(&mut self, first: usize, count: u8) -> Result<Flow, Error> {
         let frame = self.frames.pop().expect("a function runs");
         let count = self.value_count(count, first);
-        // At most the instructions up to here have run since the last backward jump.
+        // The instruction index is an upper bound on the number of instructions run since the last backward jump.
         self.heap.charge(u64::from(frame.next) + 2)?;
         self.close(frame.base as usize);
         if frame.is_entry {
@@ -362,7 +363,7 @@ impl Lua {
         Ok(Flow::Jump(to))
     }
 
-    /// The entry of a table at or behind a position, with the iterator for the next position.
+    /// The entry of a table at or after a position, with the iterator for the next position.
     fn walk(
         &mut self,
         table: crate::TableId,

@@ -52,7 +52,7 @@ fn users_and_roles_are_made_shown_and_removed() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn with_auth_everybody_has_their_own_keys() {
+fn with_auth_users_can_access_only_their_own_keys() {
     let etcdctl = Etcdctl::start();
     etcdctl.make_user("anna", "secret");
     etcdctl.run_with_input(&["user", "add", "root", "--interactive=false"], "crown").success();

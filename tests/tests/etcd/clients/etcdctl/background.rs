@@ -32,7 +32,7 @@ impl BackgroundCommand {
     }
 }
 
-/// The client logs each request that it repeats.
+/// The client logs each request that it retries.
 fn is_log_line(line: &str) -> bool {
     line.starts_with("{\"level\":")
 }

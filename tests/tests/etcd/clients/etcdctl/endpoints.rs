@@ -91,7 +91,8 @@ fn members_are_defragmented_one_by_one() {
     assert_eq!(etcdctl.ok(&["get", "a"]), "a\n1\n");
 }
 
-/// etcdctl 3.4 then sends the whole URL as `:authority`. HTTP/2 forbids that, but Go's server accepts it.
+/// Given a URL as the endpoint, etcdctl 3.4 sends the whole URL as `:authority`. HTTP/2 forbids that, but Go's server
+/// accepts it.
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn an_endpoint_may_be_written_as_a_url() {

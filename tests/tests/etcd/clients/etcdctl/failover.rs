@@ -50,7 +50,7 @@ fn an_elected_candidate_stays_elected_after_a_failover() {
     let first = BackgroundCommand::start(&etcdctl, &["elect", "chair", "anna"]);
     let key = first.next();
     let second = BackgroundCommand::start(&etcdctl, &["elect", "chair", "bert"]);
-    // A candidate does not repeat its first writes, so they must have succeeded before the failover.
+    // A candidate does not retry its first writes, so they must have succeeded before the failover.
     wait_until("a second candidate", || {
         let keys = etcdctl.ok(&["get", "chair/", "--prefix", "--keys-only"]);
         keys.matches("chair/").count() == 2
@@ -65,11 +65,12 @@ fn an_elected_candidate_stays_elected_after_a_failover() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn a_watch_goes_on_across_a_failover_without_a_gap_or_a_repeat() {
+fn a_watch_continues_across_a_failover_without_gaps_or_duplicates() {
     let mut etcdctl = Etcdctl::start();
     let watch = BackgroundCommand::start(&etcdctl, &["watch", "n/", "--prefix", "--rev=2"]);
     let put = |etcdctl: &Etcdctl, number: usize| {
-        // A put that fails without a leader may still have taken effect, so it is not repeated in that case.
+        // A put that fails for lack of a leader may still have taken effect, so each attempt writes only if the key is
+        // missing.
         wait_until("a put", || {
             let key = format!("n/{number}");
             let txn = format!("version(\"{key}\") = \"0\"\n\nput {key} {number}\n\n\n");

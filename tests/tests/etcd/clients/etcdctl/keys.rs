@@ -23,7 +23,7 @@ fn keys_can_be_put_read_and_deleted() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn ranges_are_chosen_sorted_and_cut() {
+fn ranges_are_selected_sorted_and_limited() {
     let etcdctl = Etcdctl::start();
     for (key, value) in [("k1", "c"), ("k2", "b"), ("k3", "a"), ("l", "d")] {
         etcdctl.ok(&["put", key, value]);
@@ -44,7 +44,7 @@ fn ranges_are_chosen_sorted_and_cut() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn history_is_there_until_it_is_compacted() {
+fn history_is_readable_until_it_is_compacted() {
     let etcdctl = Etcdctl::start();
     for value in ["1", "2", "3"] {
         etcdctl.ok(&["put", "a", value]);

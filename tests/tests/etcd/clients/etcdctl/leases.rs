@@ -41,7 +41,7 @@ fn a_lease_expires_unless_it_is_kept_alive() {
     let renewed = etcdctl.grant("5");
     let keeper = BackgroundCommand::start(&etcdctl, &["lease", "keep-alive", &renewed]);
     etcdctl.ok(&["put", "kept", "1", "--lease", &renewed]);
-    // This lease is the younger one, so the other would expire first.
+    // This lease is granted later, so without its keep-alive the other lease would expire first.
     etcdctl.ok(&["put", "left", "1", "--lease", &etcdctl.grant("5")]);
     let expiry = |key| BackgroundCommand::start(&etcdctl, &["watch", key, "--rev=2"]).take(6);
     assert_eq!(expiry("left"), ["PUT", "left", "1", "DELETE", "left", ""]);

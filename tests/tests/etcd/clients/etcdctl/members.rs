@@ -27,7 +27,7 @@ fn members_are_listed_with_their_addresses() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn a_learner_is_added_renamed_and_removed() {
+fn a_learner_is_added_updated_and_removed() {
     let etcdctl = Etcdctl::start();
     let nowhere = format!("--peer-urls=http://127.0.0.1:{}", free_port());
     // Membership changes need members that have been connected for a while.
@@ -60,7 +60,7 @@ fn a_learner_is_added_renamed_and_removed() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn a_voter_cannot_be_promoted_and_an_address_not_taken_twice() {
+fn a_voter_cannot_be_promoted_and_an_address_cannot_be_used_twice() {
     let etcdctl = Etcdctl::start();
     let fields = member(&etcdctl, "member1");
     let error = etcdctl.run_failing(&["member", "promote", &fields[0]]);

@@ -1,4 +1,4 @@
-//! Runs the same commands on etcd and on ours: output and exit code must be the same.
+//! Runs the same commands on etcd and on archipel: the output and the exit code must be the same.
 //!
 //! The commands are in `side_by_side/`, one on each line. The text after `<<` is the command's input, in which `\n`
 //! ends a line; `''` is an empty argument. A line that begins with `~` must differ: the comment above it explains why

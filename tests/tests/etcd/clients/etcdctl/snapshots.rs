@@ -9,7 +9,7 @@ use crate::etcd::servers::{Cluster, Program};
 
 #[test]
 #[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
-fn a_snapshot_has_the_keys_and_can_be_restored() {
+fn a_snapshot_contains_the_keys_and_can_be_restored() {
     let etcdctl = Etcdctl::start();
     for key in ["a", "b", "c"] {
         etcdctl.ok(&["put", key, "1"]);

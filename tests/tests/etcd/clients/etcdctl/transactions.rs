@@ -17,7 +17,7 @@ fn comparisons_choose_the_branch_of_a_transaction() {
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn a_key_is_put_once_in_a_transaction() {
+fn a_transaction_cannot_put_the_same_key_twice() {
     let etcdctl = Etcdctl::start();
     let error = failure(etcdctl.run_with_input(&["txn"], "\nput a 1\nput a 2\n\n\n"));
     assert!(error.contains("etcdserver: duplicate key given in txn request"), "{error}");

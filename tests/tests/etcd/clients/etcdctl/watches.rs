@@ -48,7 +48,7 @@ fn a_watch_of_a_compacted_revision_is_cancelled() {
     );
 }
 
-/// etcd has done so since 3.5.16: a watch that resumes at the compacted revision still gets its deletions.
+/// As in etcd since 3.5.16, a watch that resumes at the compacted revision still gets the deletions of that revision.
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_deletion_at_the_compacted_revision_is_seen() {

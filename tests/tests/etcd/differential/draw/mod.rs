@@ -60,7 +60,7 @@ impl Generator {
             ignore_value: self.ratio(1, 15),
             ignore_lease: self.ratio(1, 15),
         };
-        // Together with a value or a lease, these flags are errors.
+        // It is an error to combine `ignore_value` with a value, or `ignore_lease` with a lease.
         if put.ignore_value && self.ratio(4, 5) {
             put.value.clear();
         }

@@ -46,7 +46,8 @@ impl Advice {
         }
     }
 
-    /// A node that restarts its timer may still campaign at once after a power cut, or while its vote is flushed.
+    /// Even a node that resets its timer when it votes may campaign at once after a power cut, or while its vote is
+    /// being flushed.
     fn has_just_voted_before(&self, term: u64, facts: &Facts) -> bool {
         let Some((voted_term, voted_ns)) = self.vote else { return false };
         let flush_ns = if facts.uses_disk { FLUSHES_NS } else { 0 };

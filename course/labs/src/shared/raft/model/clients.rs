@@ -18,15 +18,15 @@ pub(crate) fn id_of(op: &Op) -> RequestId {
 /// A request that a client has sent to this node. That client may be a peer.
 pub(super) struct Request {
     pub body: Value,
-    /// The event in which it has first arrived, and the `commit` that the node had announced by then.
+    /// The event in which the request first arrived, and the `commit` that the node had announced by then.
     pub event: usize,
     pub commit: usize,
     /// True if the node has neither answered nor crashed since.
     pub is_waiting: bool,
-    /// The events in which the node has passed it on, and has promised that it has no effect.
+    /// The events in which the node forwarded the request, and in which it promised that the request has no effect.
     pub forwarded: Option<usize>,
     pub refused: Option<usize>,
-    /// If it has come twice, the node may refuse one copy and accept the other.
+    /// True if the request has arrived twice. The node may then refuse one copy and accept the other.
     pub is_repeated: bool,
 }
 
@@ -44,9 +44,9 @@ pub(super) struct Ledger {
     pub requests: BTreeMap<RequestId, Request>,
     /// What peers have forwarded to this node.
     forwarded: BTreeMap<RequestId, Vec<Op>>,
-    /// By the peer and the `msg_id`.
+    /// Keyed by peer and `msg_id`.
     relays: BTreeMap<RequestId, Relay>,
-    /// The `op` of every entry in an `append` to or from this node, and the first event that had it.
+    /// The `op` of every entry in an `append` to or from this node, and the first event that carried the entry.
     ops: BTreeMap<LogEnd, (Option<Op>, usize)>,
     places: BTreeMap<RequestId, Vec<LogEnd>>,
     /// By index: an entry that a `commit` has covered although the same `append` did not confirm it, and that event.
@@ -80,7 +80,7 @@ impl Ledger {
         Some(id)
     }
 
-    /// The node sends a request to a peer. Returns the latest one of its clients that this may stand for.
+    /// Records a request that the node sends to a peer. Returns the latest client request that it may be relaying.
     pub(super) fn add_relay(&mut self, message: &Message, event: usize) -> Option<RequestId> {
         let body = &message.body;
         let key = (message.dest.clone(), message.body["msg_id"].as_u64()?);
@@ -103,7 +103,7 @@ impl Ledger {
         }
     }
 
-    /// True if a peer has given this reply to the same operation, which the node has sent after the request came.
+    /// True if a peer gave this reply to the same operation, which the node relayed after the request arrived.
     pub(super) fn is_relayed(&self, request: &Request, reply: &Value) -> bool {
         let is_equal = |other: &Value| {
             ["type", "code", "value"].iter().all(|field| other[field] == reply[field])
@@ -152,7 +152,7 @@ impl Ledger {
         }
     }
 
-    /// The first message that had this entry, if there was one.
+    /// The event of the first message that carried this entry, if any.
     pub(super) fn event_of(&self, place: LogEnd) -> Option<usize> {
         self.ops.get(&place).map(|(_, event)| *event)
     }

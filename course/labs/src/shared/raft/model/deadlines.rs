@@ -1,4 +1,4 @@
-//! Whether a message that a [`State`] makes due is overdue.
+//! Checks the deadlines of the messages that a [`State`] requires the node to send.
 
 use node_tester::{MILLISECOND_NS, explain::format_body, rulebook::RuleViolation, violation};
 

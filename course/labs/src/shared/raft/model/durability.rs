@@ -14,7 +14,7 @@ use super::{
 #[derive(Default)]
 pub(super) struct DurabilityTracker {
     ballots: BTreeMap<Ballot, usize>,
-    /// With the term of each entry.
+    /// For each log entry: its term, and the number of records that must be flushed for it.
     entries: Vec<(u64, usize)>,
     promised_ballots: Vec<Ballot>,
     promised_index: usize,
@@ -52,7 +52,7 @@ impl DurabilityTracker {
         let terms = state.log.terms();
         let pairs = self.entries.iter().zip(terms);
         let common = pairs.take_while(|((known, _), term)| known == *term).count();
-        // Records are never removed, so a log that has become shorter is the hardest one to load.
+        // Records are never removed, so a truncated log is the hardest case for recovery.
         self.has_shrunk |= terms.len() < self.entries.len();
         self.entries.truncate(common);
         self.entries.extend(terms[common..].iter().map(|term| (*term, needed)));

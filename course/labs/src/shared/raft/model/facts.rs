@@ -23,13 +23,13 @@ use crate::shared::raft::{
 
 /// What a busy machine may add to any delay of a program that runs in real time.
 const REAL_TIME_SLACK_NS: u64 = 500 * MILLISECOND_NS;
-/// In real time no turn shows how often the node looks at its clock, so this period is assumed.
+/// In real time, turns do not reveal how often the node polls its clock, so this period is assumed.
 const REAL_TIME_POLL_NS: u64 = 40 * MILLISECOND_NS;
 
 /// What one peer has answered in a term that the node leads.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The highest index that it has acknowledged, and the event in which it first did.
+    /// The highest index that the peer has acknowledged, and the event of its first acknowledgement of that index.
     pub acknowledged: Option<(usize, usize)>,
     pub answered_ns: u64,
     /// When the node last sent it an `append`.
@@ -47,33 +47,35 @@ pub(super) struct Facts {
     pub is_real_time: bool,
     /// In a random run, a node may be paused between two turns. There, this clock counts at most 10 ms of each gap.
     pub now_ns: u64,
-    /// The last message that the node has received or sent, and the last one that it has received.
+    /// The event of the last message that the node received or sent, and the event of the last message that it
+    /// received.
     pub event: usize,
     pub received_event: usize,
     pub uses_disk: bool,
-    /// How often the node looks at its clock, if it has timers that do nothing.
+    /// The period at which the node polls its clock, if it has timers that fire without effect.
     pub poll_ns: u64,
-    /// The latest term in which an `append` has come, and when the first and the last one did.
+    /// The latest term in which an `append` arrived, and the arrival times of the first and the last `append` of that
+    /// term.
     pub followed: (u64, u64, u64),
-    /// The event of that last one.
+    /// The event of the last `append` in `followed`.
     pub last_append_event: Option<usize>,
     /// The `term` and the `commit` of the last `append` that the node has sent.
     pub announced: (u64, usize),
     pub started_ns: u64,
-    /// By term and peer.
+    /// Keyed by term and peer.
     pub progress: BTreeMap<(u64, usize), Progress>,
     /// For each peer, the latest event after which it can have confirmed the node's role.
     pub confirmations: BTreeMap<usize, usize>,
     /// The type of the last message to a peer that is not part of the protocol, and its event.
     pub extension: Option<(String, usize)>,
     pub ledger: Ledger,
-    /// The first message that had each term.
+    /// For each term, the event of the first message that carried it.
     pub term_events: BTreeMap<u64, usize>,
     /// The latest term that the node has vouched for.
     pub term_promise: Option<(u64, Promise)>,
-    /// The latest term in which it has vouched for its log, with the highest index.
+    /// The latest term in which the node has vouched for its log, with the highest index that it vouched for.
     pub log_promise: Option<((u64, usize), Promise)>,
-    /// Its last `request_vote`, which had the right end of its log.
+    /// The event of the node's last `request_vote`, which reported the end of its log correctly.
     pub campaign_event: Option<usize>,
     pub power_cuts: PowerCuts,
 }
@@ -138,7 +140,8 @@ impl Facts {
             || self.now_ns <= last_ns + TIMEOUT_MAX_NS + self.tolerance_ns()
     }
 
-    /// True if the node has had the time to note the leader of this term, and no reason to doubt that it is there.
+    /// True if the node has had time to learn the leader of this term, and has no reason to suspect that the leader has
+    /// failed.
     pub(super) const fn has_steady_leader(&self, term: u64) -> bool {
         let (followed, first_ns, last_ns) = self.followed;
         followed == term
@@ -153,9 +156,9 @@ impl Facts {
     }
 }
 
-/// Each of these adds to a violation what it relies on.
+/// These methods add supporting evidence to a violation.
 impl Facts {
-    /// The node had reached this term.
+    /// Adds the evidence that the node had reached this term.
     pub(super) fn with_term(&self, term: u64, violation: RuleViolation) -> RuleViolation {
         let violation = violation.citing(self.term_events.get(&term).copied());
         let promise = self.term_promise.filter(|(promised, _)| *promised == term);
@@ -163,7 +166,7 @@ impl Facts {
         self.power_cuts.explain(promise, rules::DURABLE_VOTE, violation, self.language)
     }
 
-    /// The node had this entry in its log.
+    /// Adds the evidence that this entry was in the node's log.
     pub(super) fn with_entry(&self, entry: LogEnd, violation: RuleViolation) -> RuleViolation {
         let violation = violation.citing(self.ledger.event_of(entry));
         let Some((_, promise)) = self.log_promise else { return violation };
@@ -198,7 +201,7 @@ impl Facts {
         violation.citing([origin]).citing(events.find(|event| *event > origin))
     }
 
-    /// These acknowledgements had reached the leader of the term.
+    /// Adds the evidence that these acknowledgements had reached the leader of the term.
     pub(super) fn with_acknowledgements(
         &self,
         term: u64,
@@ -224,7 +227,7 @@ impl Facts {
         self.extension.as_ref().filter(|(_, sent)| *sent > event)
     }
 
-    /// A message has been due since this event. The node may have sent one of its own in place of it.
+    /// For a message that has been due since this event, adds that the node may have sent a custom message instead.
     pub(super) fn with_extension(&self, since: usize, violation: RuleViolation) -> RuleViolation {
         let mut violation = violation.citing([since]);
         let Some((kind, event)) = self.extension_since(since) else { return violation };

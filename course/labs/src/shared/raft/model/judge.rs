@@ -21,7 +21,7 @@ use crate::shared::raft::{
 pub(super) type Judged = Result<(), Option<RuleViolation>>;
 
 impl State {
-    /// What `pick` finds in the latest permit that has it, and the event of that permit.
+    /// The value that `pick` returns for the latest matching permit, and the event of that permit.
     fn find_permit<T>(&self, pick: impl Fn(&Permit) -> Option<T>) -> Option<(T, usize)> {
         self.permits.iter().rev().find_map(|permit| Some((pick(&permit.item)?, permit.event)))
     }
@@ -193,7 +193,7 @@ impl State {
         }))
     }
 
-    /// A node whose term has changed during a flush may turn a yes into a no.
+    /// A node whose term changed during a flush may refuse a vote that it was about to grant.
     pub(super) fn send_refusal(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
         let is_permitted = self.permits.iter().any(|permit| match permit.item {
             Permit::Refusal { to: peer, term: of, .. } => peer == to && of <= term,
@@ -258,7 +258,7 @@ impl State {
         Err(Some(self.explain_acknowledgement(to, term, index, highest, facts)))
     }
 
-    /// `highest` is the last index of the recent `append` messages of this term that have fitted, with an event.
+    /// `highest` is the last index of this term's recent `append` messages that matched the node's log, with an event.
     fn explain_acknowledgement(
         &self,
         to: usize,
@@ -414,7 +414,7 @@ impl State {
         Ok(())
     }
 
-    /// The entries that an `append` names are those of the node's log.
+    /// Checks that the entries in an `append` are the entries of the node's log.
     fn show_entries(&mut self, append: &Append, facts: &Facts) -> Judged {
         for entry in [append.previous].into_iter().chain(append.places().map(|(place, _)| place)) {
             if !self.log.may_have(entry) {
@@ -476,7 +476,7 @@ impl State {
         }
     }
 
-    /// The node passes a request on. It may try any peer, but only its leader can serve it.
+    /// The node forwards a request. It may try any peer, but only its leader can serve the request.
     pub(super) fn pass_on(&mut self, to: usize, debts: &[fn(RequestId) -> Debt], id: &RequestId) {
         if self.role == Role::Follower(Some(to)) {
             self.settle(|owed| debts.iter().any(|debt| debt(id.clone()) == *owed));
@@ -484,7 +484,8 @@ impl State {
     }
 }
 
-/// Why an `append` whose `prev_index` is `previous` does not fit. `own` is the node's entry there, or its last one.
+/// Explains why an `append` whose `prev_index` is `previous` does not match the log. `own` is the node's entry at that
+/// index, or its last entry.
 fn describe_mismatch(own: LogEnd, previous: usize, facts: &Facts) -> String {
     let LogEnd { term, index } = own;
     if index < previous {

@@ -54,7 +54,7 @@ impl Log {
     }
 
     pub(super) fn may_have(&self, entry: LogEnd) -> bool {
-        /// More entries than any node has kept to itself.
+        /// More entries than any node appends without sending them.
         const TAIL_MAX: usize = 10_000;
         match self.at(entry.index) {
             Some(own) => own == entry,
@@ -66,7 +66,7 @@ impl Log {
         end.index >= self.sure && self.may_have(end)
     }
 
-    /// The node turns out to have an entry that it may have.
+    /// Records that an entry that was possibly in the node's log is now known to be there.
     pub(super) fn confirm(&mut self, entry: LogEnd) {
         if entry.index > self.terms.len() {
             Arc::make_mut(&mut self.terms).resize(entry.index, entry.term);
@@ -83,12 +83,12 @@ impl Log {
         }
     }
 
-    /// The node may or may not have deleted the entries behind this index.
+    /// Records that the node may or may not have deleted the entries after this index.
     pub(super) fn doubt_after(&mut self, index: usize) {
         self.sure = self.sure.min(index);
     }
 
-    /// Stores entries behind one that the log has, and deletes only what conflicts with them.
+    /// Stores entries after the existing entry `previous`, and deletes only entries that conflict with them.
     pub(super) fn store(&mut self, previous: LogEnd, entries: &[Entry]) {
         self.confirm(previous);
         for (index, Entry { term, .. }) in (previous.index + 1..).zip(entries) {
@@ -105,15 +105,16 @@ impl Log {
     }
 }
 
-/// A term, and the index of the node that has got the vote in it.
+/// A term, and the index of the node that received the vote in that term.
 pub(super) type Ballot = (u64, Option<usize>);
 
 /// The states that may be on the disk, oldest first. A promise rules out those that would break it.
 ///
-/// Records are the program's own business, so a ballot may meet any of the logs, and a log may be written in parts.
+/// The format of records is up to the program, so any ballot may be combined with any of the logs, and a log may be
+/// written in parts.
 #[derive(Clone, Debug)]
 pub(super) struct Stored {
-    /// Sorted. A long outage adds hundreds, which are copied for each message: a tree would be too slow.
+    /// Sorted. A long outage adds hundreds of ballots, which are copied for each message, so a tree would be too slow.
     pub ballots: Vec<Ballot>,
     pub logs: Vec<Log>,
 }
@@ -129,7 +130,7 @@ impl Stored {
         }
     }
 
-    /// Adds the ballots of another state, most of which it has already.
+    /// Adds the ballots of another state, most of which are already present.
     pub(super) fn merge_ballots(&mut self, other: &Self) {
         for (position, ballot) in other.ballots.iter().enumerate() {
             if self.ballots.get(position) != Some(ballot) {

@@ -2,11 +2,12 @@
 //!
 //! Messages do not show everything: a timer may have fired, a candidate may have been ignored, and a power cut leaves
 //! one of several states. So the model keeps every [`State`] in which a correct node could be. A received message may
-//! split a state, and a sent one rules out those that do not justify it. When none is left, the violation is that of
-//! the first, which is the plainest reading.
+//! split a state, and a sent message rules out the states that do not justify it. When no state is left, the model
+//! reports the violation of the first state, which is the simplest interpretation.
 //!
-//! A node may queue its input. The states take a message when it arrives all the same, and allow for the two effects of
-//! a queue: a timer that is due soon may overtake the message, and what the node could say before it may still follow.
+//! A node may queue its input. The states still process each message on arrival, and allow for the two effects of a
+//! queue: a timer that is due soon may overtake the message, and the node may still send what was permitted before the
+//! message arrived.
 //!
 //! ```text
 //!   facts       what holds in every state, and what a violation cites
@@ -55,12 +56,12 @@ use super::{
 
 /// With more states than this, the model stops judging.
 const STATES_MAX: usize = 200;
-/// The longest period with which a node may look at its clock.
+/// The longest period at which a node may poll its clock.
 const POLL_NS_MAX: u64 = 100 * MILLISECOND_NS;
-/// The fields of an `appended` that does not say which `append` it answers.
+/// The number of fields in an `appended` that does not say which `append` it answers.
 const APPENDED_FIELDS: usize = 4;
 
-/// The lab whose rules hold, with those of the labs before it. A program of a later lab keeps them too.
+/// The lab whose rules apply, together with the rules of earlier labs. A program for a later lab obeys them too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Level {
     #[default]
@@ -71,7 +72,7 @@ pub(crate) enum Level {
     Clients,
 }
 
-/// The plainest reading of the node's state, from which peers choose their next step.
+/// The simplest interpretation of the node's state, from which peers choose their next step.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct View {
     pub term: u64,
@@ -83,7 +84,7 @@ pub(crate) struct View {
 /// The model of one node.
 pub(crate) struct Raft {
     facts: Facts,
-    /// The guesses are last. It is empty if the model has stopped judging.
+    /// The possible states, with guessed states last; empty if the model has stopped judging.
     states: Vec<State>,
     durability: DurabilityTracker,
     advice: Advice,
@@ -94,7 +95,7 @@ pub(crate) struct Raft {
     idle_records: Option<usize>,
     /// The message that the node is sending, as a promise.
     promise: Promise,
-    /// What was overdue when this turn began.
+    /// The violation for a deadline that had already passed when this turn began.
     late: Option<RuleViolation>,
 }
 
@@ -103,7 +104,7 @@ impl Raft {
         Some(Box::new(Self::new(Facts::new(level, at)?, at)))
     }
 
-    /// The model of the lab `raft-snapshots`, which shows it each snapshot as an `append`.
+    /// The model for the lab `raft-snapshots`, which presents each snapshot to the model as an `append`.
     pub(crate) fn with_snapshots(at: &Moment) -> Option<Self> {
         let mut facts = Facts::new(Level::Clients, at)?;
         facts.ledger.has_snapshots = true;
@@ -174,7 +175,7 @@ impl Raft {
         self.states.iter_mut().for_each(|state| change(state, &self.facts));
     }
 
-    /// Adds the states in which a timer has fired that is due within this time.
+    /// Adds the states in which a timer that is due within `ahead_ns` has already fired.
     fn guess_timeouts(&mut self, ahead_ns: u64) {
         self.advance(|state, facts| {
             let after = state.after_timer(ahead_ns, facts);
@@ -259,7 +260,7 @@ impl Raft {
         }
     }
 
-    /// `acknowledged` is the index of a success.
+    /// `acknowledged` is the acknowledged index, if the reply reports success.
     fn receive_appended(
         &mut self,
         from: usize,
@@ -273,7 +274,7 @@ impl Raft {
         if acknowledged > progress.acknowledged.map(|(index, _)| index) {
             progress.acknowledged = acknowledged.map(|index| (index, event));
         }
-        // An answer may be a late copy, unless it has a field of the program's own, or is about a new entry.
+        // An answer may be a delayed duplicate, unless it carries a custom field or acknowledges a new entry.
         let is_marked =
             message.body.as_object().is_some_and(|fields| fields.len() > APPENDED_FIELDS);
         let sent =
@@ -290,7 +291,7 @@ impl Raft {
 
 /// Sent messages.
 impl Raft {
-    /// The node passes on this `op`, which must hold a request that it has received.
+    /// Checks an `op` that the node passes on. It must contain a request that the node has received.
     fn check_op(&self, op: &Op) -> Result<(), RuleViolation> {
         let Facts { ledger, level, .. } = &self.facts;
         if ledger.was_forwarded(op) {
@@ -463,7 +464,7 @@ impl Model for Raft {
     fn begin_turn(&mut self, at: &Moment) {
         self.set_clock(at);
         self.change(|state, facts| state.permits.retain(|permit| permit.until_ns >= facts.now_ns));
-        // What this turn brings does not excuse a message that was due before it.
+        // Nothing that happens in this turn excuses a message that was already overdue.
         self.late = self.check_time(at).err();
         self.durability.begin_turn();
         self.idle_records = at.is_timer_due.then_some(at.appended);
@@ -474,7 +475,7 @@ impl Model for Raft {
 
     fn receive(&mut self, at: &Moment, message: &Message) {
         self.idle_records = None;
-        // The sender of a malformed message is at fault, and no rule says what becomes of it.
+        // The sender of a malformed message is at fault, and no rule says how the receiver must handle it.
         let Ok(sent) = Sent::parse(message, at.language) else { return self.states.clear() };
         self.guess_timeouts(QUEUE_NS);
         self.note_event(at, &sent);

@@ -17,7 +17,7 @@ use crate::shared::raft::{
     rules,
 };
 
-/// A wrong result cites so many of the last entries that could change its key.
+/// The maximum number of recent entries that could change a key that are cited for a wrong result.
 const CITED_CHANGES_MAX: usize = 3;
 
 impl State {
@@ -49,7 +49,7 @@ impl State {
             );
             return Err(violation.citing(facts.last_append_event));
         }
-        // An entry is lost for good when one of a later term is committed in its place, or before it.
+        // An entry is lost for good when an entry of a later term is committed at the same or a lower index.
         let is_lost = |entry: &LogEnd| {
             self.log.at(entry.index.min(self.commit)).is_some_and(|committed| {
                 committed.term > entry.term
@@ -117,8 +117,8 @@ impl State {
         Ok(())
     }
 
-    /// ReadIndex (thesis §6.4): a read needs no entry if the node's role has been confirmed since it came. It sees the
-    /// committed entries up to `floor` at least.
+    /// ReadIndex (thesis §6.4): a read needs no entry if the node's leadership has been confirmed since the read
+    /// arrived. The read sees at least the committed entries up to `floor`.
     fn check_read_index(
         &self,
         client: &str,
@@ -168,7 +168,7 @@ impl State {
         Err(violation.citing(self.last_changes(&read.body, floor.max(commit), facts)))
     }
 
-    /// The entry `first` holds the `op`. The entries at these indexes hold it or a copy, and are committed.
+    /// The entry `first` holds the `op`. The entries at these indexes hold the `op` or a duplicate, and are committed.
     fn check_entry(
         &self,
         op: &Op,
@@ -235,7 +235,7 @@ impl State {
         let gives = |indexes: &[usize], skips_copies| {
             indexes.iter().any(|index| has_fields(reply, &result(*index, skips_copies)))
         };
-        // A read has no effect, so its copy may read again.
+        // A read has no effect, so a duplicate read may be executed again.
         if gives(if request["type"] == "read" { indexes } else { &indexes[..1] }, true) {
             return Ok(());
         }
@@ -263,7 +263,7 @@ impl State {
         Err(self.with_unconfirmed(request, reply, first, violation, facts))
     }
 
-    /// Names the last entry up to this index that repeats a request for the same key.
+    /// Cites the last entry up to this index that duplicates a request for the same key.
     fn with_copy(
         &self,
         request: &Value,

@@ -21,40 +21,42 @@ use crate::shared::raft::{
 /// The bounds of an election timeout.
 pub(super) const TIMEOUT_MIN_NS: u64 = 150 * MILLISECOND_NS;
 pub(super) const TIMEOUT_MAX_NS: u64 = 300 * MILLISECOND_NS;
-/// An answer that takes as long as an election timeout is missing.
+/// An answer that takes as long as an election timeout counts as missing.
 pub(super) const ANSWER_NS: u64 = TIMEOUT_MIN_NS;
-/// How long a message may wait for flushes, also in a program that collects them for a while.
+/// How long a message may wait for flushes, even in a program that batches its flushes.
 pub(super) const FLUSHES_NS: u64 = 45 * MILLISECOND_NS;
 /// How long a message may wait in the node's inbox, during a flush or until a short timer.
 pub(super) const QUEUE_NS: u64 = 45 * MILLISECOND_NS;
-/// A node that looks at its clock every 50 ms may send a heartbeat only every second time.
+/// A node that polls its clock every 50 ms may send a heartbeat only on every second poll.
 const HEARTBEAT_GAP_NS: u64 = 130 * MILLISECOND_NS;
 /// How long a program may take to start in real time.
 const START_NS: u64 = 10 * SECOND_NS;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Role {
-    /// With the index of its leader, if it has one.
+    /// A follower, with the index of its leader if it has one.
     Follower(Option<usize>),
-    /// With the nodes that have voted for it.
+    /// A candidate, with the nodes that have voted for it.
     Candidate(BTreeSet<usize>),
     Leader,
 }
 
-/// A message that the node may send for a while. It may wait for a flush, during which the state changes.
+/// A message that the node may send for a limited time. The message may be waiting for a flush while the node's state
+/// changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Permit {
     Grant {
         to: usize,
         term: u64,
     },
-    /// With the rule that a vote would break.
+    /// A refused vote, with the rule that granting the vote would break.
     Refusal {
         to: usize,
         term: u64,
         rule: Rule,
     },
-    /// For the entries of this log up to the index. `previous` is what the last `append` has asked for.
+    /// An acknowledgement of this log's entries up to the index. `previous` is the preceding entry that the last
+    /// `append` required.
     Acknowledgement {
         to: usize,
         term: u64,
@@ -62,14 +64,14 @@ pub(super) enum Permit {
         previous: LogEnd,
         log: Log,
     },
-    /// With the rule that a success would break.
+    /// A rejected `append`, with the rule that accepting it would break.
     Rejection {
         to: usize,
         term: u64,
         rule: Rule,
         previous: LogEnd,
     },
-    /// These two outlast the role that they belong to.
+    /// `RequestVote` and `Append` stay permitted after the node leaves the role that sends them.
     RequestVote(u64),
     Append(u64),
 }
@@ -86,7 +88,7 @@ pub(super) enum Debt {
     /// An `append` with at least this `commit`.
     Commit(usize),
     Forward(RequestId),
-    /// Any reply, or passing the request on.
+    /// The node must reply to the request in some way, or forward it.
     Reaction(RequestId),
     /// The reply for the entry at this index.
     Result(RequestId, usize),
@@ -141,15 +143,15 @@ pub(super) struct State {
     pub vote: Option<usize>,
     pub role: Role,
     pub log: Log,
-    /// The highest index that the node may take for committed.
+    /// The highest index that the node may consider committed.
     pub commit: usize,
     pub stored: Stored,
     pub timer: Timer,
     pub permits: Vec<Pending<Permit>>,
     pub debts: Vec<Pending<Debt>>,
-    /// True if it assumes a timeout that no message has shown yet.
+    /// True if this state assumes a timeout that no message has confirmed yet.
     pub is_guess: bool,
-    /// What only that timeout can excuse. If the guess proves wrong, this is the violation.
+    /// A violation that only the assumed timeout excuses. It is reported if the guess proves wrong.
     pub excused: Option<RuleViolation>,
 }
 
@@ -173,7 +175,8 @@ impl State {
         }
     }
 
-    /// If the other state differs only in its past and in its times, this one becomes as lenient and stands for both.
+    /// Merges `other` into this state if they differ only in their history and their times. The merged state allows
+    /// whatever either state allowed.
     pub(super) fn absorb(&mut self, other: &Self) -> bool {
         let is_same = (self.term, self.vote, self.commit) == (other.term, other.vote, other.commit)
             && (self.is_guess, &self.role, &self.log) == (other.is_guess, &other.role, &other.log)
@@ -187,7 +190,7 @@ impl State {
             for permit in &other.permits {
                 match self.permits.iter_mut().find(|own| own.item == permit.item) {
                     Some(own) => own.until_ns = own.until_ns.max(permit.until_ns),
-                    // A violation is explained by the last permits.
+                    // Insert at the front, because violations are explained by the last permits.
                     None => self.permits.insert(0, permit.clone()),
                 }
             }
@@ -248,7 +251,7 @@ impl State {
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
 
-    /// Leaves a role, or the leader. What the node had to do in it is no longer due.
+    /// Changes the node's role or leader, and cancels the obligations of the previous role.
     fn change_role(&mut self, role: Role, facts: &Facts) {
         let before = std::mem::replace(&mut self.role, role);
         match before {
@@ -305,7 +308,8 @@ impl State {
         }
     }
 
-    /// The state after a timer that fires within this time, if that may change it. Only a later message can tell.
+    /// The state after a timer fires within `ahead_ns`, if the timer can change the state. Only a later message can
+    /// reveal whether it fired.
     pub(super) fn after_timer(&self, ahead_ns: u64, facts: &Facts) -> Option<Self> {
         let is_unannounced = || facts.peers().all(|peer| self.owes(&Debt::RequestVote(peer)));
         // A leader that no majority answers may step down (thesis §6.2).
@@ -322,7 +326,7 @@ impl State {
         Some(Self { is_guess: true, excused: self.excused.clone(), ..state })
     }
 
-    /// `grant`, `up-to-date` and `old-term`.
+    /// Implements the rules `grant`, `up-to-date` and `old-term`.
     pub(super) fn on_request_vote(
         mut self,
         to: usize,
@@ -341,7 +345,8 @@ impl State {
         let states = if term < self.term {
             vec![refuse(self, rules::OLD_TERM)]
         } else if self.vote == Some(to) {
-            // The first answer has granted the vote. A copy may get either, and may restart the timer.
+            // The first answer granted the vote. A duplicate request may be granted or refused, and may reset the
+            // timer.
             self.permit(Permit::Grant { to, term }, facts);
             self.allow_timer_restart(facts);
             vec![refuse(self, rules::ONE_VOTE)]
@@ -380,7 +385,7 @@ impl State {
         }
     }
 
-    /// `follow`, `match` and `old-term`.
+    /// Implements the rules `follow`, `match` and `old-term`.
     pub(super) fn on_append(mut self, to: usize, append: &Append, facts: &Facts) -> Vec<Self> {
         let Append { term, previous, .. } = *append;
         self.adopt(term, facts);
@@ -401,7 +406,8 @@ impl State {
         accepting.into_iter().chain(rejecting).collect()
     }
 
-    /// `reject`. A node may delete an entry that conflicts with `prev_term`, as the next `append` would.
+    /// Implements the rule `reject`. A node may delete an entry that conflicts with `prev_term`, as the next `append`
+    /// would.
     fn reject(mut self, to: usize, previous: LogEnd, facts: &Facts) -> Self {
         let before = previous.index.saturating_sub(1);
         if self.log.may_have(previous) {
@@ -415,14 +421,15 @@ impl State {
         self
     }
 
-    /// `acknowledge`, `keep-entries` and `commit-limit`.
+    /// Implements the rules `acknowledge`, `keep-entries` and `commit-limit`.
     fn accept(mut self, to: usize, append: &Append, facts: &Facts) -> Self {
         let term = self.term;
         let index = append.last_index();
         let previous = append.previous;
         self.log.store(previous, &append.entries);
         self.stored.write_log(&self.log);
-        // One answer may stand for several. With snapshots, it may also name what is committed, which always matches.
+        // One answer may acknowledge several `append` messages. With snapshots, it may also acknowledge the commit
+        // index, because committed entries always match.
         let mut highest = if facts.ledger.has_snapshots { index.max(self.commit) } else { index };
         self.permits.retain(|permit| match &permit.item {
             Permit::Acknowledgement { term: of, index, .. } if *of == term => {
@@ -480,8 +487,8 @@ impl State {
         self.commit = self.commit.max(commit);
     }
 
-    /// `forward`. A node without a leader may hold a request for as long as it likes. How soon a leader sends its
-    /// entries depends on its followers, so the scenes judge that.
+    /// Implements the rule `forward`. A node without a leader may hold a request indefinitely. How soon a leader sends
+    /// its entries depends on its followers, so the scenes judge that.
     pub(super) fn on_request(&mut self, id: RequestId, facts: &Facts) {
         if matches!(self.role, Role::Follower(Some(_))) && facts.has_steady_leader(self.term) {
             let debt = if facts.level == Level::Clients { Debt::Forward } else { Debt::Reaction };

@@ -1,4 +1,5 @@
-//! The steps that show what a node forgets or gives up: outages of minutes, long logs, and copies of old requests.
+//! The steps that reveal what a node forgets or gives up: outages that last minutes, long logs, and duplicates of old
+//! requests.
 
 use node_tester::{
     SECOND_NS,
@@ -18,16 +19,16 @@ use crate::shared::raft::{
     model::Level,
 };
 
-/// For so long a leader has a peer that is silent, and a node hears from nobody.
+/// How long a leader's peer stays silent and, below, how long the node stays isolated.
 const SILENT_PEER_MS: u64 = 12_000;
 const ISOLATION_MS: u64 = 130_000;
-/// An outage ends after so many turns, so that a program that polls is checked as fast as others.
+/// An outage ends after this many turns, so that a program that polls is checked as fast as others.
 const OUTAGE_TURNS_MAX: usize = 1_500;
 /// More clients than a program is likely to remember, if it has a limit.
 const CROWD: usize = 110;
 
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
-    /// A leader must go on writing to a silent peer, and a node that is alone must go on campaigning.
+    /// A leader must keep sending to a silent peer, and an isolated node must keep campaigning.
     pub(super) fn endure_outages(&mut self, play: &mut Play<'_, '_>) -> Moved {
         if view(play).is_leader {
             play.stage.set_links(Link::Works);
@@ -93,14 +94,15 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.wait(play, 3 * HEARTBEAT_MS)
     }
 
-    /// Shows whether the node has kept its vote, also if it has stepped down meanwhile.
+    /// Reveals whether the node has kept its vote, even if it has stepped down meanwhile.
     pub(super) fn deliver_rival_request(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let Some((rival, request)) = self.rival_request.take() else { return Ok(()) };
         self.deliver(play, rival, request);
         self.wait(play, 20)
     }
 
-    /// A late rejection points further back than one `append` reaches. The leader must still get to the end of its log.
+    /// A late rejection points further back than a single `append` can cover. The leader must still replicate its whole
+    /// log.
     fn reject_far_back(&mut self, play: &mut Play<'_, '_>, peer: usize) -> Moved {
         let term = view(play).term;
         let write = json!({ "type": "write", "key": self.keys[1], "value": 0 });
@@ -140,8 +142,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.repeat_chosen_request(play, pick_late)
     }
 
-    /// A peer's client sends a request again when executing it again would change its key, whatever its first result
-    /// was. A read then shows whether that has happened.
+    /// A peer's client retries a request at a moment when re-executing it would change its key, whatever its first
+    /// result was. A read then reveals whether it was re-executed.
     pub(super) fn repeat_chosen_request(
         &mut self,
         play: &mut Play<'_, '_>,

@@ -1,8 +1,8 @@
 //! [`World`]: the peers and clients of a Raft node in generated scenes.
 //!
-//! The peers keep terms, votes and logs by the rules of Raft, so the node only gets what a correct cluster could send.
-//! Chance decides what the network does, and who campaigns when. The model judges; `moves` and `endurance` have the
-//! steps, and `story` the sentences.
+//! The peers maintain terms, votes and logs by the rules of Raft, so the node only gets what a correct cluster could
+//! send. Network faults and campaigns are random. The model judges the node; `moves` and `endurance` contain the steps,
+//! and `story` contains the sentences.
 
 mod endurance;
 mod moves;
@@ -28,7 +28,7 @@ use super::{
 use crate::registry::raft_snapshots::peers as snapshots;
 
 const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
-/// The last one needs a disk.
+/// The faults and their weights. The last fault needs a disk.
 const FAULTS: &[(u64, SceneFault)] = &[
     (3, SceneFault::Link),
     (1, SceneFault::Burst),
@@ -37,7 +37,7 @@ const FAULTS: &[(u64, SceneFault)] = &[
     (1, SceneFault::Restart),
 ];
 
-/// The labs before the one about the disk have no power cuts.
+/// The labs before `raft-disk` have no power cuts.
 pub(crate) type WithoutDisk = World<0>;
 pub(crate) type WithDisk = World<2>;
 
@@ -46,13 +46,14 @@ struct Member {
     peer: Peer,
     /// The last term in which it has voted, and for whom.
     vote: (u64, usize),
-    /// True if it rejects a heartbeat with a hint that does not lead back.
+    /// True if the peer rejects a heartbeat with a hint that does not point to an earlier index.
     misleads: bool,
-    /// The `prev_index` and the number of entries of the last `append` that it got, and whether that fitted.
+    /// The `prev_index` and the number of entries of the last `append` that the peer received, and whether it matched
+    /// the peer's log.
     last_append: (usize, usize, bool),
 }
 
-/// A term that a peer has won. Its messages may still arrive when it is over.
+/// A term that a peer has won. That leader's messages may still arrive after the term has ended.
 struct Reign {
     node: usize,
     leader: Leader,
@@ -74,7 +75,7 @@ pub(crate) struct World<const POWER_CUTS: u64> {
     rival_request: Option<(usize, Value)>,
     /// By term that the node leads: the index that each peer has acknowledged.
     acknowledged: BTreeMap<u64, Vec<usize>>,
-    /// The last entry that a majority has. Before the lab about changing leaders, no leader lacks it.
+    /// The last entry that is stored on a majority. In the labs before `raft-leaders`, every leader's log contains it.
     on_majority: LogEnd,
     /// The highest index that a peer has committed.
     committed: usize,
@@ -89,11 +90,12 @@ pub(crate) struct World<const POWER_CUTS: u64> {
     /// All operations so far, and those that the node has forwarded and no leader has appended.
     ops: Vec<Op>,
     forwarded: Vec<Op>,
-    /// What the node has been asked as leader and has not answered: the term, and whether it owes the reply.
+    /// The unanswered requests that the node received as leader, each with the term and whether the node owes the
+    /// reply.
     open: BTreeMap<RequestId, (u64, bool)>,
     /// The receiver, `prev_index` and last index of each `append`, since a move has begun to wait for progress.
     attempts: BTreeSet<(usize, usize, usize)>,
-    /// By subject, the last sentence about it. It is not told again.
+    /// The last sentence about each subject, so that the story does not repeat it.
     told: BTreeMap<(&'static str, usize), String>,
     last_told_entry: LogEnd,
 }
@@ -160,7 +162,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
                 [json!(1_u64 << 40), json!("a")],
                 [Value::Null, json!(0)],
             ]),
-            // The first and the last have requests that differ only in where the name ends and the number begins.
+            // The request ids of the first and the last client collide if name and number are simply concatenated.
             clients: [("c1", 10), ("c2", 0), ("c3", 0), ("c11", 0)],
             ops: Vec::new(),
             forwarded: Vec::new(),
@@ -312,7 +314,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     fn deliver(&mut self, play: &mut Play<'_, '_>, from: usize, body: Value) {
-        // Until the lab about changing leaders, a leader may count answers of any term.
+        // In the labs before `raft-leaders`, a leader may count answers of any term.
         let is_stale =
             body["type"] == "appended" && body["term"].as_u64() < Some(self.campaign_term);
         if is_stale && self.level < Level::Leaders {
@@ -460,14 +462,14 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             .find_map(|node| self.try_to_win(play, node, term, false))
     }
 
-    /// A reign that the node must follow. It is a new one if there is none.
+    /// A reign that the node must follow. Starts a new reign if there is none.
     fn current_reign(&mut self, play: &mut Play<'_, '_>) -> Option<usize> {
         let term = view(play).term;
         let last = self.reigns.last().map(|reign| reign.leader.term).filter(|last| *last >= term);
         last.and_then(|last| self.reign_of(last)).or_else(|| self.new_reign(play, term))
     }
 
-    /// A node has the leader's log up to this index.
+    /// Records that a node stores the leader's log up to this index.
     fn count_copy(&mut self, reign: usize, node: usize, index: usize) {
         let Reign { leader, matched, node: leading, .. } = &mut self.reigns[reign];
         matched[node] = matched[node].max(index);
@@ -497,7 +499,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.members[*node].peer.log.push(entry);
     }
 
-    /// The leader sends the node at most `count` entries behind this index.
+    /// The leader sends the node at most `count` entries after this index.
     fn send_entries(
         &mut self,
         play: &mut Play<'_, '_>,
@@ -542,14 +544,14 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         request["msg_id"] = json!(*msg_id);
         let op = Op::new(request, (*client).to_owned(), NAMES[node]);
         if snapshots::are_used(play.stage) {
-            // If this request overtakes an earlier one of its client, that one gets no reply.
+            // If this request overtakes an earlier request of the same client, the earlier request gets no reply.
             self.open.retain(|(client, _), _| *client != op.client);
         }
         self.ops.push(op.clone());
         op
     }
 
-    /// The request of a peer's client. In the lab about clients it may be a copy, which the client has sent again.
+    /// The request of a peer's client. In the lab about clients it may be a retry of an earlier request.
     fn peer_op(&mut self, play: &mut Play<'_, '_>, node: usize) -> Op {
         let of_peers: Vec<&Op> = self.ops.iter().filter(|op| op.node != NAMES[self.own]).collect();
         if self.level == Level::Clients && !of_peers.is_empty() && play.rng.ratio(1, 4) {
@@ -576,7 +578,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 }
 
-/// The highest index that a majority has, given that of each node.
+/// The highest index that is stored on a majority, given the last index of each node.
 fn on_majority(indexes: &[usize]) -> usize {
     let mut sorted = indexes.to_vec();
     sorted.sort_unstable();
@@ -587,7 +589,7 @@ fn below(play: &mut Play<'_, '_>, bound: usize) -> usize {
     usize::try_from(play.rng.below(bound as u64)).expect("it is below a usize")
 }
 
-/// The index of one of the items, mostly of one of the last.
+/// A random index into `items`, biased towards the last items.
 fn pick_late<T>(play: &mut Play<'_, '_>, items: &[T]) -> usize {
     let span = play.pick(&[1, 4, 16, usize::MAX]).min(items.len());
     items.len() - 1 - below(play, span)

@@ -19,11 +19,11 @@ use crate::shared::raft::{
     rules,
 };
 
-/// A wait in which every node has campaigned. The model reports one that has not.
+/// Long enough for any correct node to campaign. The model reports a node that does not.
 pub(super) const CAMPAIGN_MS: u64 = 600;
-/// A leader that tries nothing new in two such waits is stuck.
+/// A leader that tries nothing new during two waits of this length is stuck.
 const PROGRESS_MS: u64 = 1000;
-/// Such a wait ends sooner if the leader repeats itself as fast as its peers answer.
+/// A wait for progress ends early after this many messages, in case the leader resends as fast as its peers answer.
 const PROGRESS_MESSAGES: usize = 500;
 const ANY_LINK: [Link; 4] = [Link::Works, Link::Slow, Link::Slow, Link::Cut];
 
@@ -37,7 +37,7 @@ fn scatter_links(play: &mut Play<'_, '_>, links: &[Link]) {
     }
 }
 
-/// A leader mostly keeps its role, or it would never get far.
+/// Moves usually let a leader keep its role, or it would never make much progress.
 fn spares_leader(play: &mut Play<'_, '_>) -> bool {
     view(play).is_leader && play.rng.ratio(5, 6)
 }
@@ -66,7 +66,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             let op = match play.rng.below(8) {
                 0 => None,
                 1..4 if !self.forwarded.is_empty() => {
-                    // The network may have made a copy, which a leader will append too.
+                    // The network may have duplicated the request, and a leader will append the duplicate too.
                     let position = pick_late(play, &self.forwarded);
                     let is_copied = self.level == Level::Clients && play.rng.ratio(1, 2);
                     Some(if is_copied {
@@ -106,7 +106,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     pub(super) fn change_leader(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let term = view(play).term;
-        // Terms that are compared as texts go wrong where they gain a digit.
+        // Comparing terms as strings goes wrong when a term gains a digit.
         let large = play.pick(&[9, 9, 99, 999_999]).max(term);
         let term_min = play.pick(&[term, term, term + 1, term + 1, term + 2, term + 2, large]);
         let Some(reign) = self.new_reign(play, term_min) else { return Ok(()) };
@@ -145,7 +145,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         Ok(())
     }
 
-    /// The node loses its role while it has requests that it has not answered. The next leader may have their entries.
+    /// The node loses leadership while it has unanswered requests. The next leader's log may contain their entries.
     pub(super) fn depose(&mut self, play: &mut Play<'_, '_>) -> Moved {
         if !view(play).is_leader || self.level == Level::Vote {
             return play.skip();
@@ -190,7 +190,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.wait(play, 4 * HEARTBEAT_MS)
     }
 
-    /// A leader returns with entries that are older than those that the node has got meanwhile (figure 8).
+    /// A leader returns with entries that are older than the entries that the node has received meanwhile (figure 8).
     pub(super) fn bring_back_old_entries(&mut self, play: &mut Play<'_, '_>) -> Moved {
         if self.members.len() < 5 || self.level == Level::Vote || spares_leader(play) {
             return play.skip();
@@ -259,7 +259,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         let request = self.new_request(play);
         self.call(play, request);
-        // The next entry misses the flush of this one.
+        // Send another request too late for its entry to be part of this entry's flush.
         if view(play).is_leader && self.level >= Level::Disk && play.rng.ratio(1, 3) {
             self.wait(play, 3)?;
             let request = self.new_request(play);
@@ -300,7 +300,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.wait(play, milliseconds)
     }
 
-    /// The node campaigns, and gets answers: of this term and of earlier ones, and some twice.
+    /// The node campaigns, and gets answers from this term and from earlier terms, some of them duplicated.
     pub(super) fn answer_campaign(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let View { term, is_leader, .. } = view(play);
         if is_leader {
@@ -339,7 +339,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         Ok(())
     }
 
-    /// A peer wins the term for which the node campaigns. The node must keep its vote, and a follower's timer.
+    /// A peer wins the term for which the node campaigns. The node must keep its vote, and must run a follower's
+    /// election timer.
     pub(super) fn lose_election(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let View { term, is_leader, .. } = view(play);
         if is_leader {
@@ -398,7 +399,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 }
 
-/// Times without faults, in which the node must get things done.
+/// Fault-free periods, in which the node must make progress.
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     /// The node can win only with a log that is up to date, so a leader may give it one first.
     pub(super) fn elect(&mut self, play: &mut Play<'_, '_>) -> Moved {
@@ -413,7 +414,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         self.connect_majority(play);
         self.wait_until(play, 2 * CAMPAIGN_MS, |_, play| view(play).is_leader)?;
-        // The model takes the node for the leader as soon as the votes arrive, and its first `append` is a promise.
+        // The model considers the node the leader as soon as the votes arrive, and its first `append` is a promise.
         self.wait(play, 2)?;
         if play.rng.ratio(1, 2) {
             scatter_links(play, &ANY_LINK);
@@ -512,7 +513,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         )
     }
 
-    /// A node may send one entry at a time, so only one that repeats itself fails.
+    /// A node may send one entry at a time, so it fails only if it keeps resending the same messages.
     pub(super) fn await_progress(&mut self, play: &mut Play<'_, '_>, term: u64) -> Moved {
         let is_done = |world: &Self, play: &Play<'_, '_>| {
             let now = view(play);

@@ -1,5 +1,5 @@
-//! The sentences of a generated scene. Heartbeats and their answers repeat, and are told once. A message to the node is
-//! told when it arrives.
+//! The sentences of a generated scene. Heartbeats and their answers repeat, so the story shows them once. A message to
+//! the node is shown when it arrives.
 
 use node_tester::{
     explain::format_body,
@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::World;
 use crate::shared::raft::messages::{Append, Entry, LogEnd, Op, Sent};
 
-/// The entries of one `append` that a sentence lists.
+/// The maximum number of entries of one `append` that a sentence lists.
 const ENTRIES_TOLD_MAX: usize = 6;
 
 pub(super) fn tell_beginning(play: &mut Play<'_, '_>) {
@@ -210,7 +210,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
     }
 
-    /// Tells that the node leads, and each entry of its term when it is first sent.
+    /// Adds to the story that the node leads, and adds each entry of its term when that entry is first sent.
     fn tell_append(&mut self, play: &mut Play<'_, '_>, append: &Append) {
         let term = append.term;
         let language = play.language();

@@ -1,7 +1,8 @@
 //! `raft`: the clients of `lin-kv`, for nodes that speak the five messages of the Raft labs.
 //!
-//! A history shows a mistake only if a client happens to see it. The messages show it when it is made, so
-//! [`Invariants`] checks each of them. After the faults, the nodes must elect a leader and serve requests again.
+//! A history reveals a mistake only if a client happens to observe it. Messages reveal the mistake as soon as it is
+//! made, so [`Invariants`] checks every message. After the faults, the nodes must elect a leader and serve requests
+//! again.
 
 #[cfg(test)]
 mod tests;
@@ -51,7 +52,7 @@ struct Raft {
     started: BTreeSet<usize>,
     /// When all faults end. It is known when all nodes have answered `init`.
     healed_ns: Option<u64>,
-    /// For each term, the nodes that have sent `append` or `appended` in the two seconds after that.
+    /// For each term, the nodes that sent `append` or `appended` in the two seconds after the faults ended.
     active: BTreeMap<u64, BTreeSet<usize>>,
     /// The terms of those `append` messages.
     led_terms: BTreeSet<u64>,
@@ -160,8 +161,8 @@ impl Workload for Raft {
         }
     }
 
-    /// A client's request arrives at most once, also if a follower passes it on as it is. Copies of a request come with
-    /// `forward`, in the lab that teaches how to drop them.
+    /// A client's request arrives at most once, even if a follower forwards it unchanged. Duplicates arrive only
+    /// through `forward`, in the lab that teaches deduplication.
     fn may_copy(&self, message: &Message) -> bool {
         !matches!(message.kind(), "read" | "write" | "cas")
     }

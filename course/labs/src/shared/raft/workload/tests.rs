@@ -70,7 +70,7 @@ fn judge(
     raft.check(&[], 0).violation.map(|violation| (violation.rule, violation.summary))
 }
 
-/// The same rule, which must be explained in both languages.
+/// The rule that `judge` reports as broken, which must be explained in both languages.
 fn broken_rule(start_ms: u64, exchanges: &[Exchange]) -> Option<&'static str> {
     let [english, french] = Language::ALL.map(|language| judge(start_ms, exchanges, language));
     let (english, french) = english.zip(french)?;
@@ -109,7 +109,7 @@ fn a_power_cut_may_erase_only_a_vote_that_nobody_has_counted() {
 }
 
 #[test]
-fn a_term_has_one_leader_with_a_majority_of_that_term() {
+fn a_term_has_one_leader_elected_by_a_majority_of_votes_from_that_term() {
     assert_eq!(broken_after(&[first_term(), append(2, 1, &[], 0)]), Some("one-leader"));
     assert_eq!(broken_after(&[first_term(), append(0, 2, &[], 0)]), Some("majority"));
 }
@@ -133,7 +133,7 @@ fn a_later_leader_may_replace_only_entries_that_are_not_committed() {
 }
 
 #[test]
-fn a_replaced_leader_may_send_its_entries_but_not_commit_them() {
+fn a_deposed_leader_may_send_its_entries_but_not_commit_them() {
     let second_term = [election(1, 2, 1, 1), append(1, 2, &[(1, "c1"), (2, "c3")], 2)].concat();
     let then = |commit| {
         let late = append(0, 1, &[(1, "c1"), (1, "c2")], commit);

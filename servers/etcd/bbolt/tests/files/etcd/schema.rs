@@ -117,7 +117,7 @@ fn is_revision(key: &[u8], value: &[u8]) -> bool {
     }
 }
 
-/// Revisions start at 2, and the second numbers ascend within a revision.
+/// Revisions start at 2, and sub-revisions ascend within a revision.
 fn assert_revisions_ascend(pairs: &Pairs) {
     let mut last = (1, 0);
     for key in pairs.keys() {

@@ -1,5 +1,5 @@
-//! The round trip: a snapshot of a real etcd that was read and written here is the same to etcd's tools. An etcd that
-//! is restored from it serves the same data and can change it.
+//! The round trip: a snapshot of a real etcd that this crate has read and rewritten looks the same to etcd's tools. An
+//! etcd that is restored from it serves the same data and can change it.
 
 use std::fs;
 

@@ -43,7 +43,7 @@ enum InvalidNumbers {
 pub(crate) struct Json {
     /// Sparse arrays are written as objects instead of raising an error.
     converts_sparse: bool,
-    /// An array is sparse if its length exceeds `safe_length` and the number of its items times this ratio.
+    /// An array is sparse if its length exceeds both `safe_length` and this ratio times its number of items.
     sparse_ratio: i64,
     safe_length: i64,
     encode_depth: i64,

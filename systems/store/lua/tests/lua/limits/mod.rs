@@ -131,7 +131,7 @@ fn growing_scripts_run_out_of_memory() {
     );
 }
 
-/// The first would allocate a terabyte if its result were counted afterwards.
+/// The first script would allocate a terabyte if its result were counted only after allocation.
 #[test]
 fn a_result_is_counted_before_it_is_allocated() {
     assert_all_end(
@@ -167,7 +167,7 @@ fn memory_outside_of_values_is_counted() {
     ] {
         assert!(matches!(run(script), Err(Error::TooMuchMemory)), "{script}");
     }
-    // It is released when the function ends, also by an error.
+    // The held memory is released when the function ends, even if it ends with an error.
     let script = "local s = ('x'):rep(1e6) for i = 1, 50 do local n = 0 \
                   pcall(string.gsub, 'xx', 'x', function() n = n + 1 return assert(n == 1 and s) end) end";
     assert!(run(script).is_ok());
@@ -215,7 +215,7 @@ fn deeply_nested_code_does_not_overflow_the_stack() {
     assert!(run(&"do ".repeat(100_000)).contains(levels));
     assert!(run(&"if x then ".repeat(100_000)).contains(levels));
     assert!(run(&"while x do ".repeat(100_000)).contains(levels));
-    // A long expression is not a nested one.
+    // A long expression does not count as deeply nested.
     assert_eq!(run(&format!("return 1{}", " + 1".repeat(100_000))), "100001");
     assert_eq!(run(&format!("local t = {{}} t.t = t return #t{}", ".t".repeat(100_000))), "0");
     assert_eq!(run(&format!("local x = 1 {} return x", "x = x + 1 ".repeat(100_000))), "100001");
@@ -271,7 +271,7 @@ fn random_tokens_compile_or_are_refused() {
 }
 
 #[test]
-fn random_scripts_end_the_same_way_twice() {
+fn random_scripts_are_deterministic() {
     for seed in 0..random_scripts::count() {
         let script = random_scripts::script(seed);
         let limits = Limits { steps: 200_000, memory_bytes: 4 << 20, depth: 200 };

@@ -64,7 +64,7 @@ fn cases(text: &str) -> Vec<(String, String)> {
 }
 
 #[test]
-fn scripts_give_what_redis_gives() {
+fn scripts_return_the_same_results_as_in_redis() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
     let mut files: Vec<_> =
         folder_listing::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
