@@ -187,7 +187,10 @@ impl Ending<'_> {
 
         // The last sentence of the story names the expected message types in backticks.
         let wanted: Vec<&str> = sentence.split('`').skip(1).step_by(2).collect();
-        let to_peers = self.events().rev().filter_map(|event| match event {
+        // A message from before the last restart says nothing about what the node sends now.
+        let since_start =
+            self.events().rev().take_while(|event| !matches!(event, Event::Started(_)));
+        let to_peers = since_start.filter_map(|event| match event {
             Event::Sent(message) if self.names.contains(&message.dest) => Some(message),
             _ => None,
         });
@@ -212,10 +215,15 @@ impl Ending<'_> {
         let closest = sent.iter().find(|message| wanted.contains(&message.kind()))?;
         let dest = &closest.dest;
         let body = quote_line(&format_body(&closest.body));
+        let is_closest =
+            |event: &Event| matches!(event, Event::Sent(message) if message == *closest);
+        let (sent_ns, _) = self.transcript.iter().rfind(|(_, event)| is_closest(event))?;
+        let (end_ns, _) = self.transcript.last()?;
+        let age = crate::explain::format_time(end_ns - sent_ns);
         Some(translate!(
             self.language,
-            "For comparison, you did send this to {dest}:\n{body}",
-            "À titre de comparaison, vous avez bien envoyé ceci à {dest} :\n{body}"
+            "For comparison, you did send this to {dest}:\n{body}\nThat was {age} before the failure.",
+            "À titre de comparaison, vous avez bien envoyé ceci à {dest} :\n{body}\nC'était {age} avant l'échec."
         ))
     }
 

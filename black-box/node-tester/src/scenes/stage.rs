@@ -237,11 +237,11 @@ impl<'a> Stage<'a> {
         self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..Delivery::of(message) });
 
         if let Some(twin) = twin {
-            let kind = twin.kind();
+            let text = crate::explain::format_body(&twin.body);
             let sentence = translate!(
                 self.language,
-                "A duplicate of that `{kind:.40}` from {src} arrived immediately afterwards.",
-                "Une copie de ce `{kind:.40}` de {src} est arrivée aussitôt après."
+                "The network duplicated a message from {src}: {text}.",
+                "Le réseau a dupliqué un message de {src} : {text}."
             );
             self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..Delivery::of(twin) });
         }

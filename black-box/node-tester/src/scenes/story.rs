@@ -4,22 +4,29 @@
 //! shrinking, so its story keeps only:
 //!
 //! - the messages that the violation cites, and their causes;
-//! - the power cuts after the first cited message, and the last deletion of records before each cut;
+//! - the last deletion of records before each power cut that follows a cited message;
 //! - the last few events.
+//!
+//! In both cases, [`Narrator`] adds power cuts, loaded records, and notes on what is left out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Event;
 use crate::{
-    SECOND_NS, disk, explain::format_body, language::Language, rulebook::Citations, translate,
+    disk,
+    explain::{
+        format_body,
+        scene::{Candidate, Narrator},
+    },
+    language::Language,
+    rulebook::Citations,
+    translate,
 };
 
 /// The story of a generated scene is shortened if it exceeds this many sentences.
 const SENTENCES_MAX: usize = 24;
 /// How many sentences at the end of a shortened story are kept even if the violation does not cite them.
 const ENDING_SENTENCES: usize = 6;
-/// The minimum number of consecutive sentences that are worth replacing by a note about their omission.
-const GAP_MIN: usize = 3;
 /// If at least this many consecutive sentences differ only in their numbers, only the first and the last are kept.
 const REPETITIONS_MIN: usize = 5;
 /// How many steps the chain of causes of a cited message is followed. Waiting for a flush takes two steps.
@@ -36,21 +43,16 @@ pub(super) struct Story<'a> {
     pub(super) language: Language,
 }
 
-struct Sentence {
-    at_ns: u64,
-    text: String,
-    /// True if the sentence must stay in the shortened story.
-    is_needed: bool,
-}
-
 impl Story<'_> {
     /// All sentences that the script has added to the story.
     pub(super) fn whole(&self) -> Vec<String> {
-        let text = |(_, event): &(u64, Event)| match event {
-            Event::Told(text) => Some(text.clone()),
-            _ => None,
-        };
-        self.transcript.iter().filter_map(text).collect()
+        let mut sentences = Vec::new();
+        for (position, (_, event)) in self.transcript.iter().enumerate() {
+            if let Event::Told(text) = event {
+                sentences.push(Candidate { position, text: text.clone(), is_selected: true });
+            }
+        }
+        self.narrate(sentences)
     }
 
     /// The sentences that explain the violation. Each omitted passage is replaced by a note with its length.
@@ -58,47 +60,32 @@ impl Story<'_> {
         let mut sentences = self.sentences();
         self.keep_ending(&mut sentences);
 
-        let mut story = Vec::new();
-        let mut previous_ns = 0;
-        for passage in sentences.chunk_by(|one, other| one.is_needed == other.is_needed) {
-            let last_ns = passage[passage.len() - 1].at_ns;
-            if passage[0].is_needed || passage.len() < GAP_MIN {
-                story.extend(passage.iter().map(|sentence| sentence.text.clone()));
-            } else {
-                story.push(self.describe_gap(passage.len(), (last_ns - previous_ns) / SECOND_NS));
-            }
-            previous_ns = last_ns;
-        }
+        let mut story = vec![translate!(
+            self.language,
+            "(Routine messages and short pauses are left out.)",
+            "(Les messages de routine et les courtes pauses sont omis.)"
+        )];
+        story.extend(self.narrate(sentences));
         story
     }
 
     /// Marks the last sentences as needed, skipping repetitions.
-    fn keep_ending(&self, sentences: &mut [Sentence]) {
+    fn keep_ending(&self, sentences: &mut [Candidate]) {
         // The referee always cites the wrong message and its cause. Without further citations, a longer ending has to
         // provide the context.
         let is_long = sentences.len() > SENTENCES_MAX && self.citations.len() > 2;
         let mut room = if is_long { ENDING_SENTENCES } else { SENTENCES_MAX };
         for position in (0..sentences.len()).rev() {
             if room > 0 && !is_repetition(sentences, position) {
-                sentences[position].is_needed = true;
+                sentences[position].is_selected = true;
                 room -= 1;
             }
         }
     }
 
-    fn describe_gap(&self, count: usize, seconds: u64) -> String {
-        if seconds == 0 {
-            return translate!(
-                self.language,
-                "({count} events are left out here.)",
-                "({count} événements sont omis ici.)"
-            );
-        }
-        translate!(
-            self.language,
-            "({count} events are left out here, over {seconds} s.)",
-            "({count} événements sont omis ici, sur {seconds} s.)"
-        )
+    fn narrate(&self, sentences: Vec<Candidate>) -> Vec<String> {
+        let Self { transcript, subjects, causes, citations, language } = *self;
+        Narrator { transcript, subjects, causes, citations, language }.narrate(sentences)
     }
 
     fn causes_of_citations(&self) -> BTreeSet<usize> {
@@ -127,34 +114,35 @@ impl Story<'_> {
     }
 
     /// The script's sentences, plus a sentence for each cited message that the script has not described.
-    fn sentences(&self) -> Vec<Sentence> {
+    fn sentences(&self) -> Vec<Candidate> {
         let told: BTreeSet<usize> = self.subjects.values().copied().collect();
         let first_cited = self.citations.keys().next().copied().unwrap_or(usize::MAX);
         let causes = self.causes_of_citations();
         let deletions = self.deletions_since(first_cited);
-        let is_needed = |subject: &usize| match self.transcript.get(*subject) {
-            Some((_, Event::PowerCut(_))) => *subject > first_cited,
-            _ => self.citations.contains_key(subject) || causes.contains(subject),
-        };
+        let is_selected =
+            |subject: &usize| self.citations.contains_key(subject) || causes.contains(subject);
         // The message that ends the scene is already described by the violation's own sentence.
-        let is_told =
-            |position: usize| told.contains(&position) || position + 2 >= self.transcript.len();
+        let end_ns = self.transcript.last().map_or(0, |(at_ns, _)| *at_ns);
+        let is_last = |position: usize| {
+            position + 2 >= self.transcript.len() && self.transcript[position].0 == end_ns
+        };
+        let is_told = |position: usize| told.contains(&position) || is_last(position);
 
         let mut sentences = Vec::new();
-        for (position, &(at_ns, ref event)) in self.transcript.iter().enumerate() {
+        for (position, (_, event)) in self.transcript.iter().enumerate() {
             if let Event::Told(text) = event {
-                let is_needed = self.subjects.get(&position).is_some_and(is_needed);
-                sentences.push(Sentence { at_ns, text: text.clone(), is_needed });
+                let is_selected = self.subjects.get(&position).is_some_and(is_selected);
+                sentences.push(Candidate { position, text: text.clone(), is_selected });
             } else if let Some(keep) = deletions.get(&position) {
                 let text = translate!(
                     self.language,
                     "You deleted the older records on your disk, and kept {keep}.",
                     "Vous avez supprimé les anciens enregistrements de votre disque, et en avez gardé {keep}."
                 );
-                sentences.push(Sentence { at_ns, text, is_needed: true });
+                sentences.push(Candidate { position, text, is_selected: true });
             } else if self.citations.contains_key(&position) && !is_told(position) {
                 let text = event.describe(self.language);
-                sentences.extend(text.map(|text| Sentence { at_ns, text, is_needed: true }));
+                sentences.extend(text.map(|text| Candidate { position, text, is_selected: true }));
             }
         }
         sentences
@@ -162,11 +150,11 @@ impl Story<'_> {
 }
 
 /// True if a sentence is in the middle of a long series of sentences that differ only in their numbers.
-fn is_repetition(sentences: &[Sentence], position: usize) -> bool {
+fn is_repetition(sentences: &[Candidate], position: usize) -> bool {
     let words =
-        |sentence: &Sentence| sentence.text.replace(|letter: char| letter.is_ascii_digit(), "");
+        |sentence: &Candidate| sentence.text.replace(|letter: char| letter.is_ascii_digit(), "");
     let own = words(&sentences[position]);
-    let is_alike = |other: &&Sentence| words(other) == own;
+    let is_alike = |other: &&Candidate| words(other) == own;
     let before = sentences[..position].iter().rev().take(REPETITIONS_MIN).take_while(is_alike);
     let after = sentences[position + 1..].iter().take(REPETITIONS_MIN).take_while(is_alike);
     let before = before.count();
@@ -206,6 +194,7 @@ mod tests {
     use super::{Event, Language, Story};
     use crate::message::Message;
 
+    /// The shortened story, without the note with which every such story begins.
     fn shorten(events: Vec<Event>, subjects: &[(usize, usize)], cited: &[usize]) -> Vec<String> {
         Story {
             transcript: &events.into_iter().map(|event| (0, event)).collect::<Vec<_>>(),
@@ -215,6 +204,7 @@ mod tests {
             language: Language::English,
         }
         .shortened()
+        .split_off(1)
     }
 
     fn told(text: &str) -> Event {
