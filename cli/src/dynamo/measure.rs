@@ -66,8 +66,7 @@ pub(crate) struct MeasureOptions {
 
 /// The results of one system.
 struct SystemResult {
-    /// In order: writes, reads, writes and reads at the four other nodes while one node is slow, and writes at those
-    /// four nodes before the slowdown.
+    /// In the order of [`SPEED_NAMES`]. The last three loads avoid the slow node, and use the other four nodes.
     speeds: [Measurement; 5],
     repair: Repair,
 }
@@ -100,6 +99,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         show("with a slow node");
         let linked = folder.join(format!("{system}-linked"));
         host_io::create_private_folder(&linked).map_err(start_error)?;
+        // Every link passes through a proxy, so that any node can be slowed down.
         let nodes = OwnNodes::start(system, &linked, |_, _| true).await?;
         let slow = nodes.leader().await.unwrap_or_default();
         let others = (0..NODES).filter(|node| *node != slow).map(|node| nodes.address(node));

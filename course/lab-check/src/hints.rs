@@ -48,18 +48,18 @@ impl Hints {
     pub fn next(&self) -> Result<String, String> {
         let progress = self.progress.load();
         let key = progress_key(self.lab);
-        let has_more = |rule: &&str| {
+        let stays_with_rule = |rule: &&str| {
             let count = self.lab.hints_about(rule).len();
             let seen = progress.hints_seen(&key, Some(rule));
-            seen < count || (count > 0 && !self.goes_on_after(rule))
+            seen < count || (count > 0 && !self.offers_task_hints_after(rule))
         };
-        match progress.broken_rule(&key).filter(has_more) {
+        match progress.broken_rule(&key).filter(stays_with_rule) {
             Some(rule) => self.about_rule(rule, None),
             None => self.about_task(None),
         }
     }
 
-    fn goes_on_after(&self, rule: &str) -> bool {
+    fn offers_task_hints_after(&self, rule: &str) -> bool {
         !self.lab.inherits_rule(rule) && !self.of_task.is_empty()
     }
 
@@ -96,7 +96,7 @@ impl Hints {
         );
         Ok(if number < count || self.of_task.is_empty() {
             text
-        } else if self.goes_on_after(rule) {
+        } else if self.offers_task_hints_after(rule) {
             translate!(
                 language,
                 "{text}\n\nThe next hints are about the task as a whole.",
@@ -163,6 +163,7 @@ pub fn stage_hint(
     };
     let stage = &project.stages[index];
     let place = index + 1;
+    // Some stages have numbered steps. The learner then gets no hints about steps other than the current one.
     let step = if named.is_none() { progress.load().current_step(project) } else { None };
     let step = step.filter(|step| stage.hints.iter().any(|hint| hint.step == Some(*step)));
     let hints = stage

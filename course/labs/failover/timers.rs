@@ -29,9 +29,9 @@ pub(super) struct Timers {
     /// A heartbeat that ends a long silence may wait in the node's input while the timer runs out.
     may_take_over_until_ns: u64,
     /// For each node: since when a leader has sent it nothing.
-    sent_ns: Vec<u64>,
+    last_sent_at_ns: Vec<u64>,
     /// For each node: since when it has been owed a heartbeat for a state change.
-    owed_ns: Vec<Option<u64>>,
+    owed_since_ns: Vec<Option<u64>>,
 }
 
 impl Timers {
@@ -41,8 +41,8 @@ impl Timers {
             latest_start_ns: at.now_ns,
             accepted: None,
             may_take_over_until_ns: 0,
-            sent_ns: vec![at.now_ns; at.names.len()],
-            owed_ns: vec![None; at.names.len()],
+            last_sent_at_ns: vec![at.now_ns; at.names.len()],
+            owed_since_ns: vec![None; at.names.len()],
         }
     }
 
@@ -58,20 +58,21 @@ impl Timers {
         }
     }
 
-    /// The node sends a heartbeat.
+    /// Records a heartbeat from the node to `dest`. `was_leader` is false for the heartbeat that announces a takeover.
+    /// If `is_change`, the heartbeat carries a new state, which the node then owes to all its other peers.
     pub(super) fn send(&mut self, at: &Moment, dest: &str, was_leader: bool, is_change: bool) {
-        for (name, owed_ns) in at.names.iter().zip(&mut self.owed_ns) {
+        for (name, owed_since_ns) in at.names.iter().zip(&mut self.owed_since_ns) {
             if name == dest || *name == at.name {
-                *owed_ns = None;
-            } else if !was_leader || owed_ns.is_none() {
-                *owed_ns = is_change.then_some(at.now_ns);
+                *owed_since_ns = None;
+            } else if !was_leader || owed_since_ns.is_none() {
+                *owed_since_ns = is_change.then_some(at.now_ns);
             }
         }
         self.earliest_start_ns = at.now_ns;
         self.latest_start_ns = at.now_ns;
-        for (name, sent_ns) in at.names.iter().zip(&mut self.sent_ns) {
+        for (name, last_sent_at_ns) in at.names.iter().zip(&mut self.last_sent_at_ns) {
             if name == dest || !was_leader {
-                *sent_ns = at.now_ns;
+                *last_sent_at_ns = at.now_ns;
             }
         }
     }
@@ -96,8 +97,10 @@ impl Timers {
     }
 
     pub(super) fn check_leader(&self, at: &Moment) -> Result<(), RuleViolation> {
-        for ((peer, sent_ns), owed_ns) in at.names.iter().zip(&self.sent_ns).zip(&self.owed_ns) {
-            if owed_ns.is_some_and(|ns| at.now_ns > ns + ANNOUNCEMENT_MAX_NS) {
+        for ((peer, last_sent_at_ns), owed_since_ns) in
+            at.names.iter().zip(&self.last_sent_at_ns).zip(&self.owed_since_ns)
+        {
+            if owed_since_ns.is_some_and(|ns| at.now_ns > ns + ANNOUNCEMENT_MAX_NS) {
                 return Err(violation!(
                     at,
                     HEARTBEAT,
@@ -105,7 +108,7 @@ impl Timers {
                     "Votre état avait changé, mais vous ne l'avez pas aussitôt envoyé à {peer}."
                 ));
             }
-            if *peer != at.name && at.now_ns > sent_ns + HEARTBEAT_INTERVAL_MAX_NS {
+            if *peer != at.name && at.now_ns > last_sent_at_ns + HEARTBEAT_INTERVAL_MAX_NS {
                 return Err(violation!(
                     at,
                     HEARTBEAT,

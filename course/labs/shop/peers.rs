@@ -31,6 +31,7 @@ pub(crate) struct World {
 
 /// What a message of the shop says about an order, if it must survive a power cut.
 fn promise(message: &Message, request: Option<&Value>) -> Option<String> {
+    // A message that answers no client goes to the bank, and so reveals that the order is open.
     let Some(request) = request else { return Some(format!("{} \"open\"", message.body["order"])) };
     let status = message.body.get("status")?;
     let is_cancelled = request["type"] == "cancel" && status == "open";
@@ -65,7 +66,7 @@ impl World {
         self.place_order(play, &animals)
     }
 
-    fn draw_number(&self, play: &mut Play<'_, '_>) -> Value {
+    fn pick_order(&self, play: &mut Play<'_, '_>) -> Value {
         match pick_recent(play, &self.orders) {
             Some(request) if play.rng.ratio(9, 10) => request["order"].clone(),
             _ => json!("unknown"),
@@ -73,12 +74,12 @@ impl World {
     }
 
     fn status(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let order = self.draw_number(play);
+        let order = self.pick_order(play);
         self.begin(play, json!({ "type": "status", "order": order }))
     }
 
     fn cancel(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let order = self.draw_number(play);
+        let order = self.pick_order(play);
         self.begin_with_copy(play, json!({ "type": "cancel", "order": order }))
     }
 

@@ -447,8 +447,8 @@ fn expect_empty_queue(run: &StageRun<'_>, client: &mut Tcp<'_>) -> Step {
     let answer = client.ask("TAKE")?;
     let reason = match answer.starts_with("TASK") {
         true => text!(
-            "The server has a task that nobody has put in this stage. Keep your file in the folder given by the \
-             environment variable DATA: each stage begins with an empty one.",
+            "The server holds a task that no client submitted during this stage. Keep your file in the folder given \
+             by the environment variable DATA: each stage begins with an empty one.",
             "Le serveur a une tâche que personne n'a déposée pendant cette étape. Placez votre fichier dans le dossier \
              donné par la variable d'environnement DATA : chaque étape commence avec un dossier vide."
         ),

@@ -1,9 +1,10 @@
 //! [`MemoryPool`]: the memory for the requests of all clients, or for their responses.
 //!
 //! ```text
+//!   part               size             accepts
 //!   shared part        the budget       any message that fits
-//!   first reserve      a quarter more   messages up to a 32nd of the budget: by default, any single value
-//!   second reserve     an eighth more   messages up to 64 KiB
+//!   first reserve      budget / 4       messages up to a 32nd of the budget: by default, any single value
+//!   second reserve     budget / 8       messages up to 64 KiB
 //!   oversize slot      no limit         one message at a time
 //! ```
 //! A message uses the first of these parts that has room, or else waits for all of them at once, in order of arrival.

@@ -97,7 +97,7 @@ mod tests {
             (experiment, measured)
         };
         let svg = draw(&[row(5), row(10)]);
-        let lines: usize = CHARTS.iter().map(|(_, _, metrics)| metrics.len()).sum();
+        let lines: usize = CHARTS.iter().map(|chart| chart.metrics.len()).sum();
         assert_eq!(svg.matches("<polyline").count(), lines);
         assert_eq!(svg.matches("<circle").count(), 2 * lines);
         assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");

@@ -99,7 +99,7 @@ fn parse(source: &str) -> Result<Vec<Slide>, String> {
                 slide.answer.as_mut().unwrap_or(&mut slide.body).extend([line, "\n"]);
             }
             (_, None) => {
-                slides[group..].iter_mut().for_each(|slide| slide.notes.extend([line, "\n"]))
+                slides[group..].iter_mut().for_each(|slide| slide.notes.extend([line, "\n"]));
             }
         }
     }
