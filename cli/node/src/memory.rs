@@ -8,15 +8,16 @@ pub(crate) const MIB_MIN: u64 = 256;
 /// the allocator returns a second later.
 const SHARES: u64 = 88;
 
-/// The size of one share, in bytes.
+/// The size of one share and of the whole memory, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MemoryBudget {
     share: u64,
+    total_bytes: u64,
 }
 
 impl MemoryBudget {
     pub(crate) const fn from_mib(mib: u64) -> Self {
-        Self { share: (mib << 20) / SHARES }
+        Self { share: (mib << 20) / SHARES, total_bytes: mib << 20 }
     }
 
     pub(crate) fn limit_host(self, limits: &mut host_io::Limits) {
@@ -29,6 +30,15 @@ impl MemoryBudget {
         limits.apply_queue_bytes_max = 2 * self.share;
         // There is one queue for each of up to four peers, which are seldom all behind.
         limits.peer_queue_bytes_max = bytes(self.share);
+    }
+
+    /// Lets the data use the memory that the other parts leave unused. The host must then measure the process, so this
+    /// does nothing on a system that does not report its memory.
+    pub(crate) fn keep_data_resident(self, limits: &mut host_io::Limits) {
+        let measure = framework::process_usage::resident_bytes;
+        if measure().is_some() {
+            limits.resident = Some(host_io::MemoryLimit { bytes: self.total_bytes, measure });
+        }
     }
 
     pub(crate) fn limit_consensus(self, config: &mut raft::Config) {

@@ -252,8 +252,8 @@ pub struct NodeOptions {
     pub(crate) segment_mib: u64,
 
     /// The maximum memory of the node, in MiB. It is divided among caches, queues, requests and responses, and replaces
-    /// --cache-mib. When a part is used up, requests are refused as `busy`. Default: each part has its own limit,
-    /// together 540 MiB.
+    /// --cache-mib. When a part is used up, requests are refused as `busy`. The Redis-compatible store also keeps its
+    /// data in this memory, and is fastest if all of it fits. Default: each part has its own limit, together 540 MiB.
     #[arg(
         long,
         value_name = "MIB",

@@ -292,7 +292,11 @@ pub(crate) fn host_config(
     config.limits.tables_cache_bytes =
         usize::try_from(options.cache_mib * MIB).unwrap_or(usize::MAX);
     if let Some(mib) = options.memory_mib {
-        MemoryBudget::from_mib(mib).limit_host(&mut config.limits);
+        let budget = MemoryBudget::from_mib(mib);
+        budget.limit_host(&mut config.limits);
+        if options.system.spec().keeps_data_resident {
+            budget.keep_data_resident(&mut config.limits);
+        }
     }
     config.added_latency = options.simulated_latency;
     config.notices = NoticeSink::new(|sentence| tracing::warn!("{sentence}"));

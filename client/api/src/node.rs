@@ -432,6 +432,21 @@ responses! {
         flushes: u64,
         /// The 99th percentile of the duration of log flushes.
         flush_microseconds_p99: u64,
+        /// Whether the data fits into memory. Only the Redis-compatible store reports this, and only with
+        /// `--memory-mib`.
+        memory?: DataMemory,
+    }
+
+    /// How a node's data compares with its memory.
+    struct DataMemory {
+        /// The value of `--memory-mib`.
+        limit_mib: u64,
+        /// The memory that the cached data takes, in bytes.
+        cached_bytes: u64,
+        /// False if some reads and writes need the disk, because the data does not fit into memory.
+        data_fits: bool,
+        /// If the data does not fit: a value of `--memory-mib` with which it would, with room to grow by a quarter.
+        recommended_mib?: u64,
     }
 
     /// The response to `GET /metrics/history`.

@@ -372,6 +372,11 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
 
     fn install(&mut self, meta: &SnapshotMeta, generation: Generation) -> Result<(), FatalError> {
         let database = self.shared.generations.get(generation);
+        if let Some(limit) = self.shared.limits.resident {
+            // Readers may keep the old generation open for long, and the memory suffices for only one cache.
+            self.database.row_cache().release(usize::MAX);
+            database.keep_resident(limit.row_cache_bytes());
+        }
         self.applier.install(database.begin_read()?, meta, &mut self.outputs)?;
         self.database = database;
         self.update_flush_bytes();

@@ -13,7 +13,7 @@ use std::{
 use kernel::{ClusterId, Membership, NodeId};
 use tls::Credentials;
 
-use crate::traces::Traces;
+use crate::{resident::MemoryLimit, traces::Traces};
 
 /// How to start with the data folder.
 #[derive(Clone, Debug)]
@@ -87,6 +87,8 @@ pub struct Limits {
     pub segment_bytes: u64,
     /// Memory for redb's page cache, in bytes.
     pub tables_cache_bytes: usize,
+    /// If set, all rows of the tables stay in memory for as long as the process is within this limit.
+    pub resident: Option<MemoryLimit>,
     /// The tables are flushed once this many bytes of writes have collected in memory.
     pub flush_bytes: u64,
     /// Upper limit for the same in large tables, which are flushed in larger batches.
@@ -112,6 +114,7 @@ impl Default for Limits {
         Self {
             segment_bytes: 16 << 20,
             tables_cache_bytes: 64 << 20,
+            resident: None,
             flush_bytes: 16 << 20,
             flush_bytes_max: 64 << 20,
             frame_bytes_max: 16 << 20,

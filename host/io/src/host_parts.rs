@@ -27,6 +27,7 @@ use crate::{
     log_thread::{LogState, LogThread},
     metrics::Metrics,
     recover::FolderContents,
+    resident::ResidentThread,
     running::{HostThreads, Running},
     segment_thread::SegmentThread,
     shared::{PublishedState, Shared, ThreadQueues},
@@ -171,6 +172,10 @@ where
     threads.spawn("flush", move || flush.run())?;
     let verify = VerifyThread { shared: Arc::clone(shared) };
     threads.spawn("verify", move || verify.run())?;
+    if let Some(limit) = shared.limits.resident {
+        let mut resident = ResidentThread::new(Arc::clone(shared), limit);
+        threads.spawn("resident", move || resident.run())?;
+    }
     let mut snapshots = SnapshotThread {
         shared: Arc::clone(shared),
         receiver: SnapshotReceiver::new(generation),

@@ -10,6 +10,7 @@
 //!                       applier thread ──flush──▶ flush thread ──▶ database of the tables
 //!                          └──▶ responses, read views     snapshot thread (transfers between nodes)
 //!                                         verify thread (checks the database in the background)
+//!                                         resident thread (keeps the data in memory, within a limit)
 //! ```
 //! Threads pass whole queues to each other, with one wake-up per batch. The consensus thread never writes to a disk. It
 //! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`reactor.rs`),
@@ -58,6 +59,7 @@ mod paced_sync;
 mod private_files;
 mod reactor;
 mod recover;
+mod resident;
 mod rollback;
 mod running;
 #[cfg(test)]
@@ -107,6 +109,7 @@ pub use replica::{
     Freshness, RequestError, formats,
     sessions::{LIFETIME as SESSION_LIFETIME, session_of_user, stored_response},
 };
+pub use resident::{DataMemory, MemoryLimit};
 pub use rollback::{OLD_COPY, is_old_copy};
 pub use running::{Running, lower_priority};
 pub use start::{Boot, Hosted, create_with_tables, start};

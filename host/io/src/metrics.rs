@@ -15,6 +15,7 @@ use kernel::{NodeId, Role};
 use crate::{
     latencies::{Latencies, LatencyCounts},
     mailbox::lock,
+    resident::DataMemory,
     timing::{Times, Timing},
     transport::{PeerCounts, PeerMetrics},
 };
@@ -136,6 +137,8 @@ pub struct HostMetrics {
     pub tables_file_bytes: u64,
     /// Total size of all keys and values in bytes. Until that is known, the size of the file.
     pub tables_used_bytes: u64,
+    /// Whether the data fits into memory; `None` unless the node tries to keep it there.
+    pub data_memory: Option<DataMemory>,
     /// Elections that this node has started.
     pub elections_started: u64,
     /// Terms in which this node was the leader.
@@ -206,6 +209,7 @@ pub(crate) struct Metrics {
     pub(crate) tables_file_bytes: Counter,
     /// `u64::MAX` until it is known.
     pub(crate) tables_used_bytes: Counter,
+    pub(crate) data_memory: Mutex<Option<DataMemory>>,
     /// How often the database file was rewritten on request.
     pub(crate) tables_rewritten: Counter,
     pub(crate) elections_started: Counter,
@@ -302,6 +306,7 @@ impl Metrics {
             table_flush_ms_last: self.table_flush_ms_last.get(),
             tables_file_bytes: self.tables_file_bytes.get(),
             tables_used_bytes: self.tables_used_bytes(),
+            data_memory: *lock(&self.data_memory),
             elections_started: self.elections_started.get(),
             leaderships: self.leaderships.get(),
             role: role_info.role,

@@ -154,6 +154,7 @@ impl<N: Hosted> HostThreads<N> {
         shared.queues.log.close();
         shared.queues.applier.close();
         shared.queues.verify.close();
+        shared.queues.resident.close();
         if error.is_some() {
             // After an error, threads may wait for one that has panicked.
             shared.queues.close();

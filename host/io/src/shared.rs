@@ -69,6 +69,8 @@ pub(crate) struct ThreadQueues {
     pub(crate) snapshots: Mailbox<SnapshotWork>,
     /// Never receives an item; closing it stops the verify thread.
     pub(crate) verify: Mailbox<()>,
+    /// Never receives an item; closing it stops the resident thread.
+    pub(crate) resident: Mailbox<()>,
 }
 
 impl ThreadQueues {
@@ -81,6 +83,7 @@ impl ThreadQueues {
         self.flushed.close();
         self.snapshots.close();
         self.verify.close();
+        self.resident.close();
     }
 
     /// Drops items that no thread will take any more.
@@ -92,6 +95,7 @@ impl ThreadQueues {
         self.flushed.discard();
         self.snapshots.discard();
         self.verify.discard();
+        self.resident.discard();
     }
 }
 

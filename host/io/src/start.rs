@@ -95,6 +95,9 @@ where
     let clock = Clock::start();
     let me = PeerId { node: config.node, incarnation: contents.incarnation };
     let (node, machine) = boot(boot_state(me, clock, &contents));
+    if let Some(limit) = config.limits.resident {
+        contents.tables.keep_resident(limit.row_cache_bytes());
+    }
     let base = contents.tables.begin_read().map_err(|error| StartError::Tables { error })?;
     let mut tables = Tables::new(base, contents.tables_meta.clone());
     tables.set_hot_bytes_max(config.limits.tables_cache_bytes / 4);

@@ -78,7 +78,7 @@ impl KeyFilter {
     }
 
     pub(crate) fn prefetch(&self, hashes: &[u64]) {
-        self.levels.iter().map_while(OnceLock::get).for_each(|it| it.filter.prefetch(hashes));
+        self.levels.iter().map_while(OnceLock::get).for_each(|level| level.filter.prefetch(hashes));
     }
 
     fn contains(&self, hash: u64) -> bool {
@@ -91,7 +91,10 @@ impl KeyFilter {
             let words = self.first_level_words * GROWTH.pow(number);
             self.levels[number as usize].get_or_init(|| Level::new(words))
         };
-        (0..LEVELS - 1).map(level).find(|it| it.has_room()).unwrap_or_else(|| level(LEVELS - 1))
+        (0..LEVELS - 1)
+            .map(level)
+            .find(|level| level.has_room())
+            .unwrap_or_else(|| level(LEVELS - 1))
     }
 }
 

@@ -79,7 +79,7 @@ impl LeafIndex {
         let header = file.header()?;
         Some(Self {
             file: file.clone(),
-            layout: Layout::read(&header),
+            layout: Layout::read(&header).ok()?,
             catalog: Subtree::new(Page::of_catalog(&header)?),
             trees: names.map(|name| (name, OnceLock::new())).collect(),
             free_bytes: AtomicUsize::new(bytes_max),

@@ -24,6 +24,7 @@ mod key_filter;
 mod leaf_index;
 mod page_format;
 mod pair_list;
+mod preload;
 mod read_transaction;
 mod row_cache;
 mod runs;
@@ -34,7 +35,9 @@ mod verify;
 pub use catch_panics::catches_panics;
 pub use database_file::DatabaseFile;
 pub use journal::{Journal, transaction_space};
+pub use preload::{PreloadPosition, PreloadProgress};
 pub use redb::{BackendError, DatabaseError, StorageBackend, backends::FileBackend};
+pub use row_cache::{RowCache, RowCacheUsage};
 pub use shrink::{PackPosition, ShrinkTrigger};
 pub use tables_database::{BulkLoad, TablesDatabase};
 

@@ -1,8 +1,8 @@
 //! The pages of a file of redb, in version 3 of its format (`docs/design.md` of that package).
 //!
 //! ```text
-//! header       9: flags u8 | 16: header pages of a region u32 | 20: its data pages u32 | 64, 192: a commit each
-//! commit       1, 2: whether there is a catalog of our B-trees, and of redb's own | 8, 40: their roots
+//! header       9: flags u8 | 12: page size u32 | 16, 20: header and data pages of a region u32 | 64, 192: commits
+//! commit       0: version u8 | 1, 2: whether there is a catalog of our B-trees, and of redb's own | 8, 40: their roots
 //! root         page number u64 | checksum u128
 //! page number  bits 0 to 19: index, in pages of its size | 20 to 39: region | 59 to 63: log2 of its size in pages
 //! branch       2 | 2: keys u16 | 8: checksum u128 * children | page number * children | [end u32] * keys | key *
@@ -12,9 +12,12 @@
 //! Keys and values of a fixed width have no ends. A catalog is a B-tree whose values are the definitions of others. A
 //! checksum is the XXH3-128 of a page up to the end of its last key or value.
 
-use std::cmp::Ordering;
+use std::{cmp::Ordering, io};
 
 use xxhash_rust::xxh3::xxh3_128;
+
+/// The version of redb's file format that this module parses.
+const FORMAT_VERSION: u8 = 3;
 
 /// The size of the header with both commits.
 pub(crate) const HEADER_BYTES: usize = 320;
@@ -142,9 +145,19 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub(crate) fn read(header: &[u8; HEADER_BYTES]) -> Self {
-        let number = |at| array_at(header, at).map_or(0, u32::from_le_bytes).into();
-        Self { region_header_pages: number(16), region_data_pages: number(20) }
+    /// Fails if the file has another format or page size, because this module would then misread its pages.
+    pub(crate) fn read(header: &[u8; HEADER_BYTES]) -> io::Result<Self> {
+        let number = |at| u64::from(array_at(header, at).map_or(0, u32::from_le_bytes));
+        let version = last_commit(header)[0];
+        let page_bytes = number(12);
+        if version != FORMAT_VERSION || page_bytes != PAGE_BYTES as u64 {
+            let what = format!(
+                "the header names version {version} of redb's format and pages of {page_bytes} bytes, but this \
+                 program reads only version {FORMAT_VERSION} with pages of {PAGE_BYTES} bytes"
+            );
+            return Err(io::Error::new(io::ErrorKind::InvalidData, what));
+        }
+        Ok(Self { region_header_pages: number(16), region_data_pages: number(20) })
     }
 
     /// The roots of the last commit. redb itself checks the checksum of the commit.

@@ -19,6 +19,7 @@ use crate::{
     catch_panics::{Guarded, catch_panics},
     fatal_error,
     leaf_index::{LeafIndex, Lookup},
+    row_cache::{RowCache, Version},
     runs::{Manifest, Run, RunFilter, for_each_version},
     tables_database::read_meta,
 };
@@ -36,6 +37,9 @@ pub(crate) struct Trees {
     hashed_table: Option<TableId>,
     /// For that table, if it is too large for the page cache. It has the runs, then the main tree.
     index: Option<LeafIndex>,
+    /// The generation's row cache, and the version of this commit in it.
+    pub(crate) rows: Arc<RowCache>,
+    pub(crate) version: Version,
 }
 
 /// A run at one commit.
@@ -101,8 +105,6 @@ impl Trees {
 
 /// A read transaction. It keeps its generation open.
 struct ReadTransaction<P: DatabaseFile> {
-    /// Its number in the row cache.
-    number: u64,
     trees: Guarded<Trees, P>,
     /// Dropped after the trees, because they belong to it.
     database: Arc<TablesDatabase<P>>,
@@ -115,20 +117,24 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// A [`FatalError`] if the database cannot be read.
     pub fn begin_read(self: &Arc<Self>) -> Result<Arc<dyn DurableView>, FatalError> {
         let trees = catch_panics(self.file(), || self.open_trees())?;
-        let number = self.rows.next_transaction();
-        Ok(Arc::new(ReadTransaction {
-            number,
-            trees: self.guard(trees),
-            database: Arc::clone(self),
-        }))
+        Ok(Arc::new(ReadTransaction { trees: self.guard(trees), database: Arc::clone(self) }))
     }
 
     pub(crate) fn open_trees(&self) -> Result<Trees, FatalError> {
-        let manifest = self.manifest();
+        self.open_trees_with(self.manifest().as_ref())
+    }
+
+    /// As [`TablesDatabase::open_trees`], but returns `None` instead of waiting for a flush.
+    pub(crate) fn open_trees_unless_flushing(&self) -> Result<Option<Trees>, FatalError> {
+        self.try_manifest().map(|manifest| self.open_trees_with(manifest.as_ref())).transpose()
+    }
+
+    /// The caller has locked the manifest, so no flush is in progress.
+    fn open_trees_with(&self, manifest: Option<&Manifest>) -> Result<Trees, FatalError> {
         let transaction = self.engine().begin_read().map_err(fatal_error)?;
         let mut meta = read_meta(&transaction, self.file())?;
         let mut runs = Vec::new();
-        if let Some(manifest) = &*manifest {
+        if let Some(manifest) = manifest {
             meta.digest = manifest.digest;
             for run in &manifest.runs {
                 let tree = transaction.open_table(TableDefinition::new(&run.name()));
@@ -136,12 +142,15 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             }
         }
         let main = transaction.open_table(PAIRS).map_err(fatal_error)?;
+        let rows = self.row_cache();
         Ok(Trees {
             meta,
             main,
             runs,
-            hashed_table: manifest.as_ref().map(|manifest| manifest.table),
-            index: manifest.as_ref().and_then(|manifest| self.leaf_index(manifest)),
+            hashed_table: manifest.map(|manifest| manifest.table),
+            index: manifest.and_then(|manifest| self.leaf_index(manifest)),
+            version: rows.latest(),
+            rows,
         })
     }
 
@@ -168,11 +177,11 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
             }
             catch_panics(self.database.file(), || self.trees.get(key))
         };
-        self.database.rows.get_or_read((self.number, key), read)
+        self.trees.rows.get_or_read(self.trees.version, key, read)
     }
 
     fn prefetch(&self, group: &mut KeyGroup<'_>) {
-        self.database.rows.prefetch(self.number, group);
+        self.trees.rows.prefetch(group);
         let Some(first) = group.keys().first() else { return };
         let mut hashes = [0; PREFETCHED_KEYS_MAX];
         let hashes = &mut hashes[..group.keys().len()];

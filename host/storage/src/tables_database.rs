@@ -4,7 +4,7 @@ use std::{
     fmt,
     ops::ControlFlow,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard,
+        Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, TryLockError,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -36,7 +36,8 @@ pub struct TablesDatabase<P: DatabaseFile> {
     file: Arc<P>,
     pub(crate) size: Arc<DataSize>,
     pub(crate) filter: Arc<KeyFilter>,
-    pub(crate) rows: RowCache,
+    /// Replaced only while the manifest is locked.
+    rows: Mutex<Arc<RowCache>>,
     /// The runs as of the last commit. Locked while a flush is written.
     manifest: Mutex<Option<Manifest>>,
     pub(crate) cache_bytes: usize,
@@ -69,7 +70,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             file,
             size: Arc::default(),
             filter,
-            rows: RowCache::new(cache_bytes / 2),
+            rows: new_row_cache(cache_bytes),
             manifest: Mutex::default(),
             cache_bytes,
             pages,
@@ -106,7 +107,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             file,
             size: Arc::new(size),
             filter,
-            rows: RowCache::new(cache_bytes / 2),
+            rows: new_row_cache(cache_bytes),
             manifest,
             cache_bytes,
             pages,
@@ -137,7 +138,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         *copy.size.grown() = grown;
         let file = Arc::new(move_into_place()?);
         let database = Guarded::new(copy.database.into_inner(), &file);
-        Ok(Arc::new(Self { file, database, ..copy }))
+        // The copy contains the same pairs, so the cached rows stay valid.
+        let rows = Mutex::new(self.row_cache());
+        Ok(Arc::new(Self { file, rows, database, ..copy }))
     }
 
     fn copy_pairs(&self, copy: &Self) -> Result<(), FatalError> {
@@ -181,6 +184,29 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         self.manifest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The manifest, unless a flush has locked it.
+    pub(crate) fn try_manifest(&self) -> Option<MutexGuard<'_, Option<Manifest>>> {
+        match self.manifest.try_lock() {
+            Ok(manifest) => Some(manifest),
+            Err(TryLockError::Poisoned(error)) => Some(error.into_inner()),
+            Err(TryLockError::WouldBlock) => None,
+        }
+    }
+
+    /// The cache that new read transactions use.
+    pub fn row_cache(&self) -> Arc<RowCache> {
+        Arc::clone(&self.rows.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Keeps all rows in memory for as long as they fit into `bytes`, instead of only the hot ones. This affects the
+    /// read transactions that begin later. [`TablesDatabase::preload`] loads the rows that the file already contains.
+    pub fn keep_resident(&self, bytes: usize) {
+        // Earlier transactions keep the old cache. No flush changes it any more, so it stays valid for them.
+        let _no_flush = self.manifest();
+        let rows = Arc::new(RowCache::resident(bytes));
+        *self.rows.lock().unwrap_or_else(PoisonError::into_inner) = rows;
+    }
+
     /// The file of this generation.
     pub fn file(&self) -> &P {
         &self.file
@@ -220,10 +246,12 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             bulk_load.finish(&flush.meta, bytes, manifest.as_ref()).map(|()| manifest)
         };
         *manifest = commit(&|writer| writer.write(flush, (manifest.clone(), digest)))?;
+        self.row_cache().apply(&flush.changes);
         *grown = flush.growth_bytes;
         let steps = manifest.as_ref().map(|manifest| space.merge_steps(flush, manifest));
         for step in steps.unwrap_or_default() {
-            if let Some(before) = manifest.as_ref().filter(|it| it.is_merging_into(step.target)) {
+            if let Some(before) = manifest.as_ref().filter(|runs| runs.is_merging_into(step.target))
+            {
                 *manifest = commit(&|writer| writer.merge(before.clone(), step))?;
             }
         }
@@ -356,6 +384,11 @@ fn write_meta(
 /// The filter of the keys may use half as much memory as the cache, in addition to it.
 fn new_filter(cache_bytes: usize) -> Arc<KeyFilter> {
     Arc::new(KeyFilter::new(cache_bytes / 2))
+}
+
+/// The cache of hot rows may also use half as much memory as the page cache.
+fn new_row_cache(cache_bytes: usize) -> Mutex<Arc<RowCache>> {
+    Mutex::new(Arc::new(RowCache::for_hot_rows(cache_bytes / 2)))
 }
 
 fn open_database(file: &CheckedFile, cache_bytes: usize) -> Result<Database, FatalError> {

@@ -322,6 +322,22 @@ fn an_empty_or_foreign_file_is_corrupt() {
 }
 
 #[test]
+fn a_file_with_another_format_version_or_page_size_is_refused_by_name() {
+    let intact = filled_storage();
+    // The page size is at byte 12, and each of the two commits begins with its version.
+    let changes: [(&[(usize, u8)], &str); 2] =
+        [(&[(13, 0x20)], "pages of 8192 bytes"), (&[(64, 4), (192, 4)], "version 4 of")];
+    for (changed_bytes, expected) in changes {
+        let mut bytes = intact.bytes.lock().unwrap().clone();
+        for (offset, byte) in changed_bytes {
+            bytes[*offset] = *byte;
+        }
+        let error = TablesDatabase::open(Memory::of(bytes), CACHE_BYTES).unwrap_err();
+        assert!(matches!(&error, FatalError::Corrupt(what) if what.contains(expected)), "{error}");
+    }
+}
+
+#[test]
 fn read_errors_are_distinguished_from_corruption() {
     let io = |kind: ErrorKind| fatal_error(redb::Error::Io(Error::from(kind)));
     assert!(matches!(io(ErrorKind::UnexpectedEof), FatalError::Corrupt(_)));

@@ -157,9 +157,9 @@ impl<S: System> SimulatedSystem for RaftCluster<S> {
         self.system.new_state_machine()
     }
 
-    fn tables_disk(&self) -> Box<dyn TablesDisk> {
+    fn tables_disk(&self, seed: u64) -> Box<dyn TablesDisk> {
         match self.redb_cache_bytes {
-            Some(cache_bytes) => Box::new(RedbDisk::new(cache_bytes)),
+            Some(cache_bytes) => Box::new(RedbDisk::new(cache_bytes, seed)),
             None => Box::new(MapDisk::default()),
         }
     }

@@ -28,8 +28,9 @@ pub trait SimulatedSystem {
     /// A node that starts with the data on its disk.
     fn boot(&self, boot: Boot) -> Self::Node;
 
-    /// An empty disk for the tables of one computer: a map, or a storage engine over simulated files.
-    fn tables_disk(&self) -> Box<dyn TablesDisk> {
+    /// An empty disk for the tables of one computer: a map, or a storage engine over simulated files. Each computer
+    /// gets its own seed, from which an engine can draw its settings.
+    fn tables_disk(&self, _seed: u64) -> Box<dyn TablesDisk> {
         Box::new(MapDisk::default())
     }
 

@@ -83,7 +83,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let computers = Computers::new((1..=settings.nodes + settings.spares).map(|number| {
             let membership =
                 if number <= settings.nodes { founders.clone() } else { Membership::default() };
-            let tables = system.tables_disk();
+            let tables = system.tables_disk(settings.seed.rotate_left(16) ^ number);
             Computer::new(identity(number), settings.disk.log, membership, tables)
         }));
         let real_storage = u64::from(computers[NodeId(1)].tables.is_storage_engine());

@@ -296,8 +296,8 @@ impl<S: System> SimulatedSystem for ObservedCluster<S> {
         self.cluster.new_state_machine()
     }
 
-    fn tables_disk(&self) -> Box<dyn TablesDisk> {
-        self.cluster.tables_disk()
+    fn tables_disk(&self, seed: u64) -> Box<dyn TablesDisk> {
+        self.cluster.tables_disk(seed)
     }
 
     fn boot(&self, boot: Boot) -> ObservedNode {

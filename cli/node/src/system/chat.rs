@@ -34,6 +34,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     summary: "The chat, for browsers and IRC clients",
     cluster_kind: "cluster of chat",
     users: UserLocation::Tables { advice: "Start it with --require-root" },
+    keeps_data_resident: false,
     options,
     start: |config, raft_config, _| {
         start(config, raft_config, ChatMachine, SERVERS, |node| {

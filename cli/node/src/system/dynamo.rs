@@ -26,6 +26,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     summary: "The leaderless store, in the style of Dynamo",
     cluster_kind: "cluster of dynamo",
     users: UserLocation::File,
+    keeps_data_resident: false,
     options,
     start: |config, _, users| {
         let running = http_dynamo::start(config)?;

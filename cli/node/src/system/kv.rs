@@ -39,6 +39,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     users: UserLocation::Tables {
         advice: "Turn authentication on (`etcdctl auth enable`) while only clients with certificates can connect",
     },
+    keeps_data_resident: false,
     options,
     start: |config, raft_config, _| {
         start(config, raft_config, KvMachine::default(), SERVERS, |node| {

@@ -42,6 +42,7 @@ pub(super) static SHOP: SystemSpec = SystemSpec {
     summary: "The shop of `archipel shop`",
     cluster_kind: "cluster of shop",
     users: UserLocation::File,
+    keeps_data_resident: false,
     options: |options| {
         vec![
             ("--root-password-file", options.security.root_password_file.is_some()),

@@ -59,6 +59,9 @@ pub struct SystemSpec {
     pub(crate) cluster_kind: &'static str,
     /// Where the users are stored.
     pub(crate) users: UserLocation,
+    /// True if `--memory-mib` also keeps the data in memory. That pays off where clients read random keys; the other
+    /// systems mostly read what was written last.
+    pub(crate) keeps_data_resident: bool,
     /// The options that only some systems have, and whether they were given.
     pub(crate) options: fn(&NodeOptions) -> Vec<(&'static str, bool)>,
     /// Starts a node's consensus and storage, and the system's service for clients.

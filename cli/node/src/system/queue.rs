@@ -33,6 +33,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     summary: "The work queue, with the protocol of beanstalkd",
     cluster_kind: "cluster of queue",
     users: UserLocation::File,
+    keeps_data_resident: false,
     options,
     start: |config, raft_config, users| {
         start(config, raft_config, QueueMachine, SERVERS, |node| {

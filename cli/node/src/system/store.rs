@@ -30,6 +30,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     summary: "The Redis-compatible store",
     cluster_kind: "cluster of store",
     users: UserLocation::File,
+    keeps_data_resident: true,
     options,
     start: |config, raft_config, users| {
         let machine = StoreMachine::default();

@@ -64,28 +64,30 @@ impl CheckedFile {
         self.unchecked.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// False if these bytes are an unchecked page that does not match its checksum.
-    fn check(&self, offset: u64, bytes: &[u8]) -> bool {
-        let Some(layout) = &self.layout else { return true };
+    /// Fails if these bytes are a header of another format, or an unchecked page that does not match its checksum.
+    fn check(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let Some(layout) = &self.layout else { return Ok(()) };
         let Some(layout) = layout.get() else {
             if let (0, Some(header)) = (offset, bytes.first_chunk::<HEADER_BYTES>()) {
-                let layout = layout.get_or_init(|| Layout::read(header));
+                let read = Layout::read(header)?;
+                let layout = layout.get_or_init(|| read);
                 self.unchecked().extend(layout.roots(header));
             }
-            return true;
+            return Ok(());
         };
         let Some(expected) = self.unchecked().get(&offset).copied() else {
-            return true;
+            return Ok(());
         };
         let Some(children) = layout.checked_children(bytes, expected) else {
-            return false;
+            let what = format!("the page at byte {offset} is not what was written there");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, what));
         };
         let mut unchecked = self.unchecked();
         // If another thread has checked the page meanwhile, its children may have been overwritten since.
         if unchecked.remove(&offset).is_some() {
             unchecked.extend(children);
         }
-        true
+        Ok(())
     }
 }
 
@@ -96,11 +98,7 @@ impl StorageBackend for CheckedFile {
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
         self.file.read(offset, out)?;
-        if self.check(offset, out) {
-            return Ok(());
-        }
-        let what = format!("the page at byte {offset} is not what was written there");
-        Err(io::Error::new(io::ErrorKind::InvalidData, what))
+        self.check(offset, out)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {

@@ -21,7 +21,7 @@ mod merged;
 #[cfg(test)]
 mod space_tests;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod writer;
 
 pub(crate) use manifest::{Manifest, Run, RunFilter};

@@ -20,24 +20,24 @@ const CACHE_BYTES: usize = 32 << 10;
 
 type Pairs = BTreeMap<Bytes, Bytes>;
 
-pub(super) struct Store {
-    pub(super) memory: Memory,
-    pub(super) database: Arc<TablesDatabase<Memory>>,
-    pub(super) tables: Tables,
-    pub(super) model: Pairs,
-    pub(super) rng: Rng,
+pub(crate) struct Store {
+    pub(crate) memory: Memory,
+    pub(crate) database: Arc<TablesDatabase<Memory>>,
+    pub(crate) tables: Tables,
+    pub(crate) model: Pairs,
+    pub(crate) rng: Rng,
     /// The number of keys that were ever written.
-    pub(super) keys: u64,
+    pub(crate) keys: u64,
 }
 
-pub(super) fn key(number: u64) -> (TableId, [u8; 8]) {
+pub(crate) fn key(number: u64) -> (TableId, [u8; 8]) {
     let table =
         [(0, TableId(16)), (1, TableId(18))].into_iter().find(|(rest, _)| number % 64 == *rest);
     (table.map_or(HASHED, |(_, table)| table), Rng::new(number).next().to_be_bytes())
 }
 
 impl Store {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self::with_cache(seed, CACHE_BYTES)
     }
 
@@ -50,14 +50,14 @@ impl Store {
     }
 
     /// Opens a copy of the file, as a crash would leave it.
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.memory = self.memory.copy();
         self.database = TablesDatabase::open(self.memory.clone(), CACHE_BYTES).unwrap();
         assert_eq!(&self.database.meta().unwrap(), self.tables.meta());
         self.tables = Tables::new(self.database.begin_read().unwrap(), self.tables.meta().clone());
     }
 
-    pub(super) fn flush(&mut self, [added, changed, deleted]: [u64; 3]) {
+    pub(crate) fn flush(&mut self, [added, changed, deleted]: [u64; 3]) {
         for step in 0..added + changed + deleted {
             self.keys += u64::from(step < added);
             let (table, key) =
@@ -80,7 +80,7 @@ impl Store {
         self.tables.finish_flush(self.database.begin_read().unwrap());
     }
 
-    pub(super) fn live_bytes(&self) -> u64 {
+    pub(crate) fn live_bytes(&self) -> u64 {
         self.model.iter().map(|(key, value)| pair_bytes(key, value)).sum()
     }
 
@@ -111,7 +111,7 @@ impl Store {
         self.memory.written_bytes.load(Ordering::Relaxed)
     }
 
-    pub(super) fn assert_reads(&mut self, view: &dyn DurableView, model: &Pairs) {
+    pub(crate) fn assert_reads(&mut self, view: &dyn DurableView, model: &Pairs) {
         assert!(view.scan(&[], &[255], usize::MAX).unwrap().into_iter().eq(model.clone()));
         for step in 0..200 {
             let (table, key) = key(self.rng.below(self.keys + 10));
@@ -130,7 +130,7 @@ impl Store {
     }
 
     /// Checks the totals in the file, and with them that a version without runs finds the main tree intact.
-    pub(super) fn assert_totals(&self) {
+    pub(crate) fn assert_totals(&self) {
         let transaction = self.database.engine().begin_read().unwrap();
         let main = transaction.open_table(PAIRS).unwrap();
         let hashes = main

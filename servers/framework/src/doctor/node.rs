@@ -1,5 +1,5 @@
-//! Problems of single nodes: a replica that is far behind, a full or slow disk, a certificate that expires, a wrong
-//! clock, ports that are open to everybody, limits that are reached.
+//! Problems of single nodes: a replica that is far behind, a full or slow disk, too little memory, a certificate that
+//! expires, a wrong clock, ports that are open to everybody, limits that are reached.
 
 use std::cmp::Reverse;
 
@@ -38,6 +38,7 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
         findings.extend(check_log(report));
         findings.extend(check_disk_space(report));
         findings.extend(check_flush_time(report));
+        findings.extend(check_memory(report));
         findings.extend(check_certificate(report));
     }
     findings.extend(check_limits(&responding));
@@ -125,6 +126,24 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
             "Delete data or add space soon: once the disk is full, writes that add data are refused.",
         )
     })
+}
+
+/// Only a warning, because the node still serves every request.
+fn check_memory(report: &NodeReport) -> Option<Finding> {
+    let memory = report.status.machine.memory.as_ref()?;
+    let recommended_mib = memory.recommended_mib?;
+    let finding = Finding::problem(
+        "little-memory",
+        format!(
+            "The data of {} does not fit into its {} MiB of memory, so some requests read from the disk and are slower.",
+            report.name(),
+            memory.limit_mib
+        ),
+        format!(
+            "For full speed, restart the node with --memory-mib {recommended_mib}, or delete data."
+        ),
+    );
+    Some(finding.with(Severity::Warning))
 }
 
 /// Uses the node's own clock, because the other nodes' clocks should agree with it.
@@ -221,6 +240,16 @@ mod tests {
             codes_after(|status| status["machine"]["flushMicrosecondsP99"] = 120_000.into()),
             ["slow-disk"]
         );
+    }
+
+    #[test]
+    fn data_that_does_not_fit_into_memory_is_a_warning_that_names_the_option() {
+        let findings =
+            |memory: Value| check(&[node("a", |status| status["machine"]["memory"] = memory)]);
+        assert!(findings(json!({ "limitMib": 256, "dataFits": true })).is_empty());
+        let found = findings(json!({ "limitMib": 256, "dataFits": false, "recommendedMib": 640 }));
+        assert_eq!((found[0].code, found[0].severity), ("little-memory", Severity::Warning));
+        assert!(found[0].advice.contains("--memory-mib 640"), "{}", found[0].advice);
     }
 
     #[test]

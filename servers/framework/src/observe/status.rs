@@ -1,8 +1,8 @@
 //! `GET /status`: the state of a node and its cluster.
 
 use api::node::{
-    Bootstrap, Formats, Founder, KnownLeader, KnownMember, ListedMember, LogRange, Machine,
-    NodeStatus, Process,
+    Bootstrap, DataMemory, Formats, Founder, KnownLeader, KnownMember, ListedMember, LogRange,
+    Machine, NodeStatus, Process,
 };
 use host_io::{BootstrapStatus, LinkState, LinkStatus};
 use kernel::{FormatVersion, NodeId, PeerId};
@@ -117,7 +117,7 @@ pub fn node_json(server: &CommonServer, me: PeerId) -> Process {
     }
 }
 
-/// The node's environment: clock, free disk space, expiry of its certificate and duration of log flushes.
+/// The node's environment: clock, free disk space, memory, expiry of its certificate and duration of log flushes.
 #[must_use]
 pub fn machine_json(server: &CommonServer) -> Machine {
     let host = server.node.metrics();
@@ -132,5 +132,11 @@ pub fn machine_json(server: &CommonServer) -> Machine {
         open_peer_address: server.exposure.peers.clone(),
         flushes: host.fsync_us.count,
         flush_microseconds_p99: host.fsync_us.p99,
+        memory: host.data_memory.map(|memory| DataMemory {
+            limit_mib: memory.limit_bytes >> 20,
+            cached_bytes: memory.cached_bytes,
+            data_fits: memory.recommended_limit_bytes.is_none(),
+            recommended_mib: memory.recommended_limit_bytes.map(|bytes| bytes >> 20),
+        }),
     }
 }

@@ -3,6 +3,7 @@
 //! A crash can happen at any time: between two writes of a transaction, before or during its flushes, and while the
 //! file is opened after another crash. The simulated file then keeps, drops or tears the sectors that were not flushed.
 
+mod row_memory;
 mod simulated_file;
 
 #[cfg(test)]
@@ -17,6 +18,7 @@ use engine::{InterruptedWork, TablesDisk};
 use kernel::{Bytes, DurableView, FatalError, Generation, Rng, TablesMeta, tables::Flush};
 use storage::{BulkLoad, TablesDatabase};
 
+use row_memory::RowMemory;
 use simulated_file::{Device, Failure, Operation, SimulatedFile, lock};
 
 /// The assumed number of file changes in a transaction, until one has been counted.
@@ -26,6 +28,7 @@ const CHANGES_ESTIMATE: u64 = 12;
 #[derive(Debug)]
 pub struct RedbDisk {
     cache_bytes: usize,
+    row_memory: RowMemory,
     device: Arc<Mutex<Device>>,
     /// The files, which survive a crash.
     files: BTreeMap<Generation, SimulatedFile>,
@@ -38,11 +41,13 @@ pub struct RedbDisk {
 }
 
 impl RedbDisk {
-    /// An empty disk. The engine caches `cache_bytes` of pages in memory.
+    /// An empty disk. The engine caches `cache_bytes` of pages in memory. The sizes of its row cache are drawn from
+    /// `seed`.
     #[must_use]
-    pub fn new(cache_bytes: usize) -> Self {
+    pub fn new(cache_bytes: usize, seed: u64) -> Self {
         Self {
             cache_bytes,
+            row_memory: RowMemory::new(seed),
             device: Arc::default(),
             files: BTreeMap::new(),
             open: BTreeMap::new(),
@@ -58,6 +63,7 @@ impl RedbDisk {
     ) -> Result<(), FatalError> {
         let file = SimulatedFile::new(&self.device);
         let database = TablesDatabase::create(file.clone(), self.cache_bytes, meta)?;
+        self.row_memory.assign(&database);
         self.files.insert(generation, file);
         self.open.insert(generation, database);
         Ok(())
@@ -117,6 +123,7 @@ impl TablesDisk for RedbDisk {
             return Ok(None);
         };
         let database = TablesDatabase::open(file.clone(), self.cache_bytes)?;
+        self.row_memory.assign(&database);
         let meta = database.meta()?;
         self.open.insert(generation, database);
         Ok(Some(meta))
@@ -133,6 +140,7 @@ impl TablesDisk for RedbDisk {
         let Some(database) = self.open.get(&generation) else {
             return Ok(());
         };
+        self.row_memory.vary(database)?;
         let changes_before = database.file().changes();
         database.commit(flush)?;
         self.changes = database.file().changes() - changes_before;

@@ -51,7 +51,7 @@ fn pairs_after(before: &Pairs, flush: &Flush) -> Pairs {
 }
 
 fn new_disk(cache_bytes: usize) -> RedbDisk {
-    let mut disk = RedbDisk::new(cache_bytes);
+    let mut disk = RedbDisk::new(cache_bytes, cache_bytes as u64);
     disk.create(GENERATION, &kernel::TablesMeta::default());
     disk
 }

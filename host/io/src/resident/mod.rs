@@ -1,0 +1,117 @@
+//! Resident data: a node with a memory limit keeps all rows of its tables in the row cache, for as long as they fit.
+//!
+//! The cache gets most of the node's memory, although requests and replies may also claim much of it for a while. So a
+//! thread watches the memory of the process, and shrinks the cache when the limit comes near:
+//!
+//! ```text
+//!   memory of the process ─▶ MemoryGuard ─▶ release or restore shards of the cache ─▶ preload rows from the file
+//! ```
+//! `guard.rs` decides, `limit.rs` computes the sizes, and this file performs the work.
+
+mod guard;
+mod limit;
+
+use std::{
+    sync::{Arc, Weak},
+    time::{Duration, Instant},
+};
+
+use ::storage::{PreloadPosition, PreloadProgress};
+use kernel::{FatalError, Node};
+
+use crate::{database::FileDatabase, inbox::Event, mailbox::lock, shared::Shared};
+use guard::{Adjustment, MemoryGuard};
+pub use limit::{DataMemory, MemoryLimit};
+
+/// How often the memory is measured once half of it is used. A process can hardly allocate the margin below its limit
+/// in this time.
+const SHORT_POLL: Duration = Duration::from_millis(10);
+/// How often it is measured otherwise.
+const LONG_POLL: Duration = Duration::from_millis(100);
+
+/// How often the metrics say anew whether the data fits.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// So many bytes of pairs are preloaded between two measurements, which takes a few milliseconds.
+const PRELOAD_BYTES: usize = 1 << 20;
+
+/// The state of the thread that keeps the data resident.
+pub(crate) struct ResidentThread<N: Node> {
+    shared: Arc<Shared<N>>,
+    limit: MemoryLimit,
+    guard: MemoryGuard,
+    /// The generation that `preload` refers to.
+    database: Weak<FileDatabase>,
+    /// `None` once preloading has finished.
+    preload: Option<PreloadPosition>,
+    next_report: Instant,
+}
+
+impl<N: Node> ResidentThread<N> {
+    pub(crate) fn new(shared: Arc<Shared<N>>, limit: MemoryLimit) -> Self {
+        let now = Instant::now();
+        let guard = MemoryGuard::new(limit.bytes, now);
+        Self { shared, limit, guard, database: Weak::new(), preload: None, next_report: now }
+    }
+
+    pub(crate) fn run(&mut self) {
+        let mut wait = Duration::ZERO;
+        while !self.shared.queues.resident.closes_within(wait) {
+            let Some(database) = self.shared.generations.current() else {
+                return;
+            };
+            match self.step(&database) {
+                Ok(next_wait) => wait = next_wait,
+                // The file was replaced meanwhile, so its errors no longer matter.
+                Err(_) if !self.shared.generations.contains(&database) => {}
+                Err(error) => {
+                    self.shared.inbox.push(Event::Fail(error));
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Returns how long to wait before the next step.
+    fn step(&mut self, database: &Arc<FileDatabase>) -> Result<Duration, FatalError> {
+        if !self.database.ptr_eq(&Arc::downgrade(database)) {
+            self.database = Arc::downgrade(database);
+            self.preload = Some(PreloadPosition::default());
+        }
+        let process_bytes = (self.limit.measure)().unwrap_or(0);
+        self.adjust_cache(database, process_bytes);
+        self.report(database);
+        if let Some(position) = &mut self.preload {
+            match database.preload(position, PRELOAD_BYTES)? {
+                PreloadProgress::Unfinished => return Ok(Duration::ZERO),
+                PreloadProgress::Postponed => return Ok(SHORT_POLL),
+                PreloadProgress::Finished => self.preload = None,
+            }
+        }
+        Ok(if process_bytes > self.limit.bytes / 2 { SHORT_POLL } else { LONG_POLL })
+    }
+
+    fn adjust_cache(&mut self, database: &FileDatabase, process_bytes: u64) {
+        let to_usize = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
+        match self.guard.adjust(process_bytes, Instant::now()) {
+            Adjustment::None => {}
+            Adjustment::Release(bytes) => database.row_cache().release(to_usize(bytes)),
+            Adjustment::Restore(bytes) => {
+                if database.row_cache().restore(to_usize(bytes)) {
+                    self.preload = Some(PreloadPosition::default());
+                }
+            }
+        }
+    }
+
+    fn report(&mut self, database: &FileDatabase) {
+        let now = Instant::now();
+        if now < self.next_report {
+            return;
+        }
+        self.next_report = now + REPORT_INTERVAL;
+        let data_bytes = self.shared.metrics.tables_used_bytes();
+        let memory = self.limit.assess(data_bytes, database.row_cache().usage());
+        *lock(&self.shared.metrics.data_memory) = Some(memory);
+    }
+}
