@@ -17,6 +17,11 @@ pub(crate) fn resident_bytes(pid: u32) -> u64 {
     proc_fs::resident_bytes(pid).unwrap_or(0)
 }
 
+/// The most memory of a process that has been resident, in bytes.
+pub(crate) fn peak_bytes(pid: u32) -> u64 {
+    proc_fs::peak_bytes(pid).unwrap_or(0)
+}
+
 /// The bytes that a process has written to disks, with those of its children that have ended.
 pub(crate) fn written_bytes(pid: u32) -> u64 {
     proc_fs::size_bytes(&format!("{pid}/io"), "write_bytes").unwrap_or(0)

@@ -6,6 +6,7 @@ mod echo;
 mod failing_disk;
 mod fatal_entry;
 mod last_inputs;
+mod resident;
 
 use std::{
     collections::BTreeMap,

@@ -29,6 +29,7 @@ mod permissions;
 mod pipelines;
 mod pubsub;
 mod reads;
+mod resident_data;
 pub(crate) mod resp;
 mod sentinel;
 mod servers;

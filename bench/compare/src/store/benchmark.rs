@@ -1,6 +1,10 @@
 //! Runs `redis-benchmark`, and measures what it cannot: writes with a `WAIT` after each, and the mixes.
 
-use std::{process::Command, thread, time::Duration};
+use std::{
+    process::{Child, Command, Stdio},
+    thread,
+    time::Duration,
+};
 
 use load::{ClosedLoop, Measurement};
 
@@ -91,20 +95,24 @@ impl Load {
         }
     }
 
-    /// Writes that fill a server with 78 % of so many keys, and then long loads on all of them.
-    pub(super) fn filled(keys: u64) -> Vec<Self> {
-        let fill = Self {
+    /// Writes that fill a server with 78 % of so many keys.
+    pub(super) fn fill(keys: u64) -> Self {
+        Self {
             keys,
             requests: Requests::Exactly(keys.saturating_add(keys / 2)),
             ..Self::new(Self::FILL, 16, 32)
-        };
+        }
+    }
+
+    /// [`Load::fill`], and then long loads on all the keys.
+    pub(super) fn filled(keys: u64) -> Vec<Self> {
         let loads = [("set", 16, 32), ("get", 16, 32), ("set", 64, 1), ("get", 64, 1)];
         let loads = loads.map(|(test, clients, pipeline)| Self {
             keys,
             requests: Requests::ByTrial,
             ..Self::new(test, clients, pipeline)
         });
-        [fill].into_iter().chain(loads).collect()
+        [Self::fill(keys)].into_iter().chain(loads).collect()
     }
 
     /// True if the server's memory and disk are measured after this load.
@@ -178,9 +186,16 @@ fn run_at_least(
     }
 }
 
-fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed, String> {
+/// Starts a load that the caller ends by killing the process.
+pub(super) fn start_endless(port: u16, load: &Load) -> Result<Child, String> {
+    let mut command = redis_benchmark_command(port, load, i32::MAX.unsigned_abs().into());
+    let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+    child.map_err(|error| format!("redis-benchmark: {error}"))
+}
+
+fn redis_benchmark_command(port: u16, load: &Load, requests: u64) -> Command {
     let mut command = Command::new("redis-benchmark");
-    command.args(["-p", &server.port().to_string(), "--csv"]);
+    command.args(["-p", &port.to_string(), "--csv"]);
     for (option, value) in [
         ("-c", load.clients as u64),
         ("-P", load.pipeline as u64),
@@ -191,6 +206,11 @@ fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed,
         command.args([option, &value.to_string()]);
     }
     command.args(load.command());
+    command
+}
+
+fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed, String> {
+    let mut command = redis_benchmark_command(server.port(), load, requests);
     let before = server.cpu_time();
     let output = command.output().map_err(|error| format!("redis-benchmark: {error}"))?;
     let cpu_us = server.cpu_time().saturating_sub(before).as_secs_f64() * 1e6 / requests as f64;

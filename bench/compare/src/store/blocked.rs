@@ -25,7 +25,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// If the server cannot be measured.
 pub(crate) fn write_beside_pops(plan: &Plan, is_ours: bool, count: usize) -> Result<Speed, String> {
     let kind = if is_ours { ServerKind::One } else { ServerKind::Redis };
-    let server = Server::start((&plan.shared.archipel, &plan.shared.folder), kind)?;
+    let server = Server::start(&plan.shared, kind, None)?;
     let block = |number| {
         let mut connection = connect(server.port())?;
         let sent = connection.send(format!("blpop list:{number} 0\r\n").as_bytes());

@@ -3,13 +3,15 @@
 //!
 //! ```text
 //!   plan ──▶ rounds ──▶ server       Redis, Valkey, Redis with a replica, ours with one node and with three
-//!               │  └──▶ benchmark    redis-benchmark, writes with a WAIT after each, and the mixes of applications
+//!               │  ├──▶ benchmark    redis-benchmark, writes with a WAIT after each, and the mixes of applications
+//!               │  └──▶ crash        a kill during writes, and the restart
 //!               ▼
 //!            outcome ──▶ table, JSON
 //! ```
 
 mod benchmark;
 mod blocked;
+mod crash;
 mod mixes;
 mod outcome;
 mod plan;
@@ -37,6 +39,7 @@ pub(crate) fn run(plan: &Plan) -> Result<(), String> {
         [outcome.table()]
             .iter()
             .chain(&outcome.usage_table(if plan.filled.is_some() { Load::FILL } else { &title }))
+            .chain(&outcome.crash_table())
             .for_each(|table| println!("{table}"));
     }
     Ok(())
@@ -62,8 +65,8 @@ fn measure(plan: &Plan) -> Result<Outcome, String> {
     for round in 1..=plan.rounds {
         for kind in &plan.contestants {
             crate::report_round(round, plan.rounds, kind.name());
-            let start = || Server::start((&plan.shared.archipel, &plan.shared.folder), *kind);
-            let mut measure_load = |server: &Server, load: &Load| {
+            let start = || Server::start(&plan.shared, *kind, plan.memory_mib);
+            let measure_load = |outcome: &mut Outcome, server: &Server, load: &Load| {
                 outcome.add(*kind, load, benchmark::run(server, load, plan.duration)?);
                 if load.measures_usage() {
                     outcome.set_usage(*kind, server.usage());
@@ -73,13 +76,18 @@ fn measure(plan: &Plan) -> Result<Outcome, String> {
             let loads: Vec<_> = loads.iter().filter(|load| load.applies_to(*kind)).collect();
             // Each application has a server of its own. The loads of `redis-benchmark` read each other's keys.
             for loads in loads.chunk_by(|load, _| load.mix.is_none()) {
-                let server = start()?;
+                let mut server = start()?;
                 for load in loads {
-                    measure_load(&server, load)?;
+                    measure_load(&mut outcome, &server, load)?;
+                }
+                if plan.crash
+                    && let Some(keys) = plan.filled
+                {
+                    outcome.add_crash(*kind, crash::measure(&mut server, keys)?);
                 }
             }
             if plan.keys > 0 && plan.filled.is_none() && *kind != ServerKind::Replica {
-                measure_load(&start()?, &Load::new_keys(plan.keys))?;
+                measure_load(&mut outcome, &start()?, &Load::new_keys(plan.keys))?;
             }
         }
     }

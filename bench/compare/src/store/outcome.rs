@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::{
     benchmark::Load,
+    crash::Crash,
     server::{ServerKind, Usage},
 };
 use crate::{
@@ -24,6 +25,8 @@ pub(super) struct Outcome {
     speeds: Vec<(Load, BTreeMap<ServerKind, Vec<Speed>>)>,
     /// After the first keys of an empty server.
     usage: BTreeMap<ServerKind, Usage>,
+    /// One for each round.
+    crashes: BTreeMap<ServerKind, Vec<Crash>>,
 }
 
 impl Outcome {
@@ -41,6 +44,32 @@ impl Outcome {
         self.usage.insert(kind, usage);
     }
 
+    pub(super) fn add_crash(&mut self, kind: ServerKind, crash: Crash) {
+        self.crashes.entry(kind).or_default().push(crash);
+    }
+
+    /// For each server that was killed, the highest memory and the longest restart of all rounds.
+    fn worst_crashes(&self) -> impl Iterator<Item = (ServerKind, Crash)> {
+        self.crashes.iter().map(|(kind, crashes)| {
+            let peak_bytes = crashes.iter().map(|crash| crash.peak_bytes).max().unwrap_or_default();
+            let restart = crashes.iter().map(|crash| crash.restart).max().unwrap_or_default();
+            (*kind, Crash { peak_bytes, restart })
+        })
+    }
+
+    /// The results of `--crash`, if it was given.
+    pub(super) fn crash_table(&self) -> Option<Table> {
+        if self.crashes.is_empty() {
+            return None;
+        }
+        let mut table = Table::new(["worst round", "peak memory, MiB", "restart after a kill, s"]);
+        for (kind, crash) in self.worst_crashes() {
+            let figures = [(crash.peak_bytes >> 20) as f64, crash.restart.as_secs_f64()];
+            table.add([kind.name().to_owned()].into_iter().chain(figures.map(number)));
+        }
+        Some(table)
+    }
+
     /// Each load, with the median of each server.
     fn medians(&self) -> impl Iterator<Item = (&Load, BTreeMap<ServerKind, Speed>)> {
         self.speeds.iter().map(|(load, speeds)| {
@@ -51,7 +80,7 @@ impl Outcome {
     /// One row for each load, with the rate of each server and its 99th percentile in milliseconds.
     pub(super) fn table(&self) -> Table {
         let is_measured =
-            |kind: &ServerKind| self.speeds.iter().any(|(_, it)| it.contains_key(kind));
+            |kind: &ServerKind| self.speeds.iter().any(|(_, speeds)| speeds.contains_key(kind));
         let kinds: Vec<_> = ServerKind::ALL.into_iter().filter(is_measured).collect();
         let pairs =
             || PAIRS.iter().filter(|(ours, theirs)| is_measured(ours) && is_measured(theirs));
@@ -117,9 +146,14 @@ impl Outcome {
         let by_server = |bytes: fn(&Usage) -> u64| -> BTreeMap<_, _> {
             self.usage.iter().map(|(kind, usage)| (kind.name(), bytes(usage))).collect()
         };
+        let crashes = self.worst_crashes().map(|(kind, crash)| {
+            let restart_s = crash.restart.as_secs_f64();
+            json!({ "server": kind.name(), "peak_bytes": crash.peak_bytes, "restart_s": restart_s })
+        });
         json!({
-            "loads": loads.collect::<Vec<_>>(), "resident_bytes": by_server(|it| it.resident_bytes),
-            "disk_bytes": by_server(|it| it.disk_bytes), "written_bytes": by_server(|it| it.written_bytes),
+            "crashes": crashes.collect::<Vec<_>>(),
+            "loads": loads.collect::<Vec<_>>(), "resident_bytes": by_server(|usage| usage.resident_bytes),
+            "disk_bytes": by_server(|usage| usage.disk_bytes), "written_bytes": by_server(|usage| usage.written_bytes),
         })
     }
 }

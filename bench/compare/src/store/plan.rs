@@ -10,7 +10,8 @@ use crate::options::{ListOption, SharedOptions, count, one_of, seconds};
 #[command(after_help = "Examples:
   archipel-compare store --contestants one,redis --clients 1,64 --tests set,get
   archipel-compare store --mixes --tests rq,sidekiq --keys 0
-  archipel-compare store --contestants one,redis --filled 20000000 --tests set --seconds 20")]
+  archipel-compare store --contestants one,redis --filled 20000000 --tests set --seconds 20
+  archipel-compare store --contestants one,redis --filled 2000000 --memory-mib 1024 --crash")]
 pub(crate) struct Plan {
     /// The servers; one and three are ours, with that many nodes, and replica is Redis with a replica and WAIT 1 after
     /// each write
@@ -41,6 +42,12 @@ pub(crate) struct Plan {
     /// Instead of --clients, --pipelines and --keys: write random keys among so many, then measure set and get
     #[arg(long, value_name = "N", value_parser = count::<u64>, conflicts_with_all = ["pipelined", "mixes"])]
     pub(super) filled: Option<u64>,
+    /// After the loads of --filled, kill each server during writes, and report its peak memory and its restart time
+    #[arg(long, requires = "filled")]
+    pub(super) crash: bool,
+    /// Start our nodes with this --memory-mib
+    #[arg(long, value_name = "MIB")]
+    pub(super) memory_mib: Option<u64>,
     #[arg(long, help = format!("Run the commands of applications. The tests are then {}", mix_names().join(", ")))]
     mixes: bool,
     #[command(flatten)]

@@ -1,12 +1,6 @@
 //! The servers: processes on this machine that flush every write before they acknowledge it.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-    thread,
-    time::Duration,
-};
+use std::{fs, path::PathBuf, process::Command, thread, time::Duration};
 
 use super::benchmark;
 use crate::{
@@ -14,6 +8,7 @@ use crate::{
         Member, archipel_commands, create_empty_folder, new_member, redis_command, start_members,
         valkey_command,
     },
+    options::SharedOptions,
     process,
 };
 
@@ -68,41 +63,76 @@ impl Usage {
 /// A running server. Dropping it kills the processes and removes their data.
 #[derive(Debug)]
 pub(super) struct Server {
+    kind: ServerKind,
     members: Vec<Member>,
+    /// The command that starts each member.
+    commands: Vec<Command>,
     /// The index of the leader, which gets all requests.
     leader: usize,
     folder: PathBuf,
 }
 
 impl Server {
-    /// Starts a server with empty folders and waits until it has a leader.
+    /// Starts a server with empty folders and waits until it has a leader. Only ours get `memory_mib`.
     ///
     /// # Errors
     /// If it cannot be started.
     pub(super) fn start(
-        (archipel, root): (&Path, &Path),
+        shared: &SharedOptions,
         kind: ServerKind,
+        memory_mib: Option<u64>,
     ) -> Result<Self, String> {
-        let folder = create_empty_folder(root, &format!("store-{}", kind.name()))?;
+        let folder = create_empty_folder(&shared.folder, &format!("store-{}", kind.name()))?;
         let count = match kind {
             ServerKind::Redis | ServerKind::Valkey | ServerKind::One => 1,
             ServerKind::Replica => 2,
             ServerKind::Three => 3,
         };
         let members =
-            (1..=count).map(|number| new_member(&folder, number)).collect::<Result<_, _>>()?;
-        let mut server = Self { members, leader: 0, folder };
+            (1..=count).map(|number| new_member(&folder, number)).collect::<Result<Vec<_>, _>>()?;
         let commands = match kind {
-            ServerKind::Redis => vec![redis_command(&server.members[0])?],
-            ServerKind::Valkey => vec![valkey_command(&server.members[0])?],
-            ServerKind::Replica => replicated_redis_commands(&server.members)?,
+            ServerKind::Redis => vec![redis_command(&members[0])?],
+            ServerKind::Valkey => vec![valkey_command(&members[0])?],
+            ServerKind::Replica => replicated_redis_commands(&members)?,
             ServerKind::One | ServerKind::Three => {
-                archipel_commands(archipel, &server.members, ["store", "--redis-address"])?
+                let system = ["store", "--redis-address"];
+                let mut commands = archipel_commands(&shared.archipel, &members, system)?;
+                if let Some(mib) = memory_mib {
+                    for command in &mut commands {
+                        command.args(["--memory-mib", &mib.to_string()]);
+                    }
+                }
+                commands
             }
         };
-        start_members(&mut server.members, commands, kind.name())?;
-        server.find_leader()?;
+        let mut server = Self { kind, members, commands, leader: 0, folder };
+        server.start_processes()?;
         Ok(server)
+    }
+
+    /// Starts the processes on their folders, and waits until there is a leader.
+    ///
+    /// # Errors
+    /// If they cannot be started.
+    pub(super) fn start_processes(&mut self) -> Result<(), String> {
+        let copy = |original: &Command| {
+            let mut command = Command::new(original.get_program());
+            command.args(original.get_args());
+            command
+        };
+        let commands = self.commands.iter().map(copy).collect();
+        start_members(&mut self.members, commands, self.kind.name())?;
+        self.find_leader()
+    }
+
+    /// Kills the processes, and keeps their data.
+    pub(super) fn kill(&mut self) {
+        self.members.iter_mut().for_each(Member::kill);
+    }
+
+    /// The process of the leader.
+    pub(super) fn pid(&self) -> u32 {
+        self.members[self.leader].pid()
     }
 
     /// The client port of the leader.
@@ -146,7 +176,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        self.members.iter_mut().for_each(Member::kill);
+        self.kill();
         // A folder that is left over is removed before the next start.
         let _ = fs::remove_dir_all(&self.folder);
     }
