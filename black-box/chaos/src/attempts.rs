@@ -14,7 +14,7 @@ const SECOND_PORT_NOTE: &str = "The nodes tried to listen on their {port} twice,
     second port for their peers. Add ports = [\"peer\"] to give them that port from the start.";
 const PROXIES_NOTE: &str = "Interception did not work for these nodes, so they were restarted with proxy \
     addresses. Add intercept = false to give them proxy addresses from the start.";
-/// Part of the error that `sudo` prints when it runs under a seccomp filter.
+/// Part of the error that `sudo` prints under a seccomp filter. It shows that interception broke the node's command.
 const SUDO_REFUSAL: &str = "no new privileges";
 
 pub(crate) struct Attempts<'a> {

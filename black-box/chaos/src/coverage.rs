@@ -147,7 +147,7 @@ impl ScenarioReport {
     fn describe_nodes(&self) -> String {
         let describe = |node| {
             let NodeOutcomes { done, not_done, unknown, redirected } = self.outcomes_at(node);
-            // A node that served nothing is described by its most frequent other outcome.
+            // For a node that served nothing, report whether it mostly refused, redirected or failed its requests.
             let (count, verb) = if done > 0 {
                 (done, "served")
             } else {
@@ -237,7 +237,8 @@ impl ScenarioReport {
                 .filter(|fault| fault.kind == *kind && fault.has_effect)
                 .map(|fault| fault.began);
 
-            // One fault may be split into several records, which share their start time.
+            // Count distinct start times, because one fault may be split into several records that share their start
+            // time.
             let count = times.collect::<BTreeSet<_>>().len();
             (count > 0).then(|| format!("{count} {}", kind.name()))
         };

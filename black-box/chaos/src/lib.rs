@@ -15,7 +15,8 @@
 //! A timeout alone never causes a violation. If a verdict depends on waiting, as for a task that is never delivered,
 //! the cluster must have kept responding during the wait. Otherwise the verdict is undecided.
 //!
-//! The stages of `course/projects` run scenarios too, and also control a [`Cluster`] step by step.
+//! The stages of `course/projects` also use this crate, both to run scenarios and to control a [`Cluster`] step by
+//! step.
 
 mod attempts;
 mod clients;

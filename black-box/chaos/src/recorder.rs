@@ -177,7 +177,7 @@ pub(crate) struct Recorder {
     arrivals: mpsc::Receiver<Arrival>,
     client_count: u64,
     last_number: usize,
-    /// The wording that this server uses for a missing key, once it has been learned.
+    /// The words of this server's response for a missing key. `None` until they have been learned.
     missing: Option<Vec<String>>,
 }
 
@@ -220,7 +220,8 @@ impl Recorder {
         self.lost_count
     }
 
-    /// From now on, a response to a read with this wording means that the key has no value.
+    /// Records how the server reports a missing key: from now on, a read response with these words means that the key
+    /// has no value.
     pub(crate) fn learn_missing(&mut self, words: Vec<String>) {
         let alike =
             self.operations.iter_mut().filter(|operation| wording(&operation.response) == words);

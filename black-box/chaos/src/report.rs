@@ -71,7 +71,8 @@ pub struct Fault {
     pub ended: Option<Duration>,
     /// True once there is evidence that the fault affected a node, such as data that a partition blocked.
     pub has_effect: bool,
-    /// The impact counter for this kind of fault at injection time. A later increase shows that the fault took effect.
+    /// How often faults of this kind had affected traffic when this fault was injected. If the count rises afterwards,
+    /// the fault took effect.
     pub(crate) earlier_impact: u64,
     /// For a power cut, the files that have lost bytes, each with the index of its node.
     pub losses: Vec<(usize, Loss)>,
@@ -122,8 +123,8 @@ pub struct ScenarioReport {
     pub leader_faults: Vec<LeaderFault>,
     /// False if the configuration says that the cluster never fails over.
     pub expects_failover: bool,
-    /// True if the nodes' connections seem to bypass the proxies: partitions had no traffic to block, and UDP does not
-    /// explain why.
+    /// True if the nodes' connections seem to bypass the proxies: partitions had no traffic to block, and the reason is
+    /// not that the nodes use UDP.
     pub has_missed_connections: bool,
     /// Remarks that apply regardless of the verdict, such as a fault that could not be injected.
     pub notes: Vec<String>,
@@ -144,7 +145,7 @@ pub struct StoryLine {
     pub text: String,
 }
 
-/// The maximum number of faults in a story that ended before the story's first request.
+/// How many faults a story may show that had already ended before its first request.
 const EARLIER_FAULTS_MAX: usize = 2;
 /// The maximum total number of faults in a story.
 const FAULTS_MAX: usize = 6;

@@ -157,8 +157,8 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.read_without_writing()
 }
 
-/// Cuts the power of the leader, and then of all nodes. A later write may hide the only write that a power cut lost, so
-/// the whole cluster loses power at least twice.
+/// Cuts the power of the leader, and then of all nodes. The whole cluster loses power at least twice, because a single
+/// power cut may lose just one write, which a later write then hides.
 fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
     cut_power_of_leader(trial)?;
     for _ in 0..2 {
@@ -227,7 +227,7 @@ fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
     trial.wait(400)
 }
 
-/// A follower that has missed writes must not win the next election.
+/// Checks that a follower that has missed writes does not win the next election.
 fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     let stale = trial.minority_without(&[leader]);

@@ -17,8 +17,8 @@ pub(crate) fn is_listening(address: SocketAddr) -> io::Result<bool> {
     Ok(find_inode(address, SocketAddr::new(address.ip(), 0))?.is_some())
 }
 
-/// Returns the inode of the socket that receives what `remote` sends to `local`. Netlink uses native byte order, which
-/// is little-endian on all supported systems.
+/// Returns the inode of the socket at `local` that receives from `remote`. Netlink uses native byte order, which is
+/// little-endian on all supported systems.
 #[cfg(target_os = "linux")]
 pub(crate) fn find_inode(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
     use rustix::{

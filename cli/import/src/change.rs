@@ -133,7 +133,8 @@ impl Change {
         let command: Args = self.command[..1].iter().chain(kept.flatten()).cloned().collect();
         let rest = (command.len() > 1).then_some(Self { database: self.database, command });
 
-        // An omitted deletion is not a loss, because the source also replicates the expiry of a key as a deletion.
+        // An omitted deletion is not reported as a loss, because it may just be an expiry, which the source also
+        // replicates as a deletion.
         Remainder { change: rest, is_loss: !self.is_deletion() }
     }
 }

@@ -38,11 +38,13 @@ use crate::{
     writer::{Loss, Writer},
 };
 
-/// The size limits of a transaction. A transaction of the source is never split, so it may exceed them.
+/// The size limits of a transaction on the store. They may be exceeded, because a transaction of the source is never
+/// split.
 const TRANSACTION_BYTES_MAX: usize = 1 << 20;
 const TRANSACTION_CHANGES_MAX: usize = 1000;
 
-/// How many stale keys are read at once. They stay in memory until their offsets are reached.
+/// How many stale keys are read at once. Their copies stay in memory until the replication stream reaches the offsets
+/// at which they were read.
 const STALE_KEYS_MAX: usize = 50;
 
 /// Applies the replication stream to the store, and tracks the position that it has reached.
@@ -132,25 +134,26 @@ impl ChangeCopy<'_> {
     }
 
     /// Reports the changes that were not copied. If the store rejected a command, for example for an unsupported
-    /// option, the command's keys are marked as stale instead. So are the keys that later changes derived from them.
+    /// option, the command's keys are marked as stale instead, so that they are copied again. So are the keys of any
+    /// later change that used one of those keys.
     fn handle_losses(&self, changes: &[Change], losses: Vec<Option<Loss>>, is_catching_up: bool) {
         let mut wrong = BTreeSet::new();
         let has_expiring_fields = self.report.numbers.borrow().has_expiring_fields;
         for (change, loss) in changes.iter().zip(losses) {
             match loss {
-                // The field may have expired on the store during an interruption.
+                // The hash field may have expired on the store while the import was interrupted, so copy the key again.
                 None if is_catching_up && change.is(&["hpexpireat", "hpersist"]) => {
                     wrong.extend(change.keys());
                 }
 
-                // The change succeeded, but it used a key whose value is wrong.
+                // The change succeeded, but it used a key whose value is wrong, so all its keys must be copied again.
                 None if !wrong.is_empty()
                     && change.keys().iter().any(|key| wrong.contains(key)) =>
                 {
                     wrong.extend(change.keys());
                 }
                 None => {}
-                // The source replicates the expiry of a hash field as `HDEL`, so nothing is lost.
+                // This `HDEL` may just be the expiry of a hash field, so it is not reported as a loss.
                 Some(Loss::WrittenByClient) if has_expiring_fields && change.is(&["hdel"]) => {}
                 Some(Loss::Rejected(reason))
                     if reason.starts_with("ERR")

@@ -157,7 +157,7 @@ impl Comparison<'_, '_> {
                 all.iter().find(|code| libraries::name(code) == name).cloned()
             };
             let reason = match (find(&in_source), find(&in_store)) {
-                // The library may come from another shard.
+                // A library that this source lacks is not a difference, because it may come from another shard.
                 (None, _) if self.shard.is_some() => continue,
                 (_, stored) if stored != find(&writer.libraries) => {
                     numbers.written_by_clients += 1;

@@ -1,4 +1,4 @@
-//! [`Connection`]: logs in to a server of Redis' protocol, and receives its snapshots.
+//! [`Connection`]: logs in to a server that speaks the Redis protocol, and receives its snapshots.
 
 use std::{
     fmt::Write as _,

@@ -26,7 +26,7 @@ pub(crate) const ONLY_IN_SOURCE: &str = "only the source has it";
 pub(crate) enum Content {
     Nothing,
     Value(Value, Expiry),
-    /// A stream of Redis 6, which does not count the entries that were added, deleted and read.
+    /// A stream from Redis 6, which keeps no counters of added, deleted and read entries.
     UncountedStream(Stream, Expiry),
     /// The value is too large for the store's `DUMP`, so it must be read in pages.
     TooLarge(Expiry),
@@ -96,7 +96,8 @@ fn without_counters(stream: &Stream, expiry: Expiry) -> Content {
 
 /// True if an entry was added, read, claimed or acknowledged in `stream` but not in `other`.
 fn is_ahead(stream: &Stream, other: &Stream) -> bool {
-    // Unlike Redis 6, the store forgets a pending entry that is claimed after its message was deleted.
+    // Ignore pending entries whose message was deleted. Unlike Redis 6, the store forgets such an entry when it is
+    // claimed.
     let exists = |id| stream.entries.binary_search_by_key(&id, |entry| entry.id).is_ok();
     let is_group_ahead = |group: &Group| {
         let Some(other) = other.groups.iter().find(|other| other.name == group.name) else {
@@ -171,7 +172,7 @@ fn content(value: &Reply, is_string: bool, [date, ttl]: &[Reply; 2], now_ms: u64
 
     match value.map(|value| (value.lacks_counters(), normalize(value.value))) {
         Ok((true, Value::Stream(stream))) => Content::UncountedStream(stream, expires),
-        // The two sides remove expired fields at different moments.
+        // Ignore expired fields, because the source and the store remove them at different moments.
         Ok((_, Value::Hash(mut fields))) => {
             fields.retain(|field| field.expires_ms.is_none_or(|ms| ms > now_ms));
             if fields.is_empty() {
@@ -224,8 +225,8 @@ fn normalize(value: Value) -> Value {
 fn normalize_group(group: &mut Group) {
     let names: Vec<Bytes> = group.consumers.iter().map(|consumer| consumer.name.clone()).collect();
 
-    // Entries released by `XNACK` belong to a consumer with an empty name. The store keeps that consumer even after
-    // all its entries have been claimed.
+    // Entries released by `XNACK` belong to a consumer with an empty name. The store keeps that consumer even after all
+    // its entries have been claimed, so it is compared only while it has entries.
     let has_released = group.pending.iter().any(|entry| names[entry.consumer].is_empty());
     group.consumers.retain(|consumer| has_released || !consumer.name.is_empty());
     group.consumers.sort_unstable_by(|one, other| one.name.cmp(&other.name));

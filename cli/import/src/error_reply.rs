@@ -1,4 +1,4 @@
-//! [`ErrorReply`]: classifies a server's error replies, so that callers can decide by a variant.
+//! [`ErrorReply`]: classifies a server's error replies, so that callers can match on a variant instead of the text.
 
 use store::error_texts::{NOT_DONE, NOT_SUPPORTED, PAYLOAD_TOO_LONG};
 
@@ -52,7 +52,7 @@ impl ErrorKind {
 mod tests {
     use super::ErrorKind;
 
-    /// The texts are spelled out, so that rewording a shared constant fails this test.
+    /// The test spells out the texts, so that it fails if someone rewords one of the shared constants.
     #[test]
     fn error_replies_of_released_versions_are_recognized() {
         for (text, kind) in [

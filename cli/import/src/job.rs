@@ -36,7 +36,7 @@ pub(crate) struct ImportJob<'i> {
     is_dry_run: Cell<bool>,
     /// True once all keys are copied, and only changes follow.
     is_complete: Cell<bool>,
-    /// Notified by the Ctrl-C that ends the import.
+    /// Notified when the user presses Ctrl-C to signal that the clients have switched.
     has_switched: Notify,
 }
 

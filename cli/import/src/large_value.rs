@@ -38,7 +38,8 @@ impl LargeValue<'_> {
 
     async fn equals(&mut self, value: &Value) -> CommandResult<bool> {
         match value {
-            // Strings are read with `GET`, so a value that was too large for `DUMP` is of another type.
+            // The store's strings are read with `GET`, not `DUMP`. So the store's value is not a string, and differs
+            // from the source's.
             Value::String(_) => Ok(false),
             Value::List(items) => {
                 let range = |start: usize, page: &[Bytes]| {

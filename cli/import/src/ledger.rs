@@ -18,7 +18,7 @@ use resp::Reply;
 /// A database number and a key name.
 pub(crate) type Key = (u64, Bytes);
 
-/// A placeholder revision that marks a key as written by a client.
+/// A sentinel revision that marks a key as written by a client.
 const BY_CLIENT: u64 = u64::MAX;
 
 /// How many ranges of revisions are stored with each transaction.
@@ -38,7 +38,7 @@ pub(crate) struct KeyState {
     pub(crate) groups: Option<u64>,
 }
 
-/// Who has changed a key last.
+/// Who last changed a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Author {
     /// The import wrote the key last, or the key has not changed since the import began.
@@ -104,7 +104,7 @@ impl OwnRevisions {
         !self.has_clients && self.ranges.len() >= RANGES_MAX / 2
     }
 
-    /// Records that no key was last written by a client at or before this revision.
+    /// Records that the keys last written at or before `revision` include none that a client wrote.
     pub(crate) fn confirm(&mut self, revision: u64) {
         if !self.has_clients {
             self.through = self.through.max(revision);

@@ -101,7 +101,8 @@ impl LiveCopy<'_, '_> {
                 job.report
                     .say(&format!("The import of {address} continues where it was interrupted."));
                 let has_expired = self.writer.lock().await.resume(position.to_text()).await?;
-                // With several shards, `has_expired` is unreliable: another shard may just have suspended expiry again.
+                // With several shards, assume that keys have expired: `has_expired` is unreliable, because the import
+                // of another shard may just have suspended expiry again.
                 if has_expired || self.source.shard.is_some() {
                     expired_before = self.read_info().await?.offset;
                 }

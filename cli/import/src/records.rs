@@ -74,7 +74,7 @@ impl<'s> Records<'s> {
             return Err(self.error("is damaged: its checksum does not match its content."));
         }
 
-        // `redis-cli --rdb -` also prints the mark that ends the transfer.
+        // Accept an EOF marker after the snapshot, because `redis-cli --rdb -` includes the marker in its output.
         self.fill(MARK_BYTES + 1).await?;
         let is_mark =
             self.buffer.len() == MARK_BYTES && self.buffer.iter().all(u8::is_ascii_hexdigit);

@@ -94,7 +94,7 @@ impl ScanCopy<'_, '_> {
         loop {
             let message = loop {
                 match events.reply().await {
-                    // There may be no changes for a long time.
+                    // A timeout is not an error, because the source may have no changes for a long time.
                     Err(error) if error.kind() == io::ErrorKind::TimedOut => {}
                     message => break message,
                 }
@@ -225,13 +225,14 @@ impl ScanCopy<'_, '_> {
                     source.call_all(&streams.iter().flat_map(read).collect::<Vec<Args>>()).await?;
                 let writer = self.writer.lock().await;
 
-                // Every other reply answers a `SELECT`.
+                // Skip every second reply, which answers a `SELECT`.
                 for ((key, copied), reply) in
                     streams.iter().zip(replies.into_iter().skip(1).step_by(2))
                 {
                     let Some(groups) = writer.ledger.hash_groups(reply) else { continue };
                     seen.insert(key.clone(), groups);
-                    // A stream that cannot be copied is tried again only when it changes.
+                    // Compare with the previous poll too, so that a stream that cannot be copied is retried only when
+                    // it changes.
                     if groups != *copied && before.get(key) != Some(&groups) {
                         self.stale.add(key.clone());
                         self.last_change.set(Instant::now());
@@ -241,8 +242,8 @@ impl ScanCopy<'_, '_> {
         }
     }
 
-    /// Copies the libraries that have changed. If the source refuses to return them, [`Self::check`] has already
-    /// reported that.
+    /// Copies the libraries that have changed. If the source refuses to return them, nothing is reported here, because
+    /// [`Self::check`] has already reported the refusal.
     pub(crate) async fn copy_libraries(&self, source: &mut Target) -> CommandResult<()> {
         let mut copied = self.libraries.lock().await;
         let current = match libraries::read(source).await? {

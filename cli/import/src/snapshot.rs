@@ -105,7 +105,7 @@ impl SnapshotCopy<'_, '_> {
                     if self.is_wanted(batch.database) && !self.has_expired(expires_ms) =>
                 {
                     let value = decode(&records, batch.database, kind, &bytes[object]);
-                    // The first pass has reported the error.
+                    // Skip a value that cannot be copied. The first pass has already reported it.
                     let Ok(commands) =
                         value.and_then(|value| value.into_commands(&name, expires_ms))
                     else {

@@ -37,7 +37,7 @@ impl SourceInfo {
         for (name, value) in text.lines().filter_map(|line| line.trim_end().split_once(':')) {
             match name {
                 "redis_version" => info.version = format!("Redis {value}"),
-                // Valkey also reports a `redis_version`. This field comes later and overrides it.
+                // Valkey also reports a `redis_version`, but `valkey_version` comes later and overrides it.
                 "valkey_version" => info.version = format!("Valkey {value}"),
                 "master_repl_offset" => info.offset = value.parse().unwrap_or(0),
                 "cluster_enabled" => info.is_cluster = value == "1",
@@ -49,7 +49,7 @@ impl SourceInfo {
         info
     }
 
-    /// True if the source replicates how many entries a consumer group has read, as versions from 7.4 on do.
+    /// True if the source replicates how many entries a consumer group has read, as Redis 7.4 and later do.
     pub(crate) fn sends_read_counters(&self) -> bool {
         let numbers = self.version.split([' ', '.']).filter_map(|part| part.parse::<u32>().ok());
         numbers.ge([7, 4])

@@ -66,7 +66,7 @@ impl StaleKeys {
 
     /// Waits until the keys that are stale now are copied, however often they change meanwhile.
     pub(crate) async fn wait_until_copied(&self) {
-        // Waiting keys belong to the next round, and a round in progress does not count as finished.
+        // Wait for the current round to finish, and for the next one too if keys are already waiting for it.
         let round = self.rounds.get() + u64::from(!self.waiting.borrow().is_empty());
         self.wait_until(|| self.rounds.get() >= round + u64::from(!self.is_between_rounds())).await;
     }

@@ -31,7 +31,8 @@ impl Change {
             (b"xadd" | b"xtrim", _) => return Ok(self.translate_stream_options(report)),
             (b"xcfgset" | b"xidmprecord", _) => return Ok(Translation::Drop),
             (b"xnack", 2..) => return Ok(Translation::CopyKey(1)),
-            // The store could compute slightly different distances, because rounding depends on the math library.
+            // Copy the result of `STOREDIST` instead of replaying the command. The store could compute slightly
+            // different distances, because rounding depends on the math library.
             (name @ (b"geosearchstore" | b"georadius" | b"georadiusbymember"), count) => {
                 match (5..count).find(|index| self.has_arg(*index, "storedist")) {
                     Some(_) if name == b"geosearchstore" => return Ok(Translation::CopyKey(1)),
@@ -68,7 +69,8 @@ impl Change {
         let mut index = 2;
         while index + 1 < self.command.len() {
             let (length, is_kept) = match &self.command[index].to_ascii_lowercase()[..] {
-                // Approximate trimming is sent as exact trimming, whose threshold includes the effect of the limit.
+                // `LIMIT` can be dropped: the source replicates approximate trimming as exact trimming, with a
+                // threshold that already reflects the limit.
                 b"limit" => (2, false),
                 option @ (b"idmp" | b"idmpauto") => {
                     report.note(IDEMPOTENT_PRODUCERS);
@@ -94,8 +96,8 @@ impl Change {
         Translation::Send
     }
 
-    /// Redis 7.0 sends a read of a consumer group as `XCLAIM`, without the number of entries that the group has read.
-    /// The returned change makes the store compute that number, or it would report a lag that is too high.
+    /// Returns a change that makes the store recompute how many entries a consumer group has read. Redis 7.0 replicates
+    /// a group's read as `XCLAIM` without that number, so the store would otherwise report too high a lag.
     pub(crate) fn read_counter_reset(&self) -> Option<Self> {
         let [_, key, group, .., option, id] = &self.command[..] else {
             return None;

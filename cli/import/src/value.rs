@@ -73,7 +73,7 @@ impl SourceValue {
         matches!(&self.value, Value::Hash(fields) if fields.iter().any(|field| field.expires_ms.is_some()))
     }
 
-    /// True for a stream of Redis 6, which does not count the entries that were added, deleted and read.
+    /// True for a stream from Redis 6, which keeps no counters of added, deleted and read entries.
     pub(crate) fn lacks_counters(&self) -> bool {
         self.content[0] == STREAM_WITHOUT_COUNTERS
     }

@@ -90,9 +90,11 @@ impl Checker {
         let [output, errors] = ["output", "errors"].map(|name| scratch.join(name));
         let mut command = with_file_limit(&self.program);
         command.args(&self.arguments).arg(program).current_dir(env::current_dir()?);
-        // Keep students' results out of the teacher's own progress, and make temporary files count towards the limit.
+        // Point these variables at the scratch folder, so that students' results stay out of the teacher's own
+        // progress, and temporary files count towards the limit.
         command.envs(["XDG_STATE_HOME", "TMPDIR", "TMP", "TEMP"].map(|name| (name, scratch)));
-        // Go's first build alone exceeds the limit, so the compiler gets a folder that is not counted.
+        // Go's first build alone would exceed the limit on written bytes, so the compiler gets a folder that is not
+        // counted.
         let for_compiler = ScratchFolder::new()?;
         command.env("GOTMPDIR", for_compiler.path());
         command.stdin(Stdio::null()).stdout(File::create(&output)?).stderr(File::create(&errors)?);

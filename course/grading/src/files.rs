@@ -26,7 +26,7 @@ const ENTRIES_MAX: usize = 200_000;
 const SUBMISSION_BYTES_MAX: u64 = 64 << 20;
 /// The maximum number of files and folders in one submission.
 const FILES_MAX: usize = 2000;
-/// Larger files are ignored, except for programs and zip files. Such files are usually reports or videos.
+/// Files above this size are ignored unless they are programs or zip files, because they are usually reports or videos.
 const OTHER_FILE_BYTES_MAX: u64 = 1 << 20;
 /// The maximum nesting depth of folders and zip files.
 const DEPTH_MAX: usize = 16;

@@ -65,8 +65,8 @@ impl Journal {
         self.file.is_some()
     }
 
-    /// Returns the interrupted run's random seed, or else saves and returns `drawn`. The whole class is thus graded
-    /// with the same seed.
+    /// Returns the random seed of the interrupted run. If there is none, saves and returns `drawn`. Either way, the
+    /// whole class is graded with the same seed.
     #[must_use]
     pub fn keep_first_seed(&self, drawn: u32) -> u32 {
         self.first_seed.unwrap_or_else(|| {
@@ -101,7 +101,7 @@ impl Journal {
         };
         // The line break comes first, because an interruption may have left half a line.
         let line = format!("\n{json}");
-        // A full disk loses only the ability to resume.
+        // A write error is ignored, because it costs only the ability to resume.
         let _ = file.lock().unwrap_or_else(PoisonError::into_inner).write_all(line.as_bytes());
     }
 }

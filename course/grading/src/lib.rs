@@ -77,7 +77,8 @@ pub struct TextRules {
 /// The outcome of one attempt to grade a submission.
 enum Attempt {
     Final(Row),
-    /// The machine, or another check running on it, may have prevented a score.
+    /// The submission may have been left without a score because of the machine or a concurrent check, so it is checked
+    /// again.
     Disturbed(Row),
 }
 
@@ -244,7 +245,7 @@ impl Grader {
             |result: &CheckResult| result.stages.is_some() && result.undecided.is_some();
 
         match row {
-            // A project runs in real time, so the other checks may have slowed it down.
+            // A project's check runs in real time, so it may be undecided only because the other checks slowed it down.
             Ok(row) if row.result().is_some_and(is_undecided_project) => {
                 Attempt::Disturbed(complete(row))
             }

@@ -81,7 +81,8 @@ pub(crate) fn keep_partners(row: &mut Row, language: Language) {
         others = named.iter().filter(|name| words(name).len() > 1).cloned().collect();
     }
 
-    // A platform has the real name of the submitter, whereas a folder may be called `group-3`.
+    // On a platform, one of the two names must be the submitter's. A plain folder may be called `group-3`, so both
+    // names may count as partners.
     let partners_max = if row.layout == Some(Layout::Plain) { 2 } else { 1 };
     if named.len() == 2 && others.len() <= partners_max {
         row.named_authors = others;

@@ -77,8 +77,9 @@ pub(crate) fn is_canvas_export(labels: &[&str]) -> bool {
         && has_several_names
 }
 
-/// Parses the file names that Canvas has generated. Students also choose such names, as in `lab_2_10001_ann.py`. So
-/// unless `is_certain` is set, a student's files count only if they share one id and form one program.
+/// Parses the file names that Canvas has generated. A name that a student chose can look the same, as in
+/// `lab_2_10001_ann.py`. So unless `is_certain` is set, a student's files count only if they share one id and form one
+/// program.
 pub(crate) fn canvas_uploads<'a>(
     labels: &[&'a str],
     is_certain: bool,

@@ -37,7 +37,8 @@ pub(crate) struct Choice {
     pub(crate) notes: Vec<String>,
 }
 
-/// Why a program is passed over. If every program has such a reason, the one with the earliest variant is graded.
+/// Why a program is passed over. If every program has a reason, the program whose reason is listed first here is
+/// graded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
     /// The program equals our solution, and is not where the student's own program is expected.
@@ -301,7 +302,7 @@ fn reason_to_pass_over(
 
 /// Passes over changed programs that duplicate another candidate, or that lie beside a changed `main` file.
 fn mark_redundant<'a>(candidates: &mut [Candidate<'a>], modules: &[&'a Source<'a>]) {
-    // Two programs with the same text still differ if their modules do.
+    // Compare the imported modules too, because two programs with the same text still differ if their modules do.
     let texts = |program: &'a Source<'a>| {
         let nearby =
             modules.iter().copied().filter(|module| module.folder.starts_with(program.folder));
@@ -344,7 +345,8 @@ fn decide<'a>(judged: &[Candidate<'a>], assignment: Assignment) -> Option<Candid
     let is_alone = best.next().is_none();
     let has = |reason| judged.iter().any(|other| other.reason == Some(reason));
 
-    // A short program that equals our solution may still be the student's own work.
+    // A short program that equals our solution may still be the student's own work, so it can make the choice
+    // uncertain.
     let is_certain = match least {
         None => is_alone && (first.source.is_in_place(assignment) || !has(Reason::Solution)),
         Some(Reason::Solution) => is_alone && !has(Reason::Starter),
@@ -462,7 +464,7 @@ fn arrange(
     files.insert(path.clone(), program);
 
     if let (Assignment::Project(_), Some(toolchain)) = (assignment, chosen.toolchain) {
-        // In a project, a library is the student's work, so ours must not take its place.
+        // In a project, the student writes the library, so only the other starter files are added.
         let library = toolchain.language.companions()[0].0;
         let given = given_files(assignment, toolchain.language).into_iter();
         for (name, text) in given.filter(|(name, _)| name != library) {

@@ -6,7 +6,8 @@ use node_tester::language::Language;
 
 use crate::score::Origin;
 
-/// If a starter's gaps need fewer tokens than this, about eight lines, students may write our solution independently.
+/// The minimum number of tokens (about eight lines) in a starter's gaps for a match to be flagged. With shorter gaps,
+/// students may arrive at our solution independently.
 const GAP_TOKENS_MIN: usize = 100;
 
 pub(crate) const NOTE: [&str; 2] = [

@@ -34,7 +34,8 @@ pub struct Row {
     pub(crate) note: Option<String>,
     /// The name of the submission's file or folder.
     pub(crate) submission: String,
-    /// `None` for a program that was checked by itself, and for a student without a submission. So is `late`.
+    /// The layout in which the submission was found. Like `late`, it is `None` for a program that was checked on its
+    /// own, and for a student without a submission.
     pub(crate) layout: Option<Layout>,
     #[serde(flatten)]
     pub(crate) author: Author,

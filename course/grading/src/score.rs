@@ -9,7 +9,8 @@ use node_tester::{language::Language, scenes::Scene, translate};
 
 use crate::{Row, Rubric};
 
-/// The points for the scenes, where all generated scenes count as one. Passing the whole check earns the full 100.
+/// The maximum partial credit for passing scenes. All generated scenes together count as one scene. Only passing the
+/// whole check earns the full 100.
 const SCENE_POINTS: usize = 70;
 
 /// The starter code on which a program is based.
@@ -149,7 +150,7 @@ fn check_starter(
 /// The points earned in the scenes that the starter fails, or `None` if the starter passes every scene.
 fn points(result: &CheckResult, plan: &Plan, passed_by_starter: &[&str]) -> Option<usize> {
     let scenes = &result.scenes;
-    // A check in real time leaves the generated scenes out.
+    // A check in real time does not play the generated scenes, so they do not count then.
     let is_planned = |scene: &Scene| !scene.is_generated() || scenes.total == plan.scenes.len();
     let counted = plan
         .scenes

@@ -229,7 +229,7 @@ fn group_by_name(assignments: &[GradedAssignment]) -> BTreeMap<String, Vec<Place
             {
                 key.clone_from(full);
             }
-            // A student may change their name during the term.
+            // Group rows with the same id together, because a student may change their name during the term.
             if let Some(id) = lasting_id(row) {
                 key = key_of_id.entry(id).or_insert(key).clone();
             }

@@ -176,7 +176,8 @@ impl Worksheet {
             ));
         }
 
-        // In every language, Moodle puts the maximum grade right after the grade.
+        // If the column's title is in an unknown language, rely on Moodle putting the maximum grade right after the
+        // grade.
         let maximum_column = self.find_column(&MAXIMUM).unwrap_or(self.grade_column + 1);
         let mut students = Vec::new();
         for (record, Record { line, cells }) in self.records.iter().enumerate().skip(1) {
@@ -374,7 +375,8 @@ impl Student {
         let old_grade = parse_points(&old).map(|points| points.hundredths);
         let is_empty = matches!(&*old, "" | "-");
 
-        // A grade that is not a number, such as `EX` for an excused student, was the teacher's decision.
+        // Keep a grade that is not a number, such as `EX` for an excused student, because the teacher entered it on
+        // purpose.
         if !is_empty && old_grade.is_none() {
             return Some(translate!(
                 language,
@@ -409,7 +411,7 @@ fn find_table(bytes: &[u8], language: Language) -> Result<(Layout, Vec<Record>),
         }
     }
 
-    // An .xlsx or .ods file is a zip file, in which an unclosed quote means nothing.
+    // An .xlsx or .ods file is a zip file, so reporting an unclosed quote in it would be misleading.
     let is_zip = bytes.starts_with(b"PK");
     Err(match open_quote {
         Some(line) if !is_zip => translate!(

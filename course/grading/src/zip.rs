@@ -7,7 +7,7 @@ use std::{
 
 use rawzip::{CompressionMethod, DataDescriptorOutput, ZipArchiveWriter, time::UtcDateTime};
 
-/// The fastest compression level, because an autograder contains the large archipel executable.
+/// The fastest compression level, because an autograder contains the archipel executable, which is slow to compress.
 const COMPRESSION_LEVEL: u8 = 1;
 
 /// A zip file that is being written.

@@ -71,7 +71,8 @@ impl Adapters {
                 let (lines, unsent) = mpsc::channel::<String>();
                 command.stdin(input).stdout(output).stderr(log.open_pipe()?);
                 let process = Process::start_command(command)?;
-                // An adapter that does not read must not block a request beyond its deadline.
+                // Write on a separate thread, so that an adapter that stops reading cannot block a request beyond its
+                // deadline.
                 thread::spawn(move || {
                     unsent.into_iter().try_for_each(|line| writeln!(stdin, "{line}"))
                 });
@@ -130,7 +131,7 @@ impl Client for Adapters {
         let id = call.number as u64 + 1;
         let mut body = call.request.clone();
         body["msg_id"] = id.into();
-        // In `[ready]` and `[leader]`, the `request` is the type of the message.
+        // For an adapter, the key `request` of `[ready]` or `[leader]` gives the type of the message to send.
         if let Some(kind) = self.config.requests.get(call.kind()).filter(|kind| !kind.is_empty()) {
             body["type"] = kind.as_str().into();
         }

@@ -17,7 +17,7 @@ pub(crate) enum Doubt {
 }
 
 impl Doubt {
-    /// Tells the user which keys of `cluster.toml` would give the response a meaning.
+    /// Tells the user which keys of `cluster.toml` to set so that the response is understood.
     pub(crate) const fn advice(self) -> &'static str {
         match self {
             Self::NoValue => {

@@ -46,7 +46,9 @@ pub(super) fn exchange(
     mut request: Request,
 ) -> Result<(Call, Received), Response> {
     let mut call = call.clone();
-    // A node may forward a write, lose its leader, and then redirect the client to that leader, as Vault does.
+    // The node that redirected a write which may already have taken effect. A node may forward a write, lose its
+    // leader, and then redirect the client to that leader, as Vault does. So if connecting fails after such a redirect,
+    // the outcome is unknown.
     let mut forwarder: Option<usize> = None;
     for _ in 0..=REDIRECTS_MAX {
         let mut stream = context.connect(&call).map_err(|failure| match forwarder {

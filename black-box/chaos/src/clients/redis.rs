@@ -50,7 +50,8 @@ impl Redis {
         words.iter().map(|word| self.context.fill(word, call, str::to_owned)).collect()
     }
 
-    /// Connects, and sends the commands of `hello`. If one of them fails, the request is not sent.
+    /// Connects, and sends the setup commands that the key `hello` lists. If one of them fails, the request is not
+    /// sent.
     fn open(&self, call: &Call, follows_ask: bool) -> Result<TcpStream, Response> {
         let mut stream = self.context.connect(call)?;
         for template in self

@@ -166,7 +166,7 @@ pub(super) fn text_of(value: &Value) -> Option<String> {
     match value {
         Value::Null => None,
         Value::String(text) => Some(text.clone()),
-        // Some languages write every number as a float.
+        // Some languages write every number as a float, so `7.0` is read as `7`.
         _ => Some(value.to_string().trim_end_matches(".0").to_owned()),
     }
 }

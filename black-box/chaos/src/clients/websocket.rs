@@ -1,4 +1,5 @@
-//! Sends requests over WebSocket. A connection carries one request at a time, and is reused only after the reply.
+//! Sends requests over WebSocket. A connection carries one request at a time, and is reused only after the reply has
+//! arrived.
 //!
 //! A reader of a chat room keeps its connection open after `join`. Each `read` collects the messages pushed since the
 //! previous `read`.

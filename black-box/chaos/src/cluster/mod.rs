@@ -149,7 +149,7 @@ impl Cluster {
     /// # Errors
     /// If a file cannot be removed.
     pub fn erase_data(&self, node: usize) -> io::Result<()> {
-        // Windows cannot remove the open files of a process that is still ending.
+        // Wait for the node to exit, because Windows cannot remove files that a process still has open.
         self.ports.wait_until_free(node);
         let folder = self.data_folder(node);
         if folder.exists() {
@@ -163,7 +163,7 @@ impl Cluster {
         self.config.nodes[node].env.insert(name.to_owned(), value.to_owned());
     }
 
-    /// The time on the nodes' [`FairClock`].
+    /// The time on the nodes' [`FairClock`], which leaves out the time that they spent waiting for a CPU.
     #[must_use]
     pub const fn fair_time(&self) -> Duration {
         self.clock.time()
@@ -357,7 +357,8 @@ pub(crate) fn command(words: &[String], folder: &Path) -> Result<Command, String
     let name = Path::new(&words[0]);
     let is_path = name.components().count() > 1;
     let given: PathBuf = if is_path { folder.join(name) } else { name.to_owned() };
-    // `archipel` itself may not be on the PATH, for example under `cargo run` or `python -m archipel`.
+    // For `archipel`, run the current executable. It may not be on the PATH, as under `cargo run` or
+    // `python -m archipel`.
     let this_program =
         if name == Path::new("archipel") { std::env::current_exe().ok() } else { None };
     let program = this_program.or_else(|| find_on_path(&given)).ok_or_else(|| {

@@ -45,7 +45,7 @@ pub(super) struct Ports {
 /// inherits the socket briefly, and would steal the node's first connections.
 fn is_free(port: u16) -> bool {
     let bind = |socket: Socket| {
-        // On Windows, this option would allow binding a port that is in use.
+        // Only Unix sets `SO_REUSEADDR`. On Windows, the option would allow binding a port that is in use.
         socket.set_reuse_address(cfg!(unix))?;
         socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into())
     };
@@ -78,7 +78,8 @@ impl Ports {
     pub(super) fn reserve(named_count: usize, preferred: &[u16]) -> io::Result<Self> {
         let count = FOR_PEERS + 1 + named_count;
         let blocks = (0..count.div_ceil(2)).map(|_| Block::reserve()).collect::<io::Result<_>>()?;
-        // On macOS and Windows, a port can be bound on loopback while another program has it on all addresses.
+        // Also try to connect, because on macOS and Windows a port can be bound on loopback while another program
+        // listens on that port on all addresses.
         let are_free = preferred.iter().all(|port| is_free(*port) && !is_listening(*port));
         Ok(Self {
             blocks,
@@ -102,7 +103,7 @@ impl Ports {
         self.all_of(node).all(is_free)
     }
 
-    /// Returns one of a node's ports. Except for preferred ports, the last digit is the node's number.
+    /// Returns one of a node's ports. The port's last digit is the node's number, unless it is a preferred port.
     pub(super) fn get(&self, kind: usize, node: usize) -> u16 {
         if let Some(port) = self.preferred.get(node)
             && kind == FOR_CLIENTS

@@ -10,7 +10,7 @@ use crate::{Loss, PowerCut, disk::Disk, node_name, power_cut_obstacle};
 pub struct Unflushed {
     /// The files that have lost bytes, each with the index of its node.
     pub losses: Vec<(usize, Loss)>,
-    /// English notes about files that the power cut left unchanged.
+    /// Notes, in English, about files that the power cut left unchanged.
     pub notes: Vec<String>,
 }
 
@@ -26,7 +26,8 @@ impl Cluster {
         for node in 0..self.nodes.len() {
             let disk = Disk::new(&self.data_folder(node), &self.config.disk_faults, began)?;
             self.nodes[node].disk = Some(Arc::new(disk));
-            // The next start must install a new seccomp filter that also reports file system calls.
+            // Drop the supervisor, so that the next start installs a new seccomp filter that also reports file system
+            // calls.
             self.nodes[node].supervisor = None;
         }
         Ok(())

@@ -327,7 +327,7 @@ fn check_template(
             "The command is empty or has an unclosed quote. Write a command such as \"SET {key} {value}\".",
         ));
     }
-    // `complete` may name any field of the response to `take`.
+    // The placeholders of `complete` cannot be checked, because they may name any field of the response to `take`.
     if kind != "complete" {
         check_request_placeholders(client, text, &[needed, optional].concat())?;
     }
@@ -344,7 +344,8 @@ fn check_template(
 }
 
 /// Rejects unknown placeholders. The check is skipped if there is a `setup` request, because any field of its response
-/// may be a placeholder. Headers are skipped too, because a header is only sent with requests that can fill it in.
+/// may be a placeholder. Headers are not checked either, because a header is left out of any request that has no value
+/// for its placeholders.
 fn check_request_placeholders(client: &Client, text: &Text, own: &[&str]) -> Checked<()> {
     if client.setup.is_some() || client.headers.values().any(|header| header.span() == text.span())
     {

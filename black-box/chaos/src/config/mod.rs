@@ -140,7 +140,8 @@ impl Config {
         }
     }
 
-    /// How far a scenario may overrun the time limit. A user who configures a long `recovery` expects the test to wait.
+    /// How far a scenario may overrun the time limit. The allowance grows with `recovery`, because a user who
+    /// configures a long recovery expects the test to wait for it.
     pub(crate) fn extra_time(&self) -> Duration {
         self.recovery.saturating_sub(Duration::from_secs(DEFAULT_RECOVERY_S)) * 2
     }

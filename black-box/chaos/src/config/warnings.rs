@@ -142,7 +142,7 @@ fn check_headers(warnings: &mut Warnings, client: &Client, config: &Config) {
     let of_types = types.flat_map(|request| request.needed.iter().chain(request.optional));
     let known: Vec<&str> =
         of_types.copied().chain(["request", "name", "number", "index", "port"]).collect();
-    // A placeholder may also name a field of the response to `setup` or `take`.
+    // Any placeholder may be valid if it can name a field of the response to `setup` or `take`, so nothing is checked.
     if client.setup.is_some() || config.workload == WorkloadKind::Queue {
         return;
     }

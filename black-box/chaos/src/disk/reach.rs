@@ -49,7 +49,7 @@ impl Reach {
         self.spared_data.is_some()
     }
 
-    /// Why the power cuts so far do not show that the server is durable.
+    /// Explains why the power cuts so far do not show that the server is durable, if there is such a reason.
     pub(crate) fn doubt(&self) -> Option<String> {
         let spared = match &self.spared_data {
             None if self.has_observed_data => None,
@@ -73,11 +73,12 @@ fn contains(path: &Path, tag: &str) -> Option<bool> {
     let mut file = File::open(path).ok()?.take(SEARCHED_BYTES_MAX);
     let mut chunk = Vec::new();
     while file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk).ok()? > 0 {
-        // Most of a preallocated file is empty, and this comparison is far quicker than the search.
+        // Skip chunks of zeros: most of a preallocated file is empty, and this comparison is far quicker than the
+        // search.
         if !ZEROS.starts_with(&chunk) && String::from_utf8_lossy(&chunk).contains(tag) {
             return Some(true);
         }
-        // The tag may span two chunks.
+        // Keep the end of this chunk, because the tag may span two chunks.
         chunk.drain(..chunk.len().saturating_sub(tag.len()));
     }
     Some(false)

@@ -46,7 +46,7 @@ impl Trial<'_> {
         });
     }
 
-    /// How often the faults of this kind have affected any data so far.
+    /// Counts how often faults of this kind have blocked, delayed or dropped traffic so far.
     pub(super) fn impact_of(&self, kind: FaultKind) -> u64 {
         let network = &self.cluster.network;
         match kind {
@@ -65,7 +65,8 @@ impl Trial<'_> {
                 continue;
             }
 
-            // The proxies cannot see a pause. Its evidence is a request that the paused node did not serve.
+            // The proxies cannot see a pause, so a pause counts as effective once the paused node has failed to serve a
+            // request.
             let has_effect = if fault.kind == Pause {
                 let newest_first = self.recorder.operations.iter().rev();
                 let mut during = newest_first.take_while(|request| request.began > fault.began);

@@ -21,8 +21,8 @@ use crate::{
 
 /// The maximum number of requests in flight to one node.
 const OPEN_MAX: usize = 80;
-/// The maximum number of requests in flight to one node during a review. Some servers have a listen backlog of only
-/// five.
+/// The maximum number of requests in flight to one node during a review. The limit is low because some servers have a
+/// listen backlog of only five.
 const OPEN_IN_REVIEW_MAX: usize = 3;
 /// How often to check for exited processes and to sample the traffic between nodes.
 const TICK: Duration = Duration::from_millis(50);
@@ -61,7 +61,7 @@ pub(super) struct Load {
     next_tick: Instant,
     /// The total bytes that each node had sent and received, sampled at each recent tick.
     pub(super) traffic: VecDeque<Vec<u64>>,
-    /// When this thread last woke too late.
+    /// The last time that the trial's thread woke up more than [`LATENESS_MAX`] late.
     late_at: Option<Instant>,
 }
 
@@ -106,7 +106,7 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Returns right after the next acknowledgement, which is the worst moment for a crash.
+    /// Returns right after the next write is acknowledged, which is the worst moment for a crash.
     pub(crate) fn wait_for_write(&mut self) -> Step {
         let first = self.recorder.operations.len();
         self.wait_until(self.election_deadline(), |trial| trial.has_write_since(first)).map(drop)
@@ -188,8 +188,8 @@ impl Trial<'_> {
         }
     }
 
-    /// True if the node is up and below its limit of requests in flight. While a node is down, another program may be
-    /// using its port.
+    /// True if the node is up and below its limit of requests in flight. A node that is down gets no requests, because
+    /// another program may be using its port.
     fn can_send(&self, node: usize, open_max: usize) -> bool {
         self.cluster.is_up(node)
             && self.recorder.open.iter().filter(|open| open.node == node).count() < open_max

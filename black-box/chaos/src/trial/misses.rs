@@ -161,7 +161,8 @@ impl Trial<'_> {
         let is_bypassed = match cut.effect {
             // An adapter may find the new leader on its own, which only looks as if data crossed the partition.
             Effect::Takeover { .. } => !self.is_adapter(),
-            // Without interception, a follower may forward requests to the leader's client port.
+            // Without interception, a follower may forward requests to the leader's client port, which no partition
+            // blocks. So this is a bypass only if no partition has led to a takeover.
             Effect::Unaffected => !self.has_takeover_after_cut(),
             Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => true,
         };
@@ -211,7 +212,8 @@ impl Trial<'_> {
     /// Finds a write that was acknowledged on one side of a partition, and a read that returned it on the other side.
     fn find_crossing(&self, cut: &LeaderFault) -> Option<[&Operation; 2]> {
         self.find_crossing_of(cut, |write| match cut.effect {
-            // After a takeover, the old leader may forward requests to its successor's client port.
+            // After a takeover, the old leader may forward requests to its successor's client port, so only the writes
+            // that it acknowledged before the takeover count.
             Effect::Takeover { after, .. } => {
                 write.node == cut.node && write.ended < Some(cut.began + after)
             }

@@ -45,7 +45,7 @@ use crate::{
 /// The time reserved for one episode with its repair and review, excluding its failovers. No episode starts if less
 /// time is left.
 const RESERVE: Duration = Duration::from_secs(12);
-/// The time reserved at the end of a run, during which nothing waits any more.
+/// The time reserved for finishing a run. All waiting ends this long before the time limit.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
 /// If less time than this is left for the random scenario, the cluster or the machine counts as slow.
 const RANDOM_TIME_MIN: Duration = Duration::from_secs(20);
@@ -131,7 +131,7 @@ pub(crate) struct Trial<'a> {
     notes: BTreeSet<String>,
     /// A note for the report, set if a node saturated the proxies with its connections.
     excess_note: Option<String>,
-    /// The letters that all keys, tasks and messages of this trial contain.
+    /// The random letters that all keys, tasks and messages of this trial contain.
     tag: String,
     reach: Reach,
     /// When the cluster was last ready after a repair.
@@ -431,7 +431,7 @@ impl<'a> Trial<'a> {
 
     /// Why a fault cannot be injected.
     fn obstacle(&self, kind: FaultKind) -> Option<Obstacle> {
-        // These workloads also drop responses to clients, which needs no proxy.
+        // In these workloads, `lose-response` also drops responses to clients, so it works without proxies.
         let loses_own =
             matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
         let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)

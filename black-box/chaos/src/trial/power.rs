@@ -38,7 +38,8 @@ struct Costs {
 }
 
 impl Costs {
-    /// Returns a third of the usable time until `end`, because the writes of a stretch must also be read back twice.
+    /// Returns the longest stretch that fits before `end`. It gets a third of the usable time, because its writes must
+    /// also be read back twice.
     fn longest_stretch(&self, end: Instant) -> Duration {
         end.saturating_duration_since(Instant::now() + 2 * self.recovery + self.reviews) / 3
     }
@@ -111,7 +112,7 @@ impl Trial<'_> {
             let rarest = open.min_by_key(|(_, count)| **count);
             aim = rarest.map(|(moment, _)| *moment);
             length = match rarest {
-                // A moment that has had no power cut yet gets one, even after the planned end.
+                // If a moment has had no power cut yet, allow time for one even after the planned end.
                 Some((_, 0)) => first_length.min(costs.longest_stretch(self.deadline)),
                 _ => costs.longest_stretch(planned_end),
             };
@@ -139,7 +140,7 @@ impl Trial<'_> {
         let began = Instant::now();
         let reviewed = self.review(false);
         costs.reviews += began.elapsed();
-        // Only a review of all keys tells whether an older write is lost for good.
+        // A stale read may really be a lost write. Only a review of all keys shows whether the write is gone for good.
         if matches!(&reviewed, Err(Stop::Violated(found)) if found.rule == BrokenRule::StaleRead) {
             self.review(true)?;
         }

@@ -50,8 +50,8 @@ impl Trial<'_> {
         self.wait(300)
     }
 
-    /// Waits until the operations from index `first` onward show that the cluster is serving. `since` opens the timeout
-    /// message.
+    /// Waits until the operations from index `first` onward show that the cluster is serving. `since` is the beginning
+    /// of the timeout message, such as "After the repair".
     pub(super) fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
         let until = Instant::now() + limit;
         let fair_end = self.cluster.fair_time() + limit;
@@ -78,7 +78,7 @@ impl Trial<'_> {
         {
             return Health::Serves;
         }
-        // An adapter responds even if its node does not.
+        // An adapter responds even if its node does not, so also check that the node is listening.
         let is_adapter = self.config.client.protocol == Protocol::Adapter;
         if responses.is_empty() || (is_adapter && !self.cluster.is_listening(node)) {
             return Health::Silent;

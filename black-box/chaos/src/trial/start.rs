@@ -24,7 +24,8 @@ impl Trial<'_> {
         for (node, own) in config.cluster.nodes.iter().enumerate() {
             (self.on_step)("starting the nodes");
             self.cluster.write_files(node).map_err(Stop::Misconfigured)?;
-            // Later nodes may retry `prepare`, because they may need to copy data from a node that is still starting.
+            // Every node but the first may retry `prepare`, because it may need to copy data from a node that is still
+            // starting.
             let may_repeat = node > 0;
             for words in &own.prepare {
                 self.run_step("prepare", node, words, may_repeat, limit)?;
@@ -143,8 +144,9 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Learns how the server reports a missing key, which may look like a refusal, as in `200 {"error": …}`. The method
-    /// reads an unwritten key between two successful reads at the same node, when a refusal is unlikely.
+    /// Learns how the server reports a missing key, because that response may look like a refusal, as in
+    /// `200 {"error": …}`. An unwritten key is read between two successful reads at the same node, which makes a real
+    /// refusal unlikely.
     fn learn_missing_response(&mut self) -> Step {
         if self.config.is_trusted || self.config.client.protocol.has_fixed_meanings() {
             return Ok(());

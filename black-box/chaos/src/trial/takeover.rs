@@ -1,8 +1,8 @@
 //! Finds the leader, and keeps a fault on the leader active until another node has taken over.
 //!
-//! A write acknowledged by another node does not prove a takeover. The write may belong to another shard, so its key
-//! must be one that the leader served. The fault may also have hit a follower, so writes must have been interrupted
-//! first.
+//! A write acknowledged by another node does not prove a takeover, for two reasons. The write may belong to another
+//! shard, so it counts only if the leader served its key before. And the fault may have hit a follower, so the write
+//! counts only if writes were interrupted first.
 
 use std::{
     cmp::Reverse,
@@ -212,7 +212,7 @@ impl Trial<'_> {
     fn takeover_limit(&self) -> Duration {
         let Some(longest) = self.config.failover else { return SHORT_FAULT };
         match (self.scenario, self.pace.slowest) {
-            // Some combinations of faults leave no node that may take over.
+            // The random scenario waits less, because some combinations of faults leave no node that can take over.
             (Scenario::Random, Some(slowest)) => SHORT_FAULT + 3 * slowest,
             (Scenario::Random, None) if self.pace.has_waited_in_vain => SHORT_FAULT,
             _ => longest.max(3 * self.pace.takeover()),
@@ -266,8 +266,8 @@ impl Trial<'_> {
         Ok(effect != Effect::Unaffected)
     }
 
-    /// Prolongs the current partition if no node's isolation has affected the other nodes. Without a takeover to wait
-    /// for, the partition would end before the nodes' own timeouts expire.
+    /// Prolongs the current partition if the cluster seems leaderless, because isolating a node never affected the
+    /// others. Without a takeover to wait for, the partition would end before the nodes' own timeouts expire.
     pub(crate) fn prolong_partition_if_leaderless(&mut self) -> Step {
         let is_leaderless =
             self.leader_faults.iter().all(|fault| fault.effect == Effect::Unaffected);

@@ -14,7 +14,8 @@ use crate::{BrokenRule, Operation, Outcome, trial::Step};
 
 /// Amounts cycle from 1 to this number, so that a wrong balance can be traced to a few payments.
 const AMOUNT_MAX: u64 = 97;
-/// The initial balance given to the checker. It is huge because the checker's balances cannot be negative.
+/// The initial balance given to the checker. It is huge so that it never runs out, because the checker's balances
+/// cannot be negative.
 const START: u64 = 1 << 60;
 
 #[derive(Default)]
@@ -193,7 +194,7 @@ impl Workload for Payments {
             return Vec::new();
         }
         let mut requests: Vec<Value> = self.unresolved().map(|number| self.pay(number)).collect();
-        // A balance may lag behind the payments, but is never ahead of them.
+        // A balance may lag behind the payments, so keep reading until every balance has caught up.
         if requests.is_empty()
             && self.changes().min().is_none_or(|change| change.amount < self.paid())
         {

@@ -47,8 +47,8 @@ impl Queue {
         }
     }
 
-    /// Finds two deliveries of a task within one lease. Only deliveries before `until`, the first fault, count, because
-    /// leases need not be durable.
+    /// Finds two deliveries of a task within one lease. Leases need not survive a fault, so only deliveries before
+    /// `until`, the time of the first fault, count.
     fn find_two_holders(&self, operations: &[Operation], until: Duration) -> Option<Vec<usize>> {
         let mut latest = BTreeMap::new();
         operations.iter().enumerate().find_map(|(index, second)| {
@@ -85,7 +85,7 @@ fn check_configuration(operations: &[Operation]) -> Step {
     if completions().any(|completion| completion.result().is_some()) {
         return Ok(());
     }
-    // Fewer than ten failures may be bad luck.
+    // Report nothing before the tenth failure, because fewer failures may be bad luck.
     let Some(last) = completions().nth(9) else {
         return Ok(());
     };

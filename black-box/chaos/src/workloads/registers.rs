@@ -167,7 +167,8 @@ impl Registers {
         let is_failing = self.unreviewed == BTreeSet::from([UNWRITTEN]) && self.review_rounds > 20;
         let mut suspect = reads().find(is_odd);
         if suspect.is_none() && is_failing {
-            // Only reads of the unwritten key keep failing. Show a response that begins with a status code.
+            // The reads of the unwritten key are the only ones that keep failing. Show one of their responses that
+            // begins with a status code.
             let with_status = reads()
                 .filter(|read| read.response.starts_with(|first: char| first.is_ascii_digit()));
             suspect = with_status.min_by_key(|read| read.outcome == Outcome::NotDone);

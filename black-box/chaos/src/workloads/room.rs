@@ -249,8 +249,9 @@ fn highest_numbers(operations: &[Operation]) -> Vec<u64> {
     by_position
 }
 
-/// Converts an operation for the chat checker. Each message of a read becomes a separate page. A page reports the
-/// highest number known at that time as the room's last message, so that a lagging reader is not a violation.
+/// Converts an operation for the chat checker. Each message of a read becomes a separate page. Each page claims that
+/// the room ends at the highest number known when the read began, or at its own message if that is higher. The checker
+/// then does not mistake a lagging reader for a violation.
 fn convert(known: &[u64], operation: &Operation) -> Vec<(ChatInput, Option<ChatOutput>)> {
     if operation.kind() == "post" {
         let input = ChatInput::PostMessage {

@@ -17,7 +17,7 @@ impl Writer<'_> {
     }
 
     /// Records the libraries that a transaction has changed. A refused change does not count as a loss if the store is
-    /// already in the intended state, which happens because every shard replicates the same libraries.
+    /// already in the intended state. That happens because every shard replicates the same libraries.
     pub(super) async fn record_libraries(
         &mut self,
         changes: &[Change],

@@ -22,12 +22,12 @@ use crate::{
     target::{Args, Outcome, Target, args, select},
 };
 
-/// The maximum number of watched keys, which bounds the size of the log entry. Further keys are only checked before the
-/// transaction.
+/// The maximum number of watched keys, which bounds the size of the log entry. Any further keys are checked just before
+/// the transaction, but are not watched.
 const WATCHED_MAX: usize = 4000;
 
-/// After this many conflicts, keys that do not exist are no longer watched. Deleting an unrelated key can trigger such
-/// a watch, so a steady stream of deletions would block the import forever.
+/// After this many conflicts, keys that do not exist are no longer watched. Deleting an unrelated key can trigger the
+/// watch on a missing key, so a steady stream of deletions would otherwise block the import forever.
 const CONFLICTS_MAX: u32 = 3;
 
 /// Why a change was not copied, or was copied only in part.
@@ -373,7 +373,8 @@ impl Writer<'_> {
         (commands, indexes)
     }
 
-    /// Notes the changes that have failed. Returns the states of the keys, and the revision of the transaction.
+    /// Records the changes that the store rejected. Returns the states of the keys, and the revision of the
+    /// transaction.
     fn read_results(
         &self,
         mut replies: Vec<Reply>,
@@ -389,7 +390,8 @@ impl Writer<'_> {
             };
             check_has_room(text)?;
 
-            // An error on a stale key does not matter, because the key will be copied again, unless this is that copy.
+            // An error on a stale key does not matter, because the key will be copied again. The exception is an error
+            // in the `RESTORE` that makes that copy.
             if change.is(&["restore"]) || !change.keys().iter().any(|key| self.stale.contains(key))
             {
                 *loss = Some(Loss::Rejected(text.to_owned()));
@@ -435,7 +437,8 @@ impl Writer<'_> {
             self.ledger.record(key, state);
         }
 
-        // If this revision added to a client's key, a resumed import must not take that key for its own.
+        // If this transaction appended to a key that a client has written, its revision is not recorded as the import's
+        // own. A resumed import would otherwise conclude that it may overwrite that key.
         if has_written && !has_merged {
             self.ledger.own.add(revision);
         }

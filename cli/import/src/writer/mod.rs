@@ -65,9 +65,9 @@ pub(crate) struct Writer<'i> {
     serial: u64,
     /// The store's expiry and eviction counters when the import began.
     removals: Removals,
-    /// True if an earlier run of this import has not copied everything up to its position.
+    /// True if an earlier run of this import left out some data from before its saved position.
     has_inherited_gaps: bool,
-    /// True while changes may refer to keys that expired here during an interruption.
+    /// True while changes may refer to keys that expired on the store while the import was interrupted.
     pub(crate) is_catching_up: bool,
     /// True if other shards are imported into the same store.
     pub(crate) is_one_shard: bool,
@@ -91,7 +91,7 @@ struct Found {
     libraries: Libraries,
 }
 
-/// How many keys the store has removed by itself.
+/// How many keys the store has removed through expiry and eviction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Removals {
     expired: u64,
@@ -159,7 +159,8 @@ impl<'i> Writer<'i> {
 
         let interrupted = match (&self.bookmark_text, &importing[..]) {
             (Some(text), _) => text.split('|').next().map(str::to_owned),
-            // Earlier versions have no bookmark, and keep expired keys for an hour.
+            // Earlier versions of the import write no bookmark. They suspend expiry for an hour, which is how they are
+            // recognized.
             (None, [seconds, position]) if accepts_any && seconds.count() > KEEP_SECONDS => {
                 Some(position.text())
             }
@@ -228,7 +229,7 @@ impl<'i> Writer<'i> {
         let parts: Vec<&str> = text.split('|').collect();
         let own = parts.get(1).and_then(|own| OwnRevisions::parse(own));
         let mut own = own.unwrap_or_else(|| OwnRevisions::through(revision));
-        // The bookmark cannot contain the revision of its own transaction.
+        // Add the revision of the transaction that wrote the bookmark, which the bookmark itself cannot contain.
         let bookmark = (BOOKMARK_DATABASE, self.bookmark.clone());
         own.add(self.read_states(&[bookmark]).await?[0].revision);
         self.ledger = Ledger::new(own, true);

@@ -29,7 +29,7 @@ impl Writer<'_> {
         };
 
         let mut keys = self.next_page(sweep.database, &mut sweep.cursor).await?.unwrap_or_default();
-        // The keys of other shards are written by their own imports.
+        // Ignore the keys of other shards. Their own imports write them, which would look like client writes.
         let is_relevant = |key: &Key| !self.is_one_shard || self.ledger.contains(key);
         keys.retain(|key| !is_bookmark(key) && is_relevant(key));
 

@@ -40,7 +40,8 @@ impl Class {
         }
 
         if entries.contains_key(HAND_INS_INDEX) {
-            // Otherwise a learner could hand in files that look like an export, with other people's names.
+            // Do not detect the layout, or a learner could hand in files that look like an export with other people's
+            // names.
             empty.chosen = Some(Layout::Plain);
         }
 
@@ -78,7 +79,7 @@ impl Class {
             return group(files::list_folder(path, &[], None).unwrap_or_default());
         }
         let entries = group(files::list_export(path, self.language).unwrap_or_default());
-        // Compressing a folder puts that folder into the zip file.
+        // A zip file that was made from a folder has that folder as its only entry, so look inside the folder.
         only_entry(&entries).and_then(|name| self.open(&entries[&name])).unwrap_or(entries)
     }
 
@@ -114,7 +115,8 @@ fn is_by_assignment(entries: &Entries, assignments: &[Assignment]) -> bool {
         labels.iter().filter_map(|label| assignment_in(label, assignments)).collect();
     let has_all = assignments.iter().all(|assignment| named.contains(&assignment.name()));
 
-    // One student's folder may happen to bear a lab's name, so all assignments or a quarter of the entries must match.
+    // One student's folder may happen to have a lab's name, so a single match is not enough: either every assignment
+    // has an entry, or at least a quarter of the entries are named after assignments.
     !is_export(entries) && !named.is_empty() && (has_all || 4 * named.len() >= labels.len())
 }
 

@@ -22,7 +22,7 @@ use crate::{
 /// The extensions of a teacher's own files, such as earlier results. These files are not treated as submissions.
 const TEACHERS_FILES: [&str; 11] =
     ["csv", "json", "log", "md", "ods", "sh", "toml", "xlsx", "xml", "yaml", "yml"];
-/// Names of a teacher's notes. Any other document, such as `ann.txt`, may be what a student has handed in.
+/// The file names of a teacher's notes. Any other document, such as `ann.txt`, may be a student's submission.
 const NOTES: [&str; 6] = ["feedback", "grades", "note", "notes", "readme", "todo"];
 /// The maximum number of nested folders and zip files that are opened in search of a platform's export.
 const WRAPPERS_MAX: usize = 4;
@@ -81,8 +81,8 @@ impl Submission {
         self.authors.iter().map(copy).collect()
     }
 
-    /// True if the program may name a partner. It may not if the platform already lists a group, or if the submission
-    /// is graded by itself.
+    /// True if a partner named in the program gets a score too. That is not the case if the platform already lists a
+    /// group, or if the submission is graded on its own and not as part of a class.
     pub(crate) fn can_name_partner(&self) -> bool {
         self.authors.len() == 1 && self.layout != Layout::Single
     }
@@ -175,7 +175,7 @@ impl Class {
     fn add_source_file(&mut self, path: &Path, label: &str) {
         let folder = LearnerFolder::at(path);
         let mut names = folder.imported_files();
-        // Another `main` file would be graded instead of the requested file.
+        // Leave out other `main` files, because they would be graded instead of the requested file.
         names.retain(|name| !is_main_name(name));
         names.insert(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
 
@@ -225,7 +225,8 @@ impl Class {
         ) {
             (true, true) => true,
             (false, false) => false,
-            // A stray `main` or `lab.toml` may lie beside a class, which has at least two submissions.
+            // The `main` or `lab.toml` may be a stray file in a class's folder. Two or more submissions beside it
+            // indicate a class.
             _ => submissions.nth(1).is_none(),
         };
         is_own && !is_export(entries)
@@ -285,7 +286,7 @@ impl Class {
         for (label, mut items) in entries {
             let shown = format!("{above}{label}");
             let is_folder = items.iter().any(|item| item.path.len() > 1 || item.is_folder());
-            // macOS adds a metadata file `._NAME` for each file, and its name matches Moodle's pattern too.
+            // Skip the metadata files `._NAME` that macOS adds, because their names match Moodle's pattern too.
             let moodle =
                 if label.starts_with("._") { None } else { platforms::from_moodle(&label) };
             let upload = match moodle {
@@ -299,7 +300,8 @@ impl Class {
 
             let is_other = is_clutter(&label) || (!is_folder && is_teachers_file(&label));
             let export = if above.is_empty() && !is_other { self.export_in(&items) } else { None };
-            // Make the paths relative to the submission. A `..` stays, so that the reader rejects it.
+            // Make the paths relative to the submission. A `..` is kept, so that the path is rejected when the files
+            // are read.
             if is_folder && label != ".." {
                 for item in &mut items {
                     item.path.remove(0);
@@ -356,8 +358,8 @@ impl Class {
         self.submissions[index].items.extend(items);
     }
 
-    /// Finds the entries that follow Canvas' naming scheme. In case of doubt, a spreadsheet or note counts only if its
-    /// author has also submitted other files.
+    /// Finds the entries that follow Canvas' naming scheme. Unless the entries are clearly a Canvas export, a
+    /// spreadsheet or note counts as submitted only if its author has also submitted other files.
     fn read_canvas(&self, entries: &Entries) -> BTreeMap<String, Upload> {
         let is_certain = self.chosen == Some(Layout::Canvas)
             || platforms::is_canvas_export(&possible_submissions(entries));

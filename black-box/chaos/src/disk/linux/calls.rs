@@ -27,7 +27,7 @@ type Handler = fn(&mut Caller<'_>, [u64; 6]) -> io::Result<Response>;
 
 /// A sentinel offset that stands for the descriptor's current file position.
 const POSITION: u64 = u64::MAX;
-/// `MAP_SHARED_VALIDATE | MAP_SYNC`.
+/// `MAP_SHARED_VALIDATE | MAP_SYNC`: the flags with which `mmap` requests persistent memory.
 const MAP_PERSISTENT: u64 = 0x8_0003;
 
 #[rustfmt::skip]
@@ -162,7 +162,7 @@ impl Caller<'_> {
     }
 
     fn map(&mut self, fd: u64, protection: u64, flags: u64) -> io::Result<Response> {
-        // MariaDB probes for persistent memory in this way. An ordinary disk refuses, so the file is not mapped.
+        // MariaDB probes for persistent memory with these flags. Refuse the mapping, as an ordinary disk would.
         if flags & MAP_PERSISTENT == MAP_PERSISTENT {
             return Ok(Response::Fail(libc::EOPNOTSUPP));
         }

@@ -42,7 +42,8 @@ impl Disk {
         let mut log = self.log();
         log.advance(self.began.elapsed());
         calls::record(call, &mut log).unwrap_or_else(|_| {
-            // The call may have been a flush, so no write can safely be undone, unless the caller was killed first.
+            // The call that could not be recorded may have been a flush, so all files become exempt from power cuts.
+            // That is unnecessary if the caller was killed, because its call then never executes.
             if call.is_waiting() {
                 log.exemption = Some(Exemption::Inaccessible);
             }

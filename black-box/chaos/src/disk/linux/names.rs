@@ -34,7 +34,8 @@ impl UnflushedNames {
         if folders.len() > 1 {
             self.joined_folders.extend(folders.into_iter().map(Path::to_owned));
         }
-        // The rename of a folder cannot be undone, and invalidates the recorded paths below it.
+        // Renaming a folder cannot be undone, and invalidates the recorded paths below it. So if a path cannot be
+        // saved, all names count as flushed.
         if paths.iter().try_for_each(|path| self.save(path)).is_err() {
             self.flush_all();
         }

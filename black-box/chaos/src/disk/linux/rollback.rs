@@ -176,7 +176,8 @@ fn undo_file(
         unfinished_flush: state.unfinished_flush,
     };
     if let Some(rename) = &undo.rename {
-        // If the paths differ, the rename failed or the file has been renamed again.
+        // Undo the rename only if the file is at its destination. Otherwise the rename failed, or the file has been
+        // renamed again.
         if paths == [rename.path.as_path()] {
             loss.bytes = undo_rename(file, rename)?;
             loss.flushed = rename.flushed;
@@ -221,7 +222,7 @@ fn undo_writes_except(file: &File, undo: &Undo, part: Range<u64>) -> io::Result<
 
 /// Restores the file that was at `path` at the folder's last flush, or removes `path` if it did not exist then.
 fn undo_name(log: &UndoLog, path: &Path, earlier: Option<&File>) -> io::Result<Option<Loss>> {
-    // The folder may be gone, or a symbolic link may have taken its place.
+    // Leave the path alone if its folder is gone, or if a symbolic link has taken the folder's place.
     let is_real = |folder: &Path| folder.canonicalize().is_ok_and(|real| real == folder);
     let current = fs::symlink_metadata(path).ok();
     let earlier_id = earlier.map(File::metadata).transpose()?.as_ref().map(identify);

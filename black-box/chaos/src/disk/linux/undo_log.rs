@@ -129,7 +129,7 @@ pub(super) struct UndoLog {
     /// The unflushed changes to file names. `None` unless [`DiskFault::UnflushedFolder`] is enabled.
     pub(super) names: Option<UnflushedNames>,
     pub(super) tears_writes: bool,
-    /// The moments that the node has reached.
+    /// The crash-prone moments that the node has reached, such as a rename.
     pub(super) moments: BTreeSet<Moment>,
     /// The moment at which the node's flushes will begin to stall.
     pub(super) aim: Option<Moment>,
@@ -153,7 +153,8 @@ impl UndoLog {
         }
     }
 
-    /// Records that the node reached a moment. Returns true if this moment makes the flushes begin to stall.
+    /// Records that the node reached a moment. Returns true if it is the targeted moment, so that flushes begin to
+    /// stall.
     pub(super) fn reach(&mut self, moment: Moment) -> bool {
         self.moments.insert(moment);
         let is_hit = !self.is_stalled && self.aim == Some(moment);
@@ -259,7 +260,7 @@ impl UndoLog {
         if !is_new || self.unflushed.get(&id).is_none_or(|undo| undo.size > 0) {
             return;
         }
-        // Two renames in a row cannot be undone, so the file then counts as written back.
+        // Two renames in a row cannot be undone, so a file that is renamed again counts as durable.
         let Some(undo) = self.unflushed.remove(&id).filter(|undo| undo.rename.is_none()) else {
             return;
         };
@@ -269,7 +270,7 @@ impl UndoLog {
         }
     }
 
-    /// Adds the durable content at this path to the record of the file that replaces it.
+    /// Saves the durable content of the file at `path` in `undo`, the record of the file that is about to replace it.
     fn replace(&mut self, path: &Path, mut undo: Undo) -> io::Result<Undo> {
         let folder = identify(&path.parent().ok_or(ErrorKind::InvalidInput)?.metadata()?);
         let mut rename = Rename { path: path.to_owned(), folder, replaced: None, flushed: None };
@@ -360,7 +361,8 @@ impl UndoLog {
     /// is reported before it executes, so undoing another thread's write could erase it.
     pub(super) fn exempt(&mut self, file: &Metadata, exemption: Exemption) {
         let state = self.files.entry(identify(file)).or_default();
-        // `Synchronous` is the smallest variant, so it never hides a reason to doubt the file's durability.
+        // Keep the greater exemption. `Synchronous` is the smallest variant, so it never replaces an exemption that
+        // casts doubt on the file's durability.
         state.exemption = state.exemption.max(Some(exemption));
         self.unflushed.remove(&identify(file));
     }

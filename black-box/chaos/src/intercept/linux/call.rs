@@ -71,8 +71,8 @@ impl Call {
         !matches!(seccompy::check_validity(self.listener, &self.notification), Ok(false))
     }
 
-    /// Returns a resource that was opened by thread id. Fails if the thread has died, because its id may have been
-    /// reused.
+    /// Returns `opened`, a resource that was opened by thread id, if the calling thread is still alive. Otherwise the
+    /// id may have been reused, and the resource may belong to another thread.
     fn confirm<T>(&self, opened: T) -> io::Result<T> {
         if self.is_waiting() { Ok(opened) } else { Err(ErrorKind::NotFound.into()) }
     }
@@ -101,7 +101,7 @@ impl Call {
     /// Duplicates the socket in the call's first argument. The duplicate shares its options and `O_NONBLOCK` with the
     /// node.
     pub(super) fn socket(&self) -> io::Result<Socket> {
-        // Before Linux 6.9, a pidfd can only name a whole process.
+        // Look up the thread's process, because before Linux 6.9 a pidfd cannot refer to a single thread.
         let status = fs::read(format!("/proc/{}/status", self.thread()))?;
         let process = String::from_utf8_lossy(&status)
             .lines()

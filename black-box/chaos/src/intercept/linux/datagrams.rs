@@ -40,8 +40,8 @@ impl Router {
             return Ok(Response::Continue);
         };
         let socket = call.socket()?;
-        // Bind on the node's behalf, to learn a port that the system chooses. On failure, the node's own call reports
-        // the error.
+        // Bind on the node's behalf, to learn the port even if the system chooses it. If binding fails, the node's own
+        // call runs and reports the error.
         if socket.r#type()? != Type::DGRAM || socket.bind(&address.into()).is_err() {
             return Ok(Response::Continue);
         }
@@ -68,8 +68,8 @@ impl Router {
         Ok(datagram.map_or(Response::Continue, Datagram::deliver_or_drop))
     }
 
-    /// Handles `sendmmsg`. The call can report a partial send, so the first datagram of a batch can be dropped, but
-    /// later datagrams cannot.
+    /// Handles `sendmmsg`. The call may send only the start of a batch, so the first datagram can be dropped by
+    /// reporting that only it was sent. Later datagrams cannot be dropped.
     pub(super) fn send_messages(&self, node: usize, call: &Call) -> io::Result<Response> {
         let [_, batch, count, ..] = call.arguments();
         for index in 0..u64::from(count as u32).min(libc::UIO_MAXIOV as u64) {

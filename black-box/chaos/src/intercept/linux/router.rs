@@ -31,7 +31,7 @@ pub(super) const CALLS: [(c_long, Condition); 7] = [
     (libc::SYS_connect, Condition::Always),
     (libc::SYS_getpeername, Condition::Always),
     (libc::SYS_bind, Condition::Always),
-    // `send` is a `sendto` whose address has the length 0.
+    // Report `sendto` only if it has an address. With an address length of 0, it is a plain `send`.
     (libc::SYS_sendto, Condition::Bits { argument: 5, any: !0, none: 0 }),
     (libc::SYS_sendmsg, Condition::Always),
     (libc::SYS_sendmmsg, Condition::Always),
