@@ -34,7 +34,10 @@ pub(crate) enum Content {
     Unknown(String),
 }
 
-/// When a key expires, in milliseconds, or -1 if it never does. Redis 6 reports only the TTL.
+/// The expiry time and the TTL of a key that never expires.
+const NEVER: i64 = -1;
+
+/// When a key expires, in milliseconds, or [`NEVER`]. Redis 6 reports only the TTL.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Expiry {
     date: Option<i64>,
@@ -122,7 +125,7 @@ impl Expiry {
         match (self.date.zip(other.date), self.ttl.zip(other.ttl)) {
             (Some((one, other)), _) => one == other,
             (None, Some((one, other))) => {
-                (one == -1) == (other == -1) && one.abs_diff(other) <= TTL_TOLERANCE_MS
+                (one == NEVER) == (other == NEVER) && one.abs_diff(other) <= TTL_TOLERANCE_MS
             }
             (None, None) => false,
         }

@@ -109,8 +109,8 @@ impl<'i> ImportJob<'i> {
         let rest = match (self.is_complete.get(), self.options.method) {
             (false, _) => "all keys were copied.",
             (true, Method::Replica) => {
-                "the last changes were copied and both sides compared. Start the same import again within an hour, and \
-                 it continues."
+                "the last changes were copied and both sides compared. To resume, start the same import again \
+                 within an hour."
             }
             (true, Method::Scan) => {
                 "the last changes were copied and both sides compared. Unless the clients have switched, start the \
@@ -219,7 +219,7 @@ impl<'i> ImportJob<'i> {
         } else {
             let keys = bookmarks.join(" and ");
             format!(
-                " To copy them anyway, delete {keys} of the Redis-compatible store, and start the import again."
+                " To copy them anyway, delete {keys} from the Redis-compatible store, and start the import again."
             )
         };
         CommandError::usage(format!(

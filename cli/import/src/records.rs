@@ -114,8 +114,8 @@ impl<'s> Records<'s> {
         self.error(&match error {
             rdb::Error::Incomplete => format!("is truncated or damaged: the record at byte {offset} is incomplete."),
             rdb::Error::Unsupported(_) => format!(
-                "(RDB version {version}) cannot be read from byte {offset} on: {error}. Unless it is damaged, \
-                 --method scan copies the other keys from the running server."
+                "(RDB version {version}) cannot be read from byte {offset} on: {error}. If the snapshot is not \
+                 damaged, use --method scan to copy the other keys from the running server."
             ),
             _ => format!("is damaged at byte {offset}: {error}."),
         })

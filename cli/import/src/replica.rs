@@ -272,7 +272,7 @@ pub(crate) fn refused(reason: String) -> CommandError {
     let reason = reason.trim_end_matches('.');
     let advice = match reason.split(' ').next().unwrap_or_default() {
         "NOAUTH" | "WRONGPASS" => {
-            "Put the login into the URL, redis://user:password@host, or into REDISCLI_AUTH."
+            "Put the login in the URL, as in redis://user:password@host, or the password in REDISCLI_AUTH."
         }
         "NOPERM" => {
             "The user needs the commands PSYNC and REPLCONF: ACL SETUSER name +psync +replconf."

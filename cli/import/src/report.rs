@@ -167,7 +167,7 @@ impl Report {
         let total = &mut self.numbers.borrow_mut().keys_total;
         *total += 1;
         if total.is_multiple_of(CHECKS_PER_UPDATE) {
-            self.show_status(&format!("{total} keys are checked"));
+            self.show_status(&format!("{total} keys checked so far"));
         }
     }
 

@@ -38,8 +38,8 @@ impl Shard {
 pub(crate) fn resharding() -> CommandError {
     CommandError::new(
         Exit::Refused,
-        "The Redis Cluster has moved slots or is moving them, so keys could be missed. Copy it from the beginning \
-         when the resharding has ended.",
+        "The Redis Cluster has moved slots or is moving them, so keys could be missed. When the resharding has \
+         ended, start the import again from the beginning.",
     )
 }
 
@@ -93,7 +93,7 @@ mod tests {
     use super::parse;
 
     #[test]
-    fn a_shard_address_is_taken_from_the_user_or_the_host_name_or_the_ip() {
+    fn a_shard_is_reached_at_the_given_address_or_else_its_host_name_or_else_its_ip() {
         for (node, address) in [
             ("10.0.0.1:7000@17000 myself,master", "given:1"),
             ("10.0.0.1:7000@17000,db1,shard-id=a master", "db1:7000"),

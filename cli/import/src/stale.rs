@@ -11,6 +11,9 @@ use tokio::sync::Notify;
 
 use crate::{change::Change, ledger::Key, target::Args, value::SourceValue};
 
+/// The reply of `PEXPIRETIME` and `PTTL` for a key that does not exist.
+const NO_SUCH_KEY: i64 = -2;
+
 /// A queue of stale keys, which are copied in rounds. A round covers the keys that were added before it began.
 #[derive(Debug, Default)]
 pub(crate) struct StaleKeys {
@@ -91,10 +94,10 @@ pub(crate) fn reads(name: &Bytes) -> [Args; 3] {
 pub(crate) fn copy_of(key: &Key, [payload, date, ttl]: &[Reply; 3]) -> Result<Change, String> {
     let (database, name) = key.clone();
     let (payload, time, is_date) = match (payload, date, ttl) {
-        // A reply of -2 means that the key expired after its payload was read.
+        // The key does not exist, or it expired after its payload was read.
         (Reply::Nothing, ..)
-        | (_, Reply::Integer(-2), _)
-        | (_, Reply::Error(_), Reply::Integer(-2)) => {
+        | (_, Reply::Integer(NO_SUCH_KEY), _)
+        | (_, Reply::Error(_), Reply::Integer(NO_SUCH_KEY)) => {
             return Ok(Change { database, command: vec!["del".into(), name] });
         }
         (Reply::Bytes(payload), Reply::Integer(date), _) => (payload, *date, true),

@@ -216,7 +216,7 @@ pub(crate) fn refusal(reply: &Reply) -> CommandError {
             "Use --to to give the Redis addresses of a Redis-compatible store. All its nodes must run this version of \
              archipel."
         }
-        _ => "Start the same import again within an hour, and it continues.",
+        _ => "To resume, start the same import again within an hour.",
     };
     CommandError::new(
         Exit::Refused,

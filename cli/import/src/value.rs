@@ -65,7 +65,7 @@ impl SourceValue {
         if longest.is_none() && !matches!(value, Value::Stream(_)) {
             return Err("it is an empty collection".to_owned());
         }
-        require_size(longest.unwrap_or(0), "the Redis-compatible store accepts only")?;
+        require_size(longest.unwrap_or(0), "the Redis-compatible store accepts at most")?;
         Ok(Self { value, content })
     }
 
@@ -128,7 +128,7 @@ fn require_size(length: usize, limit: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "it holds a value of {} MiB, but {limit} up to {} MiB",
+        "it holds a value of {} MiB, but {limit} {} MiB",
         length.div_ceil(1 << 20),
         VALUE_BYTES_MAX >> 20
     ))
@@ -136,7 +136,7 @@ fn require_size(length: usize, limit: &str) -> Result<(), String> {
 
 fn seal(content: Vec<u8>) -> Result<Bytes, String> {
     let payload = rdb::seal(content);
-    require_size(payload.len(), "a key can be copied in one piece only")?;
+    require_size(payload.len(), "a key that is copied in one piece is limited to")?;
     Ok(payload.into())
 }
 

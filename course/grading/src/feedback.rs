@@ -32,8 +32,10 @@ pub(crate) fn enter(
     is_outdated.then(|| {
         translate!(
             language,
-            "{name} keeps the feedback that is in the worksheet. Empty that cell to get the result of this check.",
-            "{name} garde le feedback déjà dans la feuille. Videz la cellule pour obtenir celui de cette vérification."
+            "The feedback cell for {name} already contains text, so it was not changed. Empty the cell to get the \
+             result of this check.",
+            "La cellule de feedback de {name} contient déjà du texte et n'a donc pas été modifiée. Videz-la pour \
+             obtenir le résultat de cette vérification."
         )
     })
 }

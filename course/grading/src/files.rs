@@ -364,7 +364,7 @@ impl Zipped {
             _ => {
                 return Err(translate!(
                     language,
-                    "{name} has a password or uses an unsupported compression method. Ask for a plain zip file.",
+                    "{name} is encrypted or uses an unsupported compression method. Ask for a plain zip file.",
                     "{name} est chiffré ou sa compression n'est pas prise en charge. Demandez un zip ordinaire."
                 ));
             }

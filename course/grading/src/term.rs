@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_merged_across_platforms_and_a_missing_score_prevents_a_total() {
+    fn rows_from_all_platforms_are_merged_but_totalled_only_if_no_score_is_missing() {
         let assignments = [
             graded(
                 Layout::Moodle,

@@ -380,8 +380,8 @@ impl Student {
         if !is_empty && old_grade.is_none() {
             return Some(translate!(
                 language,
-                "{name} keeps the grade `{old}`, instead of {new}.",
-                "{name} garde la note `{old}`, au lieu de {new}."
+                "{name} keeps the grade `{old}`, because it is not a number. The computed grade is {new}.",
+                "{name} garde la note `{old}`, car ce n'est pas un nombre. La note calculée est {new}."
             ));
         }
         cell.clone_from(&new);
@@ -600,7 +600,7 @@ mod tests {
     }
 
     #[test]
-    fn canvas_grades_go_into_the_lab_column_and_replacing_a_grade_gives_a_warning() {
+    fn canvas_grades_go_into_the_lab_column_with_a_warning_for_each_replaced_grade() {
         let rows = [
             (Layout::Canvas, "leeann", Some("7"), Some(100)),
             (Layout::Gradescope, "Robert Roe", Some("s2"), Some(0)),

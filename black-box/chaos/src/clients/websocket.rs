@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_timeout_counts_as_unanswered_and_a_closed_connection_as_answered() {
+    fn a_closed_connection_counts_as_an_answer_but_a_handshake_timeout_does_not() {
         let (_listener, client) = listen();
         let silence = client.call(&read_within(Duration::from_millis(100)));
         assert_eq!((silence.outcome, silence.is_answered), (Outcome::NotDone, false));

@@ -6,6 +6,9 @@ use super::{
 };
 use crate::{config::node_name, template};
 
+/// Stands in for a position in `ports` if a placeholder does not start with a port's name. Real positions start at 1.
+const UNNAMED: usize = 0;
+
 /// Returns the value of `{name}`, `{number}` or `{index}` for a node.
 pub(crate) fn identity(node: usize, placeholder: &str) -> Option<String> {
     match placeholder {
@@ -26,13 +29,13 @@ impl Cluster {
     }
 
     /// Splits a placeholder such as `bus_port` into the 1-based position of `bus` in `ports`, and the suffix `port`.
-    /// The position is 0 if the placeholder does not start with a port's name.
+    /// The position is [`UNNAMED`] if the placeholder does not start with a port's name.
     fn split_port<'a>(&self, placeholder: &'a str) -> (usize, &'a str) {
         let split = |(number, name): (usize, &String)| {
             let rest = placeholder.strip_prefix(name.as_str())?.strip_prefix('_')?;
             ["port", "address", "announced_port"].contains(&rest).then_some((number, rest))
         };
-        (1..).zip(&self.config.ports).find_map(split).unwrap_or((0, placeholder))
+        (1..).zip(&self.config.ports).find_map(split).unwrap_or((UNNAMED, placeholder))
     }
 
     fn value_of(&self, node: usize, placeholder: &str) -> Option<String> {
@@ -51,7 +54,7 @@ impl Cluster {
             peers.join(&self.config.separator)
         };
         Some(match self.split_port(placeholder) {
-            (0, "port") => self.ports.get(FOR_CLIENTS, node).to_string(),
+            (UNNAMED, "port") => self.ports.get(FOR_CLIENTS, node).to_string(),
             (number, "port" | "peer_port") => self.ports.get(FOR_PEERS + number, node).to_string(),
             (number, "announced_port") => self.network.nth_port(number, node, node).to_string(),
             (_, "address") => self.value_for_peer(node, node, placeholder)?,

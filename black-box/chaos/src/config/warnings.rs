@@ -127,7 +127,7 @@ fn check_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
     let cas = client.cas.as_ref().filter(|cas| cas.get_ref().as_bool() != Some(false));
     let reason = match config.workload {
         WorkloadKind::Registers => {
-            "this `protocol` needs it to be a request template with {key}, {from} and {to}"
+            "with this `protocol`, its value must be a request template with {key}, {from} and {to}"
         }
         _ => "the `workload` is not \"registers\"",
     };

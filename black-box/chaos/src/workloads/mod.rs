@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn diverged_replicas_are_told_apart_from_a_write_that_is_missing_everywhere() {
+    fn diverged_replicas_are_distinguished_from_a_write_that_is_missing_everywhere() {
         let violation = |values: &[Option<&str>]| match check_eventual(values, true) {
             Err(Stop::Violated(violation)) => violation,
             other => panic!("{other:?}"),

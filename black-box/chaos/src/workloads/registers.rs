@@ -23,6 +23,8 @@ use crate::{
 const RECENT_KEYS: u64 = 3;
 /// The number of the key that nobody writes.
 const UNWRITTEN: usize = 0;
+/// If the unwritten key still cannot be read after this many review rounds, the configuration is probably wrong.
+const FAILED_ROUNDS_MAX: usize = 20;
 
 #[derive(Default)]
 struct Key {
@@ -164,7 +166,8 @@ impl Registers {
         let reads =
             || operations.iter().filter(|read| read.request["key"] == name && read.ended.is_some());
         let is_odd = |read: &&Operation| found(read).is_some_and(|value| !written.contains(value));
-        let is_failing = self.unreviewed == BTreeSet::from([UNWRITTEN]) && self.review_rounds > 20;
+        let is_failing = self.unreviewed == BTreeSet::from([UNWRITTEN])
+            && self.review_rounds > FAILED_ROUNDS_MAX;
         let mut suspect = reads().find(is_odd);
         if suspect.is_none() && is_failing {
             // The reads of the unwritten key are the only ones that keep failing. Show one of their responses that
@@ -363,7 +366,7 @@ impl Workload for Registers {
                 return Ok(());
             };
             let mut summary =
-                format!("These requests alone violate the model {}.", self.model.name());
+                format!("These requests are enough to violate the model {}.", self.model.name());
             if self.model == Consistency::Eventual
                 && let Some(&last) = evidence.last()
                 && let Some(number) = self.number_of(operations[last].text("key"))

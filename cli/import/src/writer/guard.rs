@@ -49,7 +49,9 @@ impl fmt::Display for Loss {
             Self::WrittenByClient => {
                 "a client has written it on the Redis-compatible store, and that write is kept"
             }
-            Self::UndoesWrites => "it would undo writes of clients on the Redis-compatible store",
+            Self::UndoesWrites => {
+                "it would undo what clients have written on the Redis-compatible store"
+            }
             Self::AffectsOtherKeys => {
                 "it could affect keys of the Redis-compatible store that are not from this source"
             }

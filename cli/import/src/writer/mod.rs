@@ -317,22 +317,23 @@ impl<'i> Writer<'i> {
                  expiry resumes after {KEEP_SECONDS} seconds."
             ),
             Ok(()) if is_complete && can_resume => format!(
-                "The Redis-compatible store keeps the keys that were copied, and keys expire there again. For an \
-                 hour, the key {} in database {BOOKMARK_DATABASE} says where the import can continue.",
+                "The Redis-compatible store keeps the keys that were copied, and key expiry has resumed. The \
+                 import can continue within an hour: its position is saved in the key {} in database \
+                 {BOOKMARK_DATABASE}.",
                 String::from_utf8_lossy(&self.bookmark)
             ),
             Ok(()) if removes_copy => {
-                "What was copied is removed from the Redis-compatible store.".to_owned()
+                "The copied data was removed from the Redis-compatible store.".to_owned()
             }
             Ok(()) => {
-                "The Redis-compatible store keeps the keys that were copied, and keys expire there again."
+                "The Redis-compatible store keeps the keys that were copied, and key expiry has resumed."
                     .to_owned()
             }
         };
 
         Some(match existing {
             Existing::Delete if keys > 0 => {
-                format!("{left} The {keys} keys that it had before are deleted.")
+                format!("{left} The {keys} keys that it had before the import were deleted.")
             }
             Existing::Replace if keys > 0 => {
                 format!("{left} Existing keys with the same names were overwritten.")

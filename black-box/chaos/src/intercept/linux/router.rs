@@ -155,7 +155,7 @@ impl Router {
             return Ok(Response::Continue);
         }
         if fs::read_link(format!("/proc/{}/ns/net", call.thread())).ok() != self.network_namespace {
-            return Err(io::Error::other("it is in another network namespace"));
+            return Err(io::Error::other("the socket is in another network namespace"));
         }
 
         let tables = self.tables();

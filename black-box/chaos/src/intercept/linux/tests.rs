@@ -88,7 +88,7 @@ fn ipv4_and_ipv6_connections_are_transparently_redirected_through_a_proxy() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn connecting_fails_during_a_long_partition_and_is_refused_at_a_closed_port() {
+fn connect_reports_unreachable_during_a_long_partition_but_refused_at_a_closed_port() {
     let (network, _, [mut server, mut client]) = start();
     let port = server.ask("s = create_server(('127.0.0.1', 0)); result = s.getsockname()[1]");
     let connect = format!("create_connection(('127.0.0.1', {port})).close()");
@@ -104,7 +104,7 @@ fn connecting_fails_during_a_long_partition_and_is_refused_at_a_closed_port() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn a_partition_drops_datagrams_and_a_connected_udp_socket_is_reported_as_a_bypass() {
+fn a_partition_drops_datagrams_but_a_connected_udp_socket_is_reported_as_a_bypass() {
     let (network, router, [mut server, mut client]) = start();
     let port = server
         .ask("s = socket(type=SOCK_DGRAM); s.bind(('127.0.0.1', 0)); result = s.getsockname()[1]");
