@@ -16,13 +16,13 @@ use crate::{
 
 /// Only the last cited turns are followed, since each costs a pass over the trace.
 const CITED_STEPS_MAX: usize = 20;
-/// For each cited turn: the maximum numbers of direct causes, of late messages, and of new messages.
+/// The limits for each cited turn: on its direct causes, on late messages, and on messages with new content.
 const CHAIN_MAX: usize = 3;
 const LATE_MAX: usize = 2;
 const NEWS_MAX: usize = 3;
 /// A message that travels longer than this is late, even if no other message overtakes it.
 const SLOW_NS: u64 = SECOND_NS / 2;
-/// A late message counts as a cause of the turns that follow it within this time.
+/// A late message counts as a cause of the turns that follow its arrival within this time.
 const RECENT_NS: u64 = SECOND_NS;
 const DISK: Party = Party::Service(disk::NAME);
 
@@ -88,7 +88,7 @@ impl Trace {
                 ranked.extend(self.late_causes(self.step_that_sent(input), &arrivals));
             }
 
-            // The disk matters if the violation spans a restart.
+            // If the violation spans a restart, the node's last writes before that restart are causes too.
             let start = self.last_start(node, step);
             if cited_steps.first().is_some_and(|first| *first < start) {
                 ranked.extend(rank_from(0, self.last_writes(node, start)));
@@ -102,7 +102,7 @@ impl Trace {
         causes.filter(|cause| seen.insert(cause.message)).collect()
     }
 
-    /// The message `last`, the message that has caused it, and so on.
+    /// The chain of causes: the message `last`, the message that caused it, and so on.
     fn chain_from(
         &self,
         last: Option<usize>,
@@ -131,7 +131,7 @@ impl Trace {
         ranked
     }
 
-    /// The step in which the node has last started before the step `before`.
+    /// The step of the node's last start before the step `before`.
     fn last_start(&self, node: usize, before: usize) -> usize {
         self.steps[..before].iter().rposition(|step| step.event == Event::Start(node)).unwrap_or(0)
     }
@@ -156,7 +156,7 @@ impl Trace {
         for (step, event) in self.steps.iter().map(|step| &step.event).enumerate() {
             let Event::Turn(_, Some(number)) = *event else { continue };
             let message = &self.messages[number];
-            // Client 0 only sets the nodes up.
+            // Startup requests, such as `init`, are not reported as causes.
             if message.from == Party::Client(0) || arrivals.contains_key(&number) {
                 continue;
             }

@@ -107,7 +107,7 @@ impl Disk {
         self.deleted
     }
 
-    /// True if a power cut could leave nothing, because the node has deleted all its durable records.
+    /// True if a power cut could leave the disk empty, because the node has deleted all its durable records.
     #[must_use]
     pub const fn has_deleted_all(&self) -> bool {
         self.deleted() > 0 && self.deleted() + self.unflushed() == self.record_count()

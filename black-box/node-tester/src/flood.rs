@@ -15,7 +15,8 @@ const MESSAGES_PER_SECOND: u64 = 5_000;
 const BURST_MESSAGES: u64 = 20_000;
 const MESSAGE_NS: u64 = SECOND_NS / MESSAGES_PER_SECOND;
 
-/// The number of intervals over which the rate must keep rising. That happens by chance once in 3.6 million runs.
+/// The number of intervals over which the rate must keep rising. A steady, noisy rate does so by chance once in 3.6
+/// million runs.
 const INTERVALS: u64 = 10;
 /// Growth is ignored below this rate per node, because it does not slow down a check.
 const GROWN_MESSAGES_PER_SECOND: u64 = 100;

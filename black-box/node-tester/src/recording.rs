@@ -64,8 +64,8 @@ impl Turn {
         self.sent.iter().flatten().any(is_wanted)
     }
 
-    /// True if the turn may contain the bug. That excludes a timer that sent nothing, and a `flush_ok`, which only
-    /// releases earlier decisions.
+    /// True if the turn may contain the bug. That excludes a timer that sent nothing, and a `flush_ok`, after which a
+    /// node only sends what it had decided earlier.
     fn may_decide(&self) -> bool {
         match (&self.message, &self.sent) {
             (_, None) => true,
@@ -100,7 +100,8 @@ impl Recording {
         let mut recorder = Recorder { nodes, starts: Vec::new(), turns: Vec::new() };
         let mut run = Run::new(&report.options, report.seed).ok()?;
 
-        // A violation that cites no request was found in the messages between the nodes.
+        // A violation that cites no request was found in the messages between the nodes, so replay only until these
+        // messages show it.
         let mut invariant = match &report.failure {
             Some(Failure::Violation(violation)) if violation.evidence.is_empty() => Some(violation),
             _ => None,

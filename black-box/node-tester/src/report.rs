@@ -45,7 +45,7 @@ pub struct Report {
     pub duration_ns: u64,
     /// The number of turns or of messages, whichever is larger.
     pub work: u64,
-    /// After a violation: a paragraph that says where the goroutines of a silent node are blocked.
+    /// After a violation: a paragraph that says where the goroutines of an unresponsive node are blocked.
     pub blocked: Option<String>,
 }
 

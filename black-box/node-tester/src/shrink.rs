@@ -24,7 +24,8 @@ const WORK_MARGIN: u64 = 20_000;
 /// If the cited races do not fail alone, up to this many earlier races are added to them, one at a time.
 const COMPANIONS_MAX: usize = 6;
 
-/// Failures that are not shrunk, because a smaller run would explain them no better, or would itself cause them.
+/// Failures that are not shrunk, because a smaller run would explain them no better, or might fail in this way only
+/// because it is smaller.
 const UNSHRINKABLE: [&str; 8] =
     ["compile", "availability", "never-succeeded", "hang", "flood", "memory", "fork", "no-init"];
 
@@ -80,8 +81,8 @@ impl FromStr for Part {
     }
 }
 
-/// The [`Run::work`](crate::run::Run::work) at which an attempt to shrink this run is given up. With fewer requests or
-/// faults, a program may flood.
+/// The [`Run::work`](crate::run::Run::work) at which an attempt to shrink this run is abandoned. The limit is needed
+/// because a program may start to flood once requests or faults are removed.
 #[must_use]
 pub const fn attempt_work_max(failed: &Report) -> u64 {
     2 * failed.work + WORK_MARGIN
@@ -241,7 +242,7 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         self.steps_left = self.steps_left.saturating_sub(cost);
 
         let rule = |report: &Report| report.failure.as_ref().map(Failure::rule);
-        // One attempt with a program that hangs takes as long as all others together.
+        // Stop shrinking if the program hangs, because one such attempt takes as long as all others together.
         if rule(&report) == Some("hang") {
             return Err(Exhausted);
         }

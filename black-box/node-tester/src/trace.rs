@@ -17,7 +17,7 @@ const CUT_BYTES: usize = 100;
 pub enum Party {
     /// The node with this index.
     Node(usize),
-    /// The client with this number. Client 0 sends `init`, and the others the requests of the workload.
+    /// The client with this number. Client 0 sends `init`, and the other clients send the workload's requests.
     Client(usize),
     /// A service, or the disk.
     Service(&'static str),

@@ -78,7 +78,8 @@ impl Blocked {
         }
         let lines = quote_lines(&Self::list(all, language));
 
-        // A sleeping goroutine wakes by itself, and may then release the others.
+        // A sleeping goroutine wakes by itself and may then release the others, so do not suggest a deadlock if one is
+        // asleep.
         let sleeping_count = all.iter().filter(|blocked| blocked.state == "sleep").count();
         let heading = if sleeping_count == 0 {
             translate!(
@@ -120,7 +121,7 @@ pub enum Activity {
     Handling,
     /// The program was running a timer at this time.
     Timer(u64),
-    /// The program ran in real time, where no turns show what it was doing.
+    /// The program ran in real time, so there are no turns that would show what it was doing.
     Unknown,
 }
 

@@ -22,7 +22,7 @@ pub const EPOCH_NS: u64 = 1_735_689_600 * crate::SECOND_NS;
 pub struct Clock {
     /// The time since the run began. It never goes back, and timers use it.
     pub monotonic_ns: u64,
-    /// The time since 1970. Clock skew lets it jump in both directions.
+    /// The time since 1970. Clock skew can make it jump in either direction.
     pub wall_ns: u64,
 }
 
@@ -85,8 +85,8 @@ impl Misbehaviour {
         if self.kind == Self::COMPILE { Subject::Program } else { Subject::Node(self.node) }
     }
 
-    /// Changes the name by which the sentence calls the node. A runner names a process after its index, but the only
-    /// process of a scene may play any node.
+    /// Replaces the node's name in the sentence. A runner names a process after its index, but the only process of a
+    /// scene may play any node.
     pub(crate) fn rename_node(&mut self, name: &str) {
         match self.subject() {
             Subject::Node(node) => {

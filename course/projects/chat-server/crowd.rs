@@ -3,7 +3,7 @@
 use super::{history::Chat, user::User};
 use crate::stage::Step;
 
-/// The first name is not a valid file name, and naive escaping makes it collide with the second.
+/// The first name is not a valid file name, and naive escaping turns it into the second name.
 const ROOMS: [&str; 2] = ["fish/été", "fish_été"];
 /// The writers' names in alphabetical order, each with its room.
 const WRITERS: [(&str, &str); 6] = [
@@ -61,7 +61,7 @@ impl<'a> Crowd<'a> {
 
             visitor.expect_reply()?;
 
-            // The visitor joined late, and gets the whole round only if the stage requires a history.
+            // The visitor joined late, so it receives the whole round only in the stages that require a history.
             let has_history = self.chat.has_numbers();
             for reader in self.writers.iter_mut().chain(has_history.then_some(&mut visitor)) {
                 expect_burst(self.chat, reader, first)?;

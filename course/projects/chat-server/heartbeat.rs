@@ -10,7 +10,7 @@ const CLOSING_S: u64 = 4;
 
 /// Tests heartbeats on `node_count` servers. The users who stop answering connect to the last server.
 pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
-    // On a busy machine, a pong can miss the short interval. If the fair clock shows such load, the test is repeated
+    // On a busy machine, a pong can miss the short interval. So if the nodes were starved of CPU time, repeat the test
     // with a longer interval.
     for interval_s in [1, 4] {
         let server = Node::new().env("PING_INTERVAL", interval_s.to_string());

@@ -141,7 +141,7 @@ fn switch_windows<'a>(
     let mut window = chat.enter("Bob", node, ROOM)?;
     window.expect_users(&["Ada", "Bob"])?;
 
-    // Once Ada sees Zoé, her server has also heard of Bob's new window.
+    // Zoé joins after Bob's new window. Once Ada sees Zoé, Ada's server must also have heard of that window.
     let zoe = chat.enter("Zoé", node, ROOM)?;
     ada.expect_users(&["Ada", "Bob", "Zoé"])?;
     let last = chat.enter("Bob", node, ROOM)?;
@@ -346,7 +346,7 @@ fn expect_full_window(chat: &Chat<'_>, user: &mut User<'_>, acknowledged: u64) -
     run.briefly(|| user.wait_for_message("Ada", &format!("A{limit}")))
         .map_err(|stop| stop.advise(&window))?;
 
-    // Give the server time to send too much.
+    // Wait briefly, so that a server that ignores the window has time to send further messages.
     run.let_run(Duration::from_millis(100))?;
     user.drain()
 }

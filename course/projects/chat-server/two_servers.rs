@@ -42,7 +42,7 @@ fn traffic(run: &StageRun<'_>) -> u64 {
 
 pub(super) fn second_server(run: &StageRun<'_>) -> Step {
     run.step(1);
-    // n1 listens first, so n2 need not retry yet.
+    // Start n1 first, because this step does not require n2 to retry its connection.
     let chat = Chat::start(run, 6, &[server(), server().down()])?;
     let mut ada = chat.enter("Ada", 0, ROOM)?;
     let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
@@ -308,7 +308,7 @@ fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
 fn lose_both<'a>(chat: &'a Chat<'a>) -> Step {
     let run = chat.run;
     run.kill(&[0, 1]);
-    // Bypass the proxy, which would accept the connections that a dead server refuses.
+    // Bypass the proxy, so that connections to n1 are refused while it is down. The proxy would accept them.
     run.set_env(1, "PEERS", &format!("n1=127.0.0.1:{}", run.port(0)));
     run.restart(&[1])?;
     let mut bob = chat.enter("Bob", 1, ROOM)?;

@@ -369,7 +369,8 @@ impl User<'_> {
         }
         self.messages.push(message);
 
-        // Acknowledge even in the early stages, as `page.html` does. A finished server would otherwise stall in them.
+        // Acknowledge even in the early stages, as `page.html` does. Otherwise a server that already implements flow
+        // control would stall in them.
         if self.is_acknowledging
             && let Some(number) = event["number"].as_u64()
         {

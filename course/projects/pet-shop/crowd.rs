@@ -153,7 +153,8 @@ pub(super) fn go_shopping<'a>(run: &'a StageRun<'a>, shops: &[usize]) -> Step<Bo
         let customer = customers[index].clone();
         let animal = format!("Solo {index}");
 
-        // One customer overspends. The other prices are powers of two, so a balance shows which were charged.
+        // One customer overspends. The other prices are powers of two, so a card's balance shows which purchases were
+        // charged.
         let price = if index == 1 { BALANCE + 1 } else { 1 << index };
         Ok(Purchase { id: customer.buy_new(&animal, price)?, customer, animal, price })
     })?;
@@ -162,7 +163,7 @@ pub(super) fn go_shopping<'a>(run: &'a StageRun<'a>, shops: &[usize]) -> Step<Bo
     for round in 0..6 / shops.len() {
         let animal = format!("Star {round}");
         let price = 16 << round;
-        // In each third round, all requests come from one customer.
+        // In every third round, all requests come from one customer.
         let buyer = |index: usize| {
             customers[if round % 3 == 2 { 0 } else { index }].at(customers[index].node)
         };

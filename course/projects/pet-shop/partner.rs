@@ -54,7 +54,7 @@ fn buy(
     let result = meanwhile().and_then(|()| ada.expect_outcome(&id, decision));
 
     let mut attempts = run.exchanges(SHOP, BANK);
-    // A bank that answers without reading the body cuts the recording short.
+    // If a bank answers without reading the body, the recorded body may be incomplete. The shop is not blamed for that.
     let is_cut = |attempt: &Exchange| parse(&attempt.body).is_null();
     attempts.retain(|attempt| attempt.time >= began && attempt.request == PAYMENT);
     attempts.retain(|attempt| is_cut(attempt) || parse(&attempt.body)["amount"] == price);
@@ -89,7 +89,7 @@ fn buy(
     }
 }
 
-/// The bank is at fault if it breaks the protocol, or never decides although the shop keeps asking.
+/// Describes the bank's mistake, if it breaks the protocol or never decides although the shop keeps asking.
 fn find_fault_of_bank(attempts: &[Exchange], decision: &str) -> Option<Translated> {
     let says = |attempt: &Exchange, status: &str| {
         matches!(attempt.status, Some(200..300)) && parse(&attempt.response)["status"] == status

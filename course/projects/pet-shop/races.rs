@@ -17,7 +17,8 @@ use super::{
 use crate::stage::{Fault, Request, StageRun, Step, Trap};
 
 const WRITE: &str = "PUT ";
-/// How long a write is held at most. A program may keep a lock in the store, which the held write would release.
+/// The maximum time for which a write is held back. Without a limit, a program that keeps a lock in the store would
+/// hang, because the held write may be the one that releases the lock.
 const HOLD_TIME_MAX: Duration = Duration::from_millis(1500);
 /// How many consecutive conflicts one request must survive, provided that it retries promptly.
 const CONFLICT_COUNT: usize = 12;
@@ -291,8 +292,8 @@ fn decline_twice(ada: &Client<'_>) -> Step {
     ada.expect_taken("Simba II")
 }
 
-/// Makes the write with index 0 lose repeatedly against writes at the second shop or bank. Returns the number of
-/// conflicts.
+/// Makes `write(client, 0)` conflict repeatedly with writes at the second shop or bank, which win each time. Returns
+/// the number of conflicts.
 fn lose_repeatedly<'a>(
     client: &Client<'a>,
     write: impl Fn(&Client<'a>, usize) -> Step + Sync,

@@ -45,7 +45,7 @@ pub(super) fn lost_response(run: &StageRun<'_>) -> Step {
     let settled = lose_responses(&ada)?;
     bank.expect_balance(890)?;
 
-    // One more attempt may already be in flight, but a second means that the shop has not stopped.
+    // Allow one more attempt, which may already be in flight. Two attempts mean that the shop has not stopped.
     let repeated = run.trap(&[SHOP], BANK, Fault::LoseResponse, &settled);
     run.let_run(Duration::from_millis(1200))?;
     run.ensure(
@@ -117,10 +117,10 @@ fn decide_once(bank: &Client<'_>) -> Step {
     bank.expect_balance(900)
 }
 
-/// Starts a purchase at a shop whose bank is down, and returns the customer and the purchase's id. The outage lasts for
-/// the rest of the stage, so it adds no waiting time.
+/// Starts a purchase at a shop whose bank is down, and returns the customer and the purchase's id. The rest of the
+/// stage runs during this outage, so testing a long outage takes no extra time.
 fn buy_without_bank<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, String)> {
-    // Bypass the proxy, which would accept the connections that a dead server refuses.
+    // Bypass the proxy, so that connections to the dead bank are refused. The proxy would accept them.
     run.set_env(SECOND_SHOP, "BANK", &format!("127.0.0.1:{}", run.port(SECOND_BANK)));
     run.say(text!(
         "n3 is another shop. Its bank, n4, is down, so connections to it are refused.",
@@ -171,7 +171,7 @@ fn lose_responses(ada: &Client<'_>) -> Step<String> {
             "La boutique n'a pas de réponse de la banque, mais ne redemande pas au moins une fois par seconde. Ses \
              tentatives ont cessé ou se sont espacées."
         );
-        // The first call may have to load an HTTP client.
+        // Allow more time for the first call, which may have to load an HTTP client.
         let seconds = if count == 0 { 10 } else { TWO_PAUSES_S };
         let asked = run.wait_until(seconds, failure, || Ok(trap.hit_count() >= count + 2));
         let total = trap.hit_count();

@@ -117,7 +117,7 @@ fn basket(run: &StageRun<'_>) -> Step {
     }
     crowd::fill_baskets(run, &[SHOP], 6)?;
 
-    // A fresh process repeats the token if it comes from a counter or from the name.
+    // Start a fresh process. If tokens are derived from a counter or from the name, it issues the same token again.
     run.start(&[role("shop")])?;
     run.ensure(
         visitor.log_in("Ada")?.token != ada.token,

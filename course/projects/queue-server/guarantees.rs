@@ -142,7 +142,7 @@ pub(super) fn confirmed_tasks_survive(run: &StageRun<'_>) -> Step {
             if index > 0 {
                 return Ok(puts.map_while(Result::ok).collect());
             }
-            // Right after a confirmation is the worst moment for a crash.
+            // Kill the server right after a confirmation, when a task is most likely to be lost.
             let confirmed = puts.collect::<Step<_>>()?;
             run.kill(&[0]);
             Ok(confirmed)
@@ -270,8 +270,8 @@ fn take_all(run: &StageRun<'_>, tasks: &Tasks, count_max: usize) -> Step {
     )))
 }
 
-/// The bounds on when a lease began. Early expiry is measured from the request, and late expiry from the answer, so
-/// that a slow machine cannot cause a false failure.
+/// The earliest and the latest time at which a lease may have begun. Early expiry is measured from the request, and
+/// late expiry from the answer, so that a slow machine cannot cause a false failure.
 struct Lease {
     asked_at: Instant,
     /// When the answer arrived, on the fair clock.
@@ -381,10 +381,10 @@ fn expired_tasks_are_waiting(run: &StageRun<'_>, ada: &mut Tcp<'_>, count: usize
     expect(ada, "TAKE", "TASK 2 pizza 2", &order)
 }
 
-/// Checks that the server finds all expired leases among live leases. It asks only once, because polling would give a
-/// faulty scan many chances.
+/// Checks that the server finds all expired leases among live leases. The check sends `STATS` only once, because
+/// polling would give a faulty scan many chances.
 pub(super) fn live_leases_hide_no_expired_ones(run: &StageRun<'_>) -> Step {
-    // A single miscount proves nothing: a busy machine may have started the server's timers late.
+    // Fail only after a second miscount, because a busy machine may have started the server's timers late.
     if count_taken_among_mixed_leases(run)? <= GROUP {
         return Ok(());
     }

@@ -158,7 +158,7 @@ fn clients(run: &StageRun<'_>) -> Step {
     ada.reset();
     let mut cy = run.tcp("Cy", 0)?;
     cy.expect_answer("PING", "PONG")?;
-    // Ada's reset made a read fail in the server. Cy's reset makes its writes fail.
+    // Ada's reset made one of the server's reads fail. Cy's reset makes the server's writes fail.
     cy.send(&"PING\n".repeat(200))?;
     cy.reset();
     run.let_run(GAP)?;
@@ -199,7 +199,7 @@ fn deaf_client(run: &StageRun<'_>) -> Step {
         "Eve ne lit pas ses réponses : les envois vers elle attendent donc. Cela ne doit pas bloquer Bo : envoyez \
          hors du verrou, et n'attendez jamais un client dans un thread qui sert les autres."
     );
-    // Any answer will do. Some servers take their lock only for the commands of the queue.
+    // Send `STATS`, because some servers take their lock only for queue commands. Any answer is accepted.
     bo.send("STATS\n")?;
     bo.line_or(blocked).map(drop)
 }
@@ -299,7 +299,7 @@ fn leases(run: &StageRun<'_>) -> Step {
             "La tâche 1 a été redistribuée avant la fin de son bail d'une seconde. Chaque `TAKE` qui distribue une \
              tâche ouvre un nouveau bail, qui continue même si la connexion se termine."
         );
-        // A slow machine can only make this time longer.
+        // A slow machine can only increase the elapsed time, so it cannot make this check fail.
         run.ensure(asked_at.elapsed() >= LEASE / 2, early)?;
         asked_at = asked_again_at;
     }

@@ -34,7 +34,8 @@ pub(super) fn load_causes_no_election(run: &StageRun<'_>) -> Step {
                     ["seat", "guest"].map(|prefix| format!("{prefix}{attempt}-{client}-{number}"));
                 // All clients begin at the same node, and then spread out.
                 write(run, client * number % ALL.len(), &key, &value)?;
-                // Reading the status accesses the Raft log while the other clients are changing it.
+                // Request the status too, which makes the node read its Raft log while the other clients are changing
+                // it.
                 run.briefly(|| read_status(run, client % ALL.len()))?;
                 expect_value(run, number % ALL.len(), &key, &value)
             })

@@ -18,7 +18,8 @@ pub(super) fn partition(run: &StageRun<'_>) -> Step {
     isolate_follower(run)?;
     depose_leader(run)?;
 
-    // With one follower dead, the leader has the longest log, and so commits its entries after the partition.
+    // Kill one follower. The partitioned leader then has the longest log among the live nodes, so it is reelected and
+    // commits its entries once the partition heals.
     let dead = others(wait_for_leader(run, &ALL)?.node)[0];
     run.kill(&[dead]);
     for key in ["table2", "table3", "table4"] {
@@ -82,7 +83,7 @@ fn isolate_follower(run: &StageRun<'_>) -> Step {
         "the leader's messages to {name} are lost",
         "les messages du leader à {name} se perdent"
     ));
-    // In some designs, the result comes in the response to the forwarded request.
+    // In some designs, the result comes in the response to the forwarded request, so block these responses too.
     let faults = [("table5", Fault::LoseResponse), ("table7", Fault::HoldResponse)];
     let responses = faults.map(|(key, fault)| run.trap(&[follower], leader, fault, key));
     let keys = faults.map(|(key, _)| key);

@@ -48,7 +48,7 @@ not-done = [503]
 "#;
 /// How long a client waits. This exceeds the two seconds for which a node waits for Raft's reply.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// A period without elections that shows a stable leader, because it exceeds the longest election timeout.
+/// A leader counts as stable after this long without an election, which exceeds the longest election timeout.
 const STABLE_TIME: Duration = Duration::from_millis(1500);
 /// The longest election timeout of the labs' Raft, before the learner's library multiplies it by 4.
 const LAB_TIMEOUT: Duration = Duration::from_millis(300);
@@ -286,7 +286,7 @@ fn restart(run: &StageRun<'_>) -> Step {
          tous les rendre, dans l'ordre. Si vous tronquez le fichier, comptez en octets. Un nouveau client ne doit pas \
          porter le nom d'un client d'avant le redémarrage."
     );
-    // The followers alone must have every confirmed write.
+    // Restart only the followers, which must have stored every confirmed write.
     run.restart(&others(leader))?;
     expect_value(run, others(leader)[0], "table2", "Ben").map_err(|stop| stop.advise(&stored))?;
     run.expect_files(leader)?;
@@ -304,7 +304,7 @@ fn restart(run: &StageRun<'_>) -> Step {
 
     let leader = wait_for_leader(run, &ALL)?.node;
     let status = read_status(run, leader)?;
-    // Only a leader is sure to have flushed its term.
+    // Only a leader is sure to have flushed its term, so require nothing if the node no longer leads.
     let before = if status["role"] == "leader" { status["term"].as_u64().unwrap_or(0) } else { 0 };
     run.kill(&ALL);
     run.restart(&[leader])?;
@@ -315,7 +315,7 @@ fn restart(run: &StageRun<'_>) -> Step {
          aussi les enregistrements des mandats et des voix, et supprimez une éventuelle demi-ligne finale avant \
          d'écrire dans le fichier."
     );
-    // The term may be 0 while the file is loading.
+    // Wait for a term above 0, because the node may report 0 while it is still loading its file.
     let after = run.wait_for(TIMEOUT_S, forgotten.clone(), || {
         Ok(Some(term(run, leader)?).filter(|term| *term > 0))
     })?;

@@ -104,7 +104,7 @@ impl Project {
             add(name, CodeLanguage::Python, Expectation::Passes, self.apply(patch)?);
         }
 
-        // Only a mistake shows that a stage is able to fail.
+        // Require a mistake for each stage, because only a mistake shows that the stage is able to fail.
         let mut names = self.stages.iter().map(|stage| &stage.name);
         match names.find(|name| mistakes.iter().all(|patch| patch.stage.as_ref() != Some(name))) {
             Some(name) => {

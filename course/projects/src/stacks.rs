@@ -70,7 +70,7 @@ impl Server {
             return Some(Stacks { counts: first, stuck: None });
         }
 
-        // A healthy server also computes and waits for locks, but only for a moment.
+        // Take a second dump, because a healthy server also computes and waits for locks, but only for a moment.
         let counts = sample()?;
         let stuck = counts.keys().find(|stack| match stack.activity {
             Activity::WaitsForLock | Activity::SendsToChannel => first.contains_key(stack),

@@ -68,7 +68,7 @@ pub(super) fn nobody_waits_for_peers(run: &StageRun<'_>, leader: usize, follower
         let mut slow = 0;
         let mut quick = 0;
 
-        // A single slow response can be the machine's fault, so it only leads to more samples.
+        // A single slow response can be the machine's fault, so each slow response only adds three more samples.
         while quick < 5 + 3 * slow {
             let began = run.fair_time();
             run.http(node, &request)?;
@@ -118,7 +118,8 @@ pub(super) fn survive_gaps(run: &StageRun<'_>, leader: usize) -> Step {
         trap.disarm();
         write(run, leader, "last", &key)?;
 
-        // If the leader sends all copies over one connection, the second copy cannot overtake the held copy.
+        // If the leader sends all copies over one connection, the second copy cannot overtake the held copy. So release
+        // the held copy if the second does not arrive.
         let has_second_copy = || Ok(read(run, follower, "last")?.as_ref() == Some(&key));
         if !run.wait_at_most(3 * HIT_TIME, has_second_copy)? {
             trap.release();

@@ -23,7 +23,7 @@ const ELECTION: Duration = Duration::from_millis(2200);
 const GLITCH: Duration = Duration::from_millis(400);
 /// How long to watch a cluster whose leader keeps changing.
 const WATCH_TIME: Duration = Duration::from_secs(25);
-/// How many elections without a cause fail the stage.
+/// The stage fails after this many elections that no fault explains.
 const NEEDLESS_ELECTIONS: usize = 3;
 
 /// A leader and an epoch on which the nodes agree.
@@ -82,7 +82,7 @@ pub(super) fn failover(run: &StageRun<'_>) -> Step {
 
 pub(super) fn partition(run: &StageRun<'_>) -> Step {
     start_cluster(run)?;
-    // A single takeover proves nothing: the follower may have reached a majority just before the partition.
+    // Fail only after two takeovers, because a follower may have reached a majority just before the partition.
     if does_isolated_follower_lead(run)? && does_isolated_follower_lead(run)? {
         return Err(run.fail(text!(
             "A follower that was cut off has made itself leader. It may only do so if it reaches a majority.",

@@ -31,7 +31,7 @@ const ATTEMPTS: usize = 4;
 
 fn values(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
-    // A finished program may need an election first.
+    // A program that already implements the later stages may need an election before it accepts writes.
     run.wait_until(
         TIMEOUT_S,
         text!(

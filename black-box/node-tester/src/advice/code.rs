@@ -40,7 +40,7 @@ fn names_after<'a>(line: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a s
     })
 }
 
-/// Advice for TypeScript code that reads a field which the current message lacks, or has in another place.
+/// Advice for TypeScript code that reads a field which is missing from the current message, or is elsewhere in it.
 pub(super) fn for_wrong_field(
     lines: &[(usize, String)],
     input: &Value,
@@ -81,7 +81,8 @@ pub(super) fn for_wrong_field(
     lines.iter().rev().find_map(advise)
 }
 
-/// Node's "Cannot read properties of undefined (reading 'add')": names the value, and where it comes from.
+/// Advice for Node's "Cannot read properties of undefined (reading 'add')". It names the undefined value, and the line
+/// that the value comes from.
 pub(super) fn for_undefined(
     error: &str,
     lines: &[(usize, String)],
@@ -92,7 +93,7 @@ pub(super) fn for_undefined(
     let property = property.strip_suffix("')").filter(|property| *property != "body")?;
     let ((failing_number, failing_line), above) = lines.split_last()?;
 
-    // If the line reads the property more than once, the error does not show which read failed.
+    // If the line reads the property more than once, the error does not show which read failed, so give no advice.
     let access = format!(".{property}");
     let reads: Vec<usize> = failing_line
         .match_indices(&access)

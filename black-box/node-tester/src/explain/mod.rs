@@ -50,7 +50,7 @@ pub fn format_body(body: &Value) -> String {
 }
 
 impl SentMessage {
-    /// The body, formatted like [`format_body`] does.
+    /// The body, formatted as by [`format_body`].
     #[must_use]
     pub fn text(&self) -> String {
         match serde_json::from_str(&self.body) {

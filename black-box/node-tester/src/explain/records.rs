@@ -1,4 +1,5 @@
-//! Lists the records that a node has loaded after a restart. They show whether it saved or recovered wrongly.
+//! Lists the records that a node has loaded after a restart. They show whether the node saved the wrong state, or
+//! recovered wrongly from the right state.
 
 use std::collections::BTreeSet;
 

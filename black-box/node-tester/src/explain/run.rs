@@ -204,7 +204,7 @@ impl Report {
         causes.retain(|cause| {
             !related_messages.contains(&cause.message) && !self.is_cited(*cause, violation)
         });
-        // A violation with many facts needs little further context.
+        // A violation with many facts needs little further context, so it gets only half as many causes.
         let has_many_facts = violation.facts.len() > CAUSES_MAX;
         causes.truncate(if has_many_facts { CAUSES_MAX / 2 } else { CAUSES_MAX });
 
@@ -212,7 +212,8 @@ impl Report {
         for cause in causes {
             let mut line =
                 self.step_line(cause.step, cause.describe(&self.trace, self.options.language));
-            // A write to the disk is sorted among the other messages that its turn has sent.
+            // Sort a write to the disk by its own message number, so that it keeps its place among the messages of its
+            // turn.
             line.message = line.message.max(cause.message);
             lines.push(line);
         }
@@ -239,7 +240,7 @@ impl Report {
         let mut power_cuts = Vec::new();
         let mut others = Vec::new();
         for (number, step) in steps.iter().enumerate() {
-            // A fault that an action has caused ends at the time limit, without an event of its own.
+            // A fault that an action has caused has no end event, so the story mentions the time limit, which ends it.
             if step.event == Event::TimeLimit && has_action {
                 others.push(self.step_line(number, self.describe_time_limit(number)));
             }
@@ -261,7 +262,7 @@ impl Report {
             }
         }
 
-        // Too many faults would bury the few facts.
+        // A story with facts lists only half as many faults, which would otherwise bury the facts.
         let others_max = if violation.facts.is_empty() { FAULTS_MAX } else { FAULTS_MAX / 2 };
         let mut lines = others.split_off(others.len().saturating_sub(others_max));
         lines.append(&mut power_cuts);
@@ -360,7 +361,8 @@ impl Report {
                 matches!(message.fate, Fate::Delivered(_) | Fate::InFlight) && !message.is_copy;
             // Messages of one type on one link count as retries, unless different requests have caused them.
             let request = if traced.is_none() { message.cause } else { None };
-            // In a race, what matters is which nodes have heard from each other.
+            // In a race, skip a node's messages to itself and to its disk: what matters is which nodes have heard from
+            // each other.
             let is_local = message.from == message.to || message.to == Party::Service(disk::NAME);
             if is_related
                 && !(is_local && self.options.races > 0)
@@ -375,7 +377,8 @@ impl Report {
     }
 }
 
-/// False if the description of a fault names only nodes that none of the violation's facts is about.
+/// True if a fault may be relevant to the violation's facts: the fault names no node, or names a node that a fact is
+/// about. Without facts, every fault may be relevant.
 fn concerns_facts(fault: &str, violation: &Violation) -> bool {
     let words = fault.split(|letter: char| !letter.is_alphanumeric());
     let mut nodes =

@@ -13,9 +13,9 @@ use crate::{SECOND_NS, disk, language::Language, rulebook::Citations, scenes::Ev
 
 /// A pause between two sentences gets a note if it lasts at least this long.
 const PAUSE_NS_MIN: u64 = 3 * SECOND_NS / 2;
-/// A shorter run of unselected sentences is told anyway, because a note would hardly be shorter.
+/// The minimum number of consecutive sentences that a story omits. A note would hardly be shorter than fewer sentences.
 const GAP_MIN: usize = 3;
-/// The maximum number of messages that are told because one cited request has caused them.
+/// For each cited request, a story includes at most this many of the messages that the request has caused.
 const EFFECTS_MAX: usize = 4;
 /// A note quotes an omitted message if the node has sent it at least this often.
 const RETRIES_MIN: usize = 3;
@@ -72,7 +72,7 @@ impl Narrator<'_> {
         story
     }
 
-    /// Selects the sentences without which the selected sentences could be misread.
+    /// Also selects the context that is needed to understand the selected sentences.
     fn select_context(&self, candidates: &mut [Candidate]) {
         let effects = self.effects_of_cited_requests();
         let has_start_at =
@@ -85,7 +85,7 @@ impl Narrator<'_> {
                     effects.contains(subject)
                         || matches!(self.transcript[*subject].1, Event::PowerCut(_))
                 }
-                // After starting the program as another node, a script says which node that is.
+                // After a script starts the program as another node, keep its next sentence, which names that node.
                 None => has_begun && (previous..candidate.position).any(has_start_at),
             };
             has_begun |= candidate.is_selected;
@@ -132,7 +132,7 @@ impl Narrator<'_> {
         let is_start = |(_, event): &(u64, Event)| matches!(event, Event::Started(_));
         let position = cut + self.transcript[cut..].iter().position(is_start)?;
         let later = &self.transcript[position + 1..];
-        // A further start is that of another node, with a disk of its own.
+        // A later start means that the program now plays another node, to which these records do not belong.
         if later.iter().any(is_start) {
             return None;
         }
@@ -174,7 +174,7 @@ impl Narrator<'_> {
             ));
         }
 
-        // The messages at either end of the gap may be the very ones that the two sentences describe.
+        // Ignore the messages at either end of the gap, which may be the ones that the two sentences describe.
         let messages: Vec<&(u64, Event)> = self.transcript[gap]
             .iter()
             .filter(|(at_ns, event)| {
@@ -216,7 +216,7 @@ impl Narrator<'_> {
                 send_times.entry(message).or_default().push(*at_ns);
             }
         }
-        // Two bodies that were cut short may look alike although they differ.
+        // Ignore truncated bodies, because different bodies may look alike after truncation.
         send_times.retain(|(_, text), times| times.len() >= RETRIES_MIN && !text.ends_with('…'));
 
         let ((dest, text), times) = send_times

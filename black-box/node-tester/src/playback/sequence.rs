@@ -34,8 +34,8 @@ pub(super) struct Routes {
     services: Vec<&'static str>,
     /// Maps each message to the step that handles it.
     handled_in: BTreeMap<usize, usize>,
-    /// The messages whose sender has a step that sends them. This excludes messages from the disk and from a scene's
-    /// clients.
+    /// The messages that are sent in a step of their sender. The disk and a scene's clients have no steps, so their
+    /// messages are not included.
     has_origin: BTreeSet<usize>,
 }
 

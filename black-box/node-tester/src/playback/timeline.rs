@@ -58,7 +58,7 @@ pub(super) struct Timeline {
     pub(super) importance: Vec<Importance>,
     /// For each node: "up", "down" or "paused".
     pub(super) processes: Vec<Track<&'static str>>,
-    /// For each node, the step that showed its state; `None` after a start or a crash.
+    /// For each node, the step in which it last sent `show`; `None` after a start or a crash.
     pub(super) shown: Vec<Track<Option<usize>>>,
     /// For each client, the index of its latest operation, and whether that operation has ended.
     pub(super) clients: Vec<Track<(usize, bool)>>,

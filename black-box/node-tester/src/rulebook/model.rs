@@ -77,7 +77,7 @@ pub enum Setting {
 pub struct PowerCut {
     /// When the node started again.
     pub restarted_ns: u64,
-    /// When the first lost record had been appended; `None` if no record was lost.
+    /// When the node appended the first of the lost records; `None` if no record was lost.
     pub erased_since_ns: Option<u64>,
     /// The number of records that the node itself had deleted by then.
     pub deleted: usize,
@@ -192,7 +192,7 @@ impl RuleViolation {
         self
     }
 
-    /// Begins the sentence with the message that the node has sent.
+    /// Prefixes the violation's sentence with a quote of the message that the node has sent.
     #[must_use]
     pub fn about_sent(self, at: &Moment, message: &Message) -> Self {
         let sent = format_body(&message.body);

@@ -115,7 +115,7 @@ impl Referee {
     /// Begins a turn. `input` is the received message, if any, and its event number.
     pub(crate) fn begin_turn(&mut self, turn: Turn<'_>, input: Option<(usize, &Message)>) {
         let Some(node) = self.nodes.get_mut(&turn.node) else { return };
-        // An interpreter may round the time of a timer to milliseconds.
+        // An interpreter may round the time of a timer to milliseconds, so a timer counts as due a millisecond early.
         node.at.is_timer_due = input.is_none()
             || node.at.is_real_time
             || node.wake_ns.is_some_and(|wake_ns| wake_ns <= turn.now_ns + MILLISECOND_NS);
@@ -160,7 +160,7 @@ impl Referee {
         message: Option<&Message>,
         mut ask: impl FnMut(&mut dyn Model, &Moment, Option<&Message>) -> Result<(), RuleViolation>,
     ) {
-        // After a violation, the models no longer match the state of the nodes.
+        // Stop after a violation, because the models then no longer match the state of the nodes.
         if !self.is_judging() {
             return;
         }

@@ -23,16 +23,16 @@ rules! {
 #[derive(Default)]
 struct Exchange {
     kind: String,
-    /// The events in which the request has arrived.
+    /// The event number of each arrival of the request.
     arrivals: Vec<usize>,
-    /// The different replies so far, each with its event.
+    /// The distinct replies so far, each with its event number.
     replies: Vec<(usize, Value)>,
 }
 
 /// The requests that one node has received, and its replies.
 pub(super) struct Replies {
-    /// Whether replies to peers are checked too. They are not if each program may define its own protocol between
-    /// nodes.
+    /// True if replies to peers are checked too. It is false in labs where each program may define its own protocol
+    /// between nodes.
     includes_peers: bool,
     /// The exchanges, keyed by the sender and the `msg_id` of the request.
     exchanges: BTreeMap<(String, u64), Exchange>,

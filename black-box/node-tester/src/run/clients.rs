@@ -36,9 +36,9 @@ pub(super) struct Clients {
     continues_burst: bool,
     /// The preferred client of the last planned request.
     last_client: usize,
-    /// Planned requests that wait for a free client, with their random numbers.
+    /// Planned requests that wait for a free client, each with its number and its random number generator.
     backlog: VecDeque<(u64, Rng)>,
-    /// The number of starts and ends of operations.
+    /// The number of starts and ends of operations so far, which gives the next [`Moment::order`].
     order: u64,
     pub(super) history: Vec<Operation>,
     /// Where each operation of the history comes from.
@@ -162,7 +162,8 @@ impl Run {
         let mut candidates = (first..clients.len()).chain(0..first);
         match candidates.find(|client| clients[*client].open.is_none()) {
             Some(client) => self.begin_numbered_request(client, number, rng),
-            // A short backlog evens out the intervals. A long one would become a burst after a timeout.
+            // All clients are busy. Queue only a few requests and drop the rest, because a long backlog would be sent
+            // all at once after a timeout.
             None if (self.clients.backlog.len() as f64) < self.options.rate / 10.0 => {
                 self.clients.backlog.push_back((number, rng));
             }

@@ -24,7 +24,8 @@ const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
 const SAMPLE: usize = 10_000;
 /// In virtual time, how many times in a row nodes may bounce identical messages back and forth.
 const REPETITIONS_MAX: u32 = 1_000;
-/// The maximum number of messages per node whose chain of causes is at least [`CHAIN_LENGTH`] messages long.
+/// The limit, per node, on messages that end a chain of at least [`CHAIN_LENGTH`] messages, each caused by the one
+/// before.
 const CHAINED_MAX: u64 = 4_000;
 const CHAIN_LENGTH: u32 = 50;
 /// How many more turns or messages a run may use after a violation, in addition to an allowance per request.
@@ -116,8 +117,8 @@ pub(super) struct Usage {
     in_flight_bytes: usize,
     /// Indexed by message number. Only the entries of messages between nodes are filled in.
     repetitions: Vec<Repetition>,
-    /// Limits the message rate, and enables the limit on chains. Only the course's runs have a gauge, because other
-    /// runs may be load tests.
+    /// Limits the message rate. The limit on chains also applies only if there is a gauge. Only the course's runs have
+    /// a gauge, because other runs may be load tests.
     gauge: Option<FloodGauge>,
     /// The length of each message's chain of causes, indexed by message number.
     chains: Vec<u32>,

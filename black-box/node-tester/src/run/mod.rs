@@ -62,7 +62,8 @@ pub struct Run {
     services: Services,
     faults: Vec<PlannedFault>,
     scheduler: Scheduler,
-    /// The index of a fault that cuts the power as soon as one of its nodes sends before it has flushed.
+    /// The index of a pending power cut. It happens as soon as one of its nodes sends a message while it has unflushed
+    /// records.
     armed_kill: Option<usize>,
     usage: limits::Usage,
     server_messages: u64,

@@ -27,7 +27,8 @@ impl Run {
         let mut planned = self.faults[index].clone();
         match planned.fault {
             Fault::TypeLoss(_) => planned.fault = self.choose_type_loss(planned.end_ns),
-            // A missing flush shows only if the power fails in the few milliseconds after a reply.
+            // A missing flush shows only if the power fails in the few milliseconds after a reply. So arm the power
+            // cut, and let such a reply trigger it.
             Fault::PowerCut(_) => {
                 self.armed_kill = Some(index);
                 let delay_ns = KILL_DELAY_NS_MAX.min((planned.end_ns - planned.start_ns) / 2);
@@ -54,7 +55,7 @@ impl Run {
         }
     }
 
-    /// Lets an armed power cut happen now, if it concerns this node.
+    /// Carries out the armed power cut now, if this node is among its targets.
     pub(super) fn trigger_kill(&mut self, node: usize) {
         if let Some(index) = self.armed_kill
             && let Fault::PowerCut(nodes) = &self.faults[index].fault

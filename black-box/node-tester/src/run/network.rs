@@ -12,7 +12,7 @@ use crate::{
     trace::{Fate, Party},
 };
 
-/// In virtual time every message takes some time, or two nodes that answer each other forever would stop the clock.
+/// The minimum latency in virtual time. Without it, two nodes that answer each other forever would stop the clock.
 const NODE_LATENCY_NS_MIN: u64 = MILLISECOND_NS;
 const SERVICE_LATENCY_NS_MIN: u64 = MILLISECOND_NS / 10;
 /// The additional latency of a link that an action has slowed down.
@@ -32,7 +32,7 @@ pub(crate) struct Network {
     mean_ns: u64,
     distribution: LatencyDistribution,
     is_real_time: bool,
-    /// Each link has its own random numbers, so that a run changes little when shrinking removes a request.
+    /// Each link has its own random number generator, so that a run changes little when shrinking removes a request.
     rngs: BTreeMap<(Party, Party), Rng>,
     /// The planned faults that have begun and not ended, by their numbers.
     pub(crate) faults: BTreeMap<u64, Fault>,

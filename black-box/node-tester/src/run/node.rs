@@ -327,8 +327,8 @@ impl Run {
             return self.judge_end_of_turn(index, wake_ns);
         }
 
-        // A timer's turn has no step yet. In real time, other steps may also have come between the input and this
-        // output.
+        // Add a step for the turn if the last step is not this turn. That is the case after a timer, and in real time
+        // if other steps came between the input and this output.
         let cause = self.nodes[index].input;
         if cause.is_none()
             || self.trace.steps.last().is_none_or(|step| step.event != Event::Turn(index, cause))
@@ -348,7 +348,7 @@ impl Run {
         }
         self.judge_end_of_turn(index, wake_ns);
 
-        // Right after a message that precedes its flush, a power cut is most likely to expose a bug.
+        // The node has sent a message before flushing its records. A power cut now is most likely to expose a bug.
         if tells_others && self.nodes[index].disk.unflushed() > 0 {
             self.trigger_kill(index);
             self.note_message_before_flush(index);

@@ -22,8 +22,8 @@ use crate::options::REQUESTS_PER_RACE;
 
 /// The number of nodes that get requests in a race: two compete, and a third reveals the result.
 const CONTENDERS: usize = 3;
-/// In one of this many races, the second node hears from its majority first, and gets late replies from all other
-/// nodes.
+/// In one race out of this many, the second node gets its majority's replies first, and then late replies from all
+/// other nodes.
 const LATE_REPLIES_PERIOD: u64 = 5;
 
 /// The roles in an [`Opening`]. In a cluster of more than three nodes, the extra nodes are split between the sides of
@@ -42,7 +42,8 @@ struct Opening {
     /// The role that loses power.
     victim: usize,
     /// True if the victim is the moving node, and loses power as soon as it is interrupted. Its last messages get
-    /// through. It is also restarted before the race, so that both its attempts start from the same state.
+    /// through. It is also restarted before the race, so that its attempts before and after the power cut start from
+    /// the same state.
     is_sudden: bool,
 }
 
@@ -111,7 +112,7 @@ const AMNESIA: [Opening; 2] = [
 #[derive(Debug)]
 pub(super) struct Race {
     pub(super) number: u64,
-    /// Each race has its own random numbers, so that shrinking can leave out the others.
+    /// Each race has its own random number generator, so that it stays the same when shrinking removes other races.
     pub(super) rng: Rng,
     node_count: usize,
     /// The moves so far.
@@ -120,8 +121,9 @@ pub(super) struct Race {
     pub(super) answered: BTreeSet<usize>,
     /// The index of the move with a power cut; `None` once the power cut has happened.
     pub(super) crash_in: Option<usize>,
-    /// True if the first three moves follow the module's diagram exactly, with both nodes interrupted. A restart is as
-    /// expensive as a race, and exposes the most bugs while two nodes rely on the victim's replies.
+    /// True if the first three moves follow the module's diagram exactly, with both nodes interrupted. A restart costs
+    /// as much as a whole race, so it is best spent where it exposes the most bugs: while two nodes rely on the
+    /// victim's replies.
     is_duel: bool,
     /// The opening, if any, and the nodes in the order of their roles.
     opening: Option<(&'static Opening, Vec<usize>)>,
@@ -133,8 +135,8 @@ pub(super) struct Move {
     pub(super) node: usize,
     /// The nodes that can reach each other, sorted and including [`Self::node`].
     pub(super) group: Vec<usize>,
-    /// A group that replaces `group` when the node sends its second type of message. If it contains all nodes, the
-    /// messages that they have missed are delivered too.
+    /// A group that replaces `group` when the node sends its second type of message. If this group contains all nodes,
+    /// the messages that they have missed are delivered too.
     pub(super) later_group: Option<Vec<usize>>,
     /// True if only messages caused by the moving node get through.
     pub(super) is_solo: bool,

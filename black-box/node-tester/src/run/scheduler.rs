@@ -32,7 +32,7 @@ const POLL_NS: u64 = 50 * MILLISECOND_NS;
 /// The budget of turns per node and race, in a run that consists only of races. A program that polls thus gets fewer
 /// races instead of a slower check.
 const TURNS_MAX: u64 = 100;
-/// How many steps the chain of causes of a message is followed.
+/// The maximum number of steps for which a message's chain of causes is followed.
 const CAUSES_MAX: usize = 32;
 
 #[derive(Debug, Default)]
@@ -388,7 +388,8 @@ impl Run {
         let is_of_mover = node == self.scheduler.current().node;
         match self.scheduler.state {
             State::Moving { has_traffic: true, .. } if is_of_mover => self.end_move(false),
-            // A node that replies without contacting its peers may still replicate in the background.
+            // A node that replies without contacting its peers may still replicate in the background, so its move goes
+            // on for a while.
             State::Moving { .. } if is_of_mover => self.wake_scheduler(RETRY_NS),
             _ => {}
         }

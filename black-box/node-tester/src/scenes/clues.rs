@@ -19,7 +19,7 @@ use crate::{
 /// A timer with at least this delay is suspicious, because no scene waits that long for a message.
 const DISTANT_NS: u64 = 10 * SECOND_NS;
 
-/// The state at the end of a failed scene, in which clues are searched.
+/// The state at the end of a failed scene, which is searched for clues.
 pub(super) struct Ending<'a> {
     pub(super) transcript: &'a [(u64, Event)],
     /// The names of the nodes.
@@ -187,7 +187,8 @@ impl Ending<'_> {
 
         // The last sentence of the story names the expected message types in backticks.
         let wanted: Vec<&str> = sentence.split('`').skip(1).step_by(2).collect();
-        // A message from before the last restart says nothing about what the node sends now.
+        // Only consider messages since the last restart, because earlier ones say nothing about what the node sends
+        // now.
         let since_start =
             self.events().rev().take_while(|event| !matches!(event, Event::Started(_)));
         let to_peers = since_start.filter_map(|event| match event {

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use super::{Link, Peers, Play, Stop, network::pick_recent};
 use crate::{SECOND_NS, message::Message};
 
-/// The duration of a long outage, which exhausts most retry limits. A node with a fast timer reaches the limit on turns
-/// first.
+/// The duration of a long outage, which exhausts most retry limits. For a node with a fast timer, the outage ends
+/// earlier, after [`OUTAGE_TURNS_MAX`] turns.
 const OUTAGE_MS: u64 = 400_000;
 const OUTAGE_TURNS_MAX: usize = 1_000;
 /// The duration of an outage that occurs as a random step.
@@ -31,7 +31,7 @@ pub enum SceneFault {
     Link,
     /// All messages from some peers are delayed by a long, constant time.
     Lag,
-    /// The next few messages of some types are lost or held back, on every link.
+    /// Burst loss or delay: the next few messages of some types are lost or held back, on every link.
     Burst,
     /// The current losses go on for up to a minute.
     Outage,
@@ -221,8 +221,8 @@ fn deliver_old_message<P: Peers>(
     true
 }
 
-/// Delivers an old message right after a burst has lost one. A node that is waiting for a message is easiest to
-/// mislead.
+/// Delivers an old message right after a [`SceneFault::Burst`] has dropped a message. A node that is waiting for the
+/// lost message is most likely to mistake the old one for it.
 pub(super) fn follow_loss<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) {
     let network = &mut play.stage.network;
     if std::mem::take(&mut network.has_burst_lost) && !network.is_in_outage {

@@ -57,8 +57,8 @@ pub trait Peers: Sized + 'static {
     /// The number of steps in a scene.
     const STEPS: u64 = 200;
     /// The average number of power cuts at random steps of a scene. If it is not 0, the last step also cuts the power.
-    /// Up to twice this number of extra cuts follow promises made before a flush, and up to half this number cause torn
-    /// writes.
+    /// A scene may add up to twice as many cuts right after a promise that precedes its flush, and up to half as many
+    /// cuts that tear a write.
     const POWER_CUTS: u64 = 0;
     /// How long the node may stay down after a power cut.
     const DOWNTIMES_MS: &'static [u64] = &[0];
@@ -136,7 +136,7 @@ pub trait Peers: Sized + 'static {
         play.stage.storage.is_before_flush()
     }
 
-    /// After a power cut: asks the node about what it has promised.
+    /// After a power cut, sends requests that reveal whether the node has kept its promises.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -159,8 +159,9 @@ pub trait Peers: Sized + 'static {
         Ok(())
     }
 
-    /// After a blackout, after a rush, and at the end of a stress scene: heals the links, and asks the node about what
-    /// it has promised. Unlike after a power cut, the node still owes its replies.
+    /// Heals the links, and sends requests that reveal whether the node has kept its promises. Called after a blackout,
+    /// after a rush, and at the end of a stress scene. The node has not restarted, so it must still answer earlier
+    /// requests.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -247,7 +248,7 @@ pub trait Peers: Sized + 'static {
 pub struct Play<'s, 'n> {
     /// The clock, the network and the story.
     pub stage: &'s mut Stage<'n>,
-    /// The random numbers of this step.
+    /// The random number generator of this step.
     pub rng: Rng,
     /// The number of power cuts so far.
     pub power_cuts: u64,
@@ -443,7 +444,7 @@ fn cut_power_keeping<P: Peers>(
         play.stage.wait_for_message(play.stage.now_ns())?;
     }
 
-    // No further power cut may interrupt the questions about the node's promises.
+    // Disable power cuts while `recover` checks the node's promises.
     let may_cut_power = std::mem::take(&mut play.may_cut_power);
     peers.recover(play)?;
     play.may_cut_power = may_cut_power;
@@ -531,7 +532,7 @@ fn take_stress_step<P: Peers>(
     play: &mut Play<'_, '_>,
     stress: Stress,
 ) -> Result<(), Stop> {
-    // A restart would reset the timers and the counters that the step is meant to exhaust.
+    // Disable power cuts, because a restart would reset the timers and the counters that the step is meant to exhaust.
     play.may_cut_power = false;
     stress.apply(peers, play)?;
     play.may_cut_power = true;
@@ -568,7 +569,7 @@ fn take_step<P: Peers>(
         }
     }
 
-    // If time has passed, the step has had an effect, even if a nested move was skipped.
+    // If time has passed, the step has had an effect, so it counts even if a nested move was skipped.
     play.is_skipped &= play.stage.now_ns() == began_ns;
     if play.is_skipped {
         return Ok(());

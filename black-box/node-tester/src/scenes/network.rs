@@ -12,7 +12,8 @@ use crate::{explain::format_body, message::Message, translate};
 
 /// The maximum length of each list of held or archived messages.
 const KEPT_MAX: usize = 200;
-/// The possible numbers of consecutive messages that a burst affects.
+/// The possible lengths of a burst, which is a series of consecutive messages of one type that are all lost or all held
+/// back.
 const BURST_LENGTHS: [u64; 6] = [1, 1, 2, 2, 4, 12];
 
 /// What happens to the messages on a link, or to those of one type.
@@ -81,12 +82,12 @@ pub(super) struct Network {
     bursts: BTreeMap<String, Streak>,
     /// If set, a random burst begins for each message type when that type first appears.
     burst_seed: Option<u64>,
-    /// True during an outage, in which bursts do not run out.
+    /// True during an outage, in which bursts continue beyond their length.
     pub(super) is_in_outage: bool,
     /// If set, all links are cut after this many further messages.
     pub(super) messages_until_blackout: Option<u64>,
     pub(super) rhythm: Rhythm,
-    /// True if a burst has lost a message since this was last reset.
+    /// True if a burst has dropped a message since this flag was last reset.
     pub(super) has_burst_lost: bool,
     /// The fault that has affected the latest messages, by sender, receiver and message type.
     streaks: BTreeMap<[String; 3], Streak>,
@@ -106,7 +107,8 @@ impl Network {
         self.burst_seed = Some(seed);
     }
 
-    /// Counts a message against the burst for its type, and returns what happens to the message.
+    /// Returns whether a message is delivered, held back or lost, according to the current burst for its type. An
+    /// affected message shortens the rest of the burst by one, except during an outage.
     fn advance_burst(&mut self, kind: &str, is_to_node: bool) -> Link {
         if let Some(seed) = self.burst_seed
             && !self.bursts.contains_key(kind)
@@ -281,8 +283,8 @@ impl Stage<'_> {
         false
     }
 
-    /// Adds a lost or delayed message to the story. `count` is its position in a streak, of which only the start is
-    /// mentioned.
+    /// Adds a lost or delayed message to the story. `count` is its position in a series of such messages. The story
+    /// mentions only the start of the series.
     fn tell_fault(&mut self, message: &Message, link: Link, count: u64) {
         let Message { src, dest, body } = message;
         let kind = message.kind();

@@ -110,7 +110,8 @@ impl Recorder {
             self.add_message(from, message, sent_ns, at_ns);
             self.trace.add_step(at_ns, turn);
         } else {
-            // Clients and the disk have no steps. Their message is added to the receiving step, but not as its output.
+            // Clients and the disk have no steps of their own. So add their message to the receiving step, and exclude
+            // it from the messages that this step sends.
             self.trace.add_step(at_ns, turn);
             self.add_message(from, message, sent_ns, at_ns);
             let step = self.trace.steps.last_mut().expect("a step was just added");

@@ -36,7 +36,7 @@ pub(super) struct Schedule {
     delivery_count: u64,
     /// When the node's next timer fires.
     wake_ns: Option<u64>,
-    /// When the node first asked for the current `wake_ns`.
+    /// When the node set the timer that fires at `wake_ns`.
     wake_set_ns: u64,
 }
 

@@ -149,7 +149,8 @@ impl Search {
             return None;
         }
 
-        // The count must not depend on whether the caller has stopped the attempt.
+        // Charge an attempt that exceeds its work limit the cost of the smallest failure. The count is then the same
+        // whether or not the caller has stopped the attempt early.
         let (_, smallest) = self.shown.as_ref()?;
         let counted = if is_given_up { smallest } else { &outcome };
         let is_start = |(_, event): &&(u64, Event)| matches!(event, Event::Started(_));

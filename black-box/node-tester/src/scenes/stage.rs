@@ -448,7 +448,8 @@ impl<'a> Stage<'a> {
         let has_timed_out = match self.silence {
             Silence::None => false,
             Silence::TimedOut => true,
-            // Among the random steps of a generated scene, clues about a missing message would be guesses.
+            // In a generated scene, a missed deadline gets no clues about the missing message, because among random
+            // steps they would be mere guesses.
             Silence::Overdue => self.selection.is_none(),
         };
         let ending = Ending {

@@ -29,7 +29,8 @@ const SENTENCES_MAX: usize = 24;
 const ENDING_SENTENCES: usize = 6;
 /// If at least this many consecutive sentences differ only in their numbers, only the first and the last are kept.
 const REPETITIONS_MIN: usize = 5;
-/// How many steps the chain of causes of a cited message is followed. Waiting for a flush takes two steps.
+/// The maximum number of steps for which a cited message's chain of causes is followed. Waiting for a flush takes two
+/// steps.
 const CAUSES_MAX: usize = 3;
 
 /// The transcript of a scene, and the links between its events. Events are identified by their positions.
@@ -69,10 +70,10 @@ impl Story<'_> {
         story
     }
 
-    /// Marks the last sentences as needed, skipping repetitions.
+    /// Selects the last sentences, skipping repetitions.
     fn keep_ending(&self, sentences: &mut [Candidate]) {
-        // The referee always cites the wrong message and its cause. Without further citations, a longer ending has to
-        // provide the context.
+        // The referee always cites two messages: the offending message and its cause. If it cites no others, keep a
+        // longer ending to provide the context.
         let is_long = sentences.len() > SENTENCES_MAX && self.citations.len() > 2;
         let mut room = if is_long { ENDING_SENTENCES } else { SENTENCES_MAX };
         for position in (0..sentences.len()).rev() {

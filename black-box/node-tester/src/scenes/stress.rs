@@ -13,7 +13,7 @@ pub(super) const STEPS: u64 = 50;
 const BLACKOUT_PERIOD: u64 = 8;
 /// The blackouts of a scene cycle through these durations. Each is slightly longer than a commonly used timeout.
 const BLACKOUTS_MS: [u64; 6] = [1_200, 12_000, 2_500, 62_000, 1_200, 3_500];
-/// The number of requests in a rush.
+/// The number of requests in a [`Stress::Rush`].
 const RUSH_REQUESTS: usize = 300;
 const RUSH_PAUSE_MS: u64 = 20;
 /// The maximum number of turns in one step. Together with the limit on bytes, it keeps a busy program within the
@@ -74,7 +74,7 @@ fn cut_at_random_message<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Re
     peers.ask_as_client(play)?;
     peers.wait_until(play, 300, |_, play| play.stage.network.messages_until_blackout.is_none())?;
 
-    // The blackout also begins if too few messages were sent to finish the countdown.
+    // Begin the blackout now, even if too few messages were sent to finish the countdown.
     play.stage.network.messages_until_blackout = None;
     play.stage.set_links(Link::Cut);
     Ok(())

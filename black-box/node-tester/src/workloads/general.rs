@@ -21,7 +21,8 @@ use crate::{
 
 /// If this many requests of one type fail and none succeeds, faults or an election no longer excuse the failures.
 const CONCLUSIVE_FAILURES: usize = 10;
-/// Fewer failures than this say nothing about a program whose other requests succeed.
+/// With fewer failures than this, a request type that never succeeds only gets a note, provided that other requests
+/// succeed.
 const SUSPICIOUS_FAILURES: usize = 3;
 
 /// Wraps a workload, and adds the shared rules and figures to its verdict.

@@ -287,7 +287,8 @@ fn sources<'a>(accesses: &'a [Access], reader: &'a Access) -> impl Iterator<Item
         .filter(move |write| write.may_explain(reader) && !write.ends_before(overwritten_before))
 }
 
-/// The chosen operations, plus their [`sources`] as plain writes. This subset is linearizable if the whole history is.
+/// The chosen operations, plus the writes that they may have observed ([`sources`]), treated as plain writes. This
+/// subset is linearizable if the whole history is.
 fn with_sources(accesses: &[Access], chosen: &[&Access]) -> Vec<Access> {
     let mut part: BTreeMap<usize, Access> =
         chosen.iter().map(|access| (access.index, (*access).clone())).collect();
@@ -310,8 +311,8 @@ fn minimize(accesses: &[Access], culprit: &Access) -> Option<Vec<Access>> {
 
     let mut candidates: Vec<&Access> =
         accesses.iter().filter(|access| !culprit.ends_before(access.start)).collect();
-    // Operations with an unknown outcome come last. Unless they are a `cas`, they only matter as sources, which are
-    // added anyway.
+    // Operations with an unknown outcome come last. Except for a `cas`, they only matter as writes that others may have
+    // observed, and `with_sources` adds those anyway.
     let distance = |access: &&Access| {
         access.end.map_or(u64::MAX, |end| end.abs_diff(culprit.end.unwrap_or(end)))
     };

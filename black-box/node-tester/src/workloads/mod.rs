@@ -122,7 +122,7 @@ impl Eq for CustomWorkload {}
 
 /// The clients of a run, and their checker. A request is a body without `msg_id`.
 pub trait Workload {
-    /// The request that each node gets after `init`, whenever it has started.
+    /// The request that each node gets after `init`, every time it starts.
     fn setup(&self) -> Option<Value> {
         None
     }

@@ -38,7 +38,7 @@ pub(super) struct Set {
 struct Element {
     value: usize,
     added_by: usize,
-    /// The first operation to end that acknowledged or returned the value.
+    /// Among the operations that acknowledged or returned the value, the one that ended first.
     known_from: Option<usize>,
     /// The read in which the checker has most recently found the value.
     visited_in: Option<usize>,

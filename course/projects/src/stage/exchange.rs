@@ -84,7 +84,7 @@ impl Recording {
         Self { from, to, time, ..Self::default() }
     }
 
-    /// Appends bytes to the request or the response, and returns its previous length.
+    /// Appends bytes to the request or the response, and returns the length that this message had before.
     pub(super) fn add(&mut self, piece: &[u8], is_response: bool, now: Duration) -> usize {
         if is_response && self.answered_at.is_none() {
             self.answered_at = Some(now);
@@ -247,7 +247,8 @@ fn select_groups(mut groups: Vec<Group<'_>>) -> Vec<Group<'_>> {
             return true;
         }
 
-        // Polls continue until the end, and would hide a rare plain request, such as `GET /snapshot`.
+        // Keep a few extra plain requests. Polls continue until the end, and would otherwise hide a rare request such
+        // as `GET /snapshot`.
         if kind != Kind::Plain || shown_requests.contains(&(kind, &latest.request)) {
             return false;
         }

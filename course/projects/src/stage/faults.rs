@@ -11,7 +11,7 @@ use super::{StageRun, Step, broken};
 impl StageRun<'_> {
     /// Kills these nodes simultaneously, without letting them shut down.
     pub fn kill(&self, nodes: &[usize]) {
-        // The kill must not hide an earlier crash.
+        // Check for crashes first, because a crash could not be detected after the kill.
         self.observe();
         self.state().cluster().kill(nodes);
         self.say(sentences::killed(nodes));

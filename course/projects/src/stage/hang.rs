@@ -46,8 +46,8 @@ impl StageRun<'_> {
     }
 
     fn inspect(&self, node: usize) -> Option<Box<Hang>> {
-        // Concurrent clients time out together, and a node serves one request for its stacks at a time. So the state
-        // stays locked.
+        // Keep the state locked while fetching the stacks: concurrent clients time out together, but a node can serve
+        // only one such request at a time.
         let state = self.state();
         let cluster = state.cluster.as_ref().filter(|cluster| cluster.is_up(node))?;
         let stacks = state.members[node].server.stacks(&cluster.data_folder(node))?;

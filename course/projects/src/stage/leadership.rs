@@ -109,7 +109,7 @@ impl Claim {
 mod tests {
     use super::{Duration, GAP, Language, Leadership, SHOWN_CLAIMS_MAX};
 
-    /// Records one pair of a node and an epoch each second, and returns the story's lines.
+    /// Records the sightings, each a node and its epoch, one second apart. Returns the story's lines.
     fn describe(sightings: &[(usize, u64)]) -> Vec<String> {
         let mut leadership = Leadership::default();
         for (second, &(node, epoch)) in (0..).zip(sightings) {

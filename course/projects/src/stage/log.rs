@@ -139,8 +139,8 @@ impl Log {
                 || (is_above_frame && !CONTINUATIONS.iter().any(|prefix| text.starts_with(prefix))))
     }
 
-    /// Returns the range of lines of each error. It includes the line after the last frame, where Python prints the
-    /// error message.
+    /// Returns one line range per error. Each range includes the line after the last stack frame, where Python prints
+    /// the error message.
     fn errors(&self) -> impl DoubleEndedIterator<Item = Range<usize>> {
         let count = self.lines.len();
         (0..count).filter(|index| self.begins_error(*index)).map(move |first| {
@@ -183,7 +183,8 @@ impl Log {
         let plain = if has_crashed { ERROR_LINES_MAX } else { PLAIN_LINES_MAX };
         let Some(error) = error else { return self.lines[count.saturating_sub(plain)..].to_vec() };
 
-        // Node prints the source above its error, and a message can have several lines.
+        // Include the preceding lines too: Node prints the source line above its error, and a message can span several
+        // lines.
         let above = (0..error.start).rev().take(if has_crashed { PLAIN_LINES_MAX } else { 1 });
         let first = above.take_while(|index| self.kinds[*index] == Kind::Text).last();
         lines.extend(self.fold(first.unwrap_or(error.start)..error.end));

@@ -225,7 +225,8 @@ impl Inspector for Connection {
             self.record_frames(&piece[head_length - earlier..], true);
         }
 
-        // A trap that is set in the middle of a message must not cut that message in two.
+        // A trap that is set in the middle of a message must not cut that message in two, so it only catches the first
+        // matching piece.
         let is_hit = |rule: &Rule| {
             let has_text = |bytes: &[u8]| {
                 !bytes.is_empty() && String::from_utf8_lossy(bytes).contains(&rule.text)

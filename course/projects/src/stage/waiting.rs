@@ -120,7 +120,7 @@ impl StageRun<'_> {
         Ok(true)
     }
 
-    /// How much time the nodes have had to run. It advances in steps of up to 0.3 seconds.
+    /// The time on the fair clock: how long the nodes have been able to run. It advances in steps of up to 0.3 seconds.
     pub fn fair_time(&self) -> Duration {
         self.observe();
         self.state().cluster().fair_time()

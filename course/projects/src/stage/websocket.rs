@@ -1,4 +1,4 @@
-//! [`WebSocket`]: a client that reads, and answers pings, only when the stage tells it to.
+//! [`WebSocket`]: a client that reads messages only when the stage asks it to, and answers pings only while it reads.
 
 use std::{
     io::ErrorKind,

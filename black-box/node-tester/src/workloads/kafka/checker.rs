@@ -24,7 +24,7 @@ type Check = Result<(), Box<Violation>>;
 /// What is known about one key. Operations are named by their index in the history.
 #[derive(Default)]
 struct Log {
-    /// The send of each message, keyed by the message's value.
+    /// The `send` operation of each message, keyed by the message's value.
     sends: BTreeMap<i64, Send>,
     /// Maps each offset to its message, and to the first operation that reported the message there.
     offsets: BTreeMap<i64, (i64, usize)>,

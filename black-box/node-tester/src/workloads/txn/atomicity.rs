@@ -57,8 +57,8 @@ pub(super) fn add_dependencies<'a>(
     has_new
 }
 
-/// The dependencies that arise if `write.read` missed a write of `writer`, although `sight` observed another of its
-/// writes.
+/// The dependencies that arise if the read `write.read` missed a write of `writer`, although the read in `sight`
+/// observed another write of the same transaction.
 fn dependencies<'a>(
     has_lists: bool,
     key: &Key,

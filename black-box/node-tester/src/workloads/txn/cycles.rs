@@ -153,7 +153,7 @@ impl<'a, 'b> Search<'a, 'b> {
                     return shortest;
                 }
                 if let Some(cycle) = self.search_from(*start, limit) {
-                    // The budget of edges starts with the first cycle that is found.
+                    // The limit on edges only applies once a cycle is known, so start counting here.
                     if !is_known {
                         self.edges_followed = 0;
                     }
@@ -245,7 +245,8 @@ fn components(successors: &[Vec<usize>]) -> Vec<usize> {
                     path.push((next, 0));
                 }
             } else if lowest[node] == numbers[node] {
-                // The node is the root of a component, which consists of the nodes opened since.
+                // The node is the root of a component, which consists of this node and the open nodes that were visited
+                // after it.
                 while components[node] == NONE {
                     components[open.pop().expect("a node without a component is open")] = node;
                 }

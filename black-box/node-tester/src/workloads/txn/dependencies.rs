@@ -50,8 +50,8 @@ pub(super) struct Reason<'a> {
     pub(super) value: i64,
     /// For a `WriteWrite`, the value that the second transaction wrote.
     pub(super) later_value: Option<i64>,
-    /// For a `ReadWrite` on a register: the transaction that wrote the value read, if only real time orders the two
-    /// writes.
+    /// For a `ReadWrite` on a register: the writer of the value that was read. It is only set if nothing but real time
+    /// orders the two writes.
     pub(super) earlier_writer: Option<usize>,
     /// For a `WriteWrite` inferred from atomic visibility: the key and value through which the reader observed the
     /// first transaction.
@@ -209,7 +209,7 @@ impl<'a> Inference<'a, '_> {
     }
 
     fn add_register_order(&mut self) {
-        // A transaction that reads a value and then writes the key orders the two values.
+        // If a transaction reads one value and then writes another to the same key, the value read comes first.
         let mut successors: BTreeMap<i64, Vec<i64>> = BTreeMap::new();
         for read in self.key.reads.iter().filter(|read| read.is_first) {
             let (Some(&earlier), Some(&later)) =
@@ -235,7 +235,7 @@ impl<'a> Inference<'a, '_> {
                 self.add_read_write(read, *value);
             }
 
-            // Under a model with real time, a write that began after another had ended overwrites it.
+            // Under a model with real-time order, a write also overwrites every write that had ended before it began.
             if self.isolation.order != Order::RealTime {
                 continue;
             }

@@ -71,10 +71,12 @@ fn find_anomaly(
     };
     let mut graph = dependencies::infer(transactions, isolation);
     let cycle = find_cycle(&graph);
+    // The remaining checks only apply to models that require atomic visibility, which begins at `Cycles::Vanishing`.
     if cycle.is_some() || isolation.cycles < Cycles::Vanishing {
         return cycle;
     }
 
+    // Only snapshot isolation and stronger models need an order of all writes. For weaker models, `order` is `None`.
     let order = (isolation.cycles >= Cycles::Nonadjacent)
         .then(|| write_order::search(transactions, &graph, isolation));
     if order == Some(WriteOrder::Found) {
@@ -87,7 +89,10 @@ fn find_anomaly(
     {
         return Some(cycle);
     }
-    if let WriteOrder::Impossible(contradiction) = order? {
+
+    // If the model needs no order of all writes, there is no anomaly.
+    let order = order?;
+    if let WriteOrder::Impossible(contradiction) = order {
         return Some(explain::explain_contradiction(&contradiction, isolation.model));
     }
     notes.push(format!(
@@ -120,8 +125,8 @@ impl Workload for Txn {
         let anomaly = self.models.iter().find_map(|model| {
             find_anomaly(&transactions, Isolation::of(*model), &mut verdict.notes)
         });
-        // A mismatched reply is simpler to explain than an anomaly. If both exist, Maelstrom may reject the history
-        // too.
+        // Report a mismatched reply first, because it is simpler to explain than an anomaly. If there is an anomaly
+        // too, Maelstrom may reject the history, so clear `stricter`, which says that Maelstrom accepts it.
         verdict.violation = match (transactions.misfit.take(), anomaly) {
             (Some(misfit), Some(_)) => Some(Violation { stricter: None, ..misfit }),
             (misfit, anomaly) => misfit.or(anomaly),

@@ -71,8 +71,8 @@ impl TopologicalOrder {
         self.edges.len()
     }
 
-    /// Adds an edge, and returns the nodes that have moved. If it would close a cycle, the error has the nodes of that
-    /// cycle, each with the label of the edge that leaves it.
+    /// Adds an edge, and returns the nodes that have moved. If the edge would close a cycle, the error lists the nodes
+    /// of that cycle, each with the label of the edge that leaves it.
     pub(super) fn add(
         &mut self,
         from: usize,

@@ -204,7 +204,8 @@ impl<'a> Transactions<'a> {
         format!("{} {value} to key {key}", if self.has_lists { "appended" } else { "wrote" })
     }
 
-    /// The last value of each transaction that has certainly written the key, in the order of the transactions.
+    /// The last value that each transaction wrote to the key, in the order of the transactions. Only transactions that
+    /// have certainly taken effect are included.
     pub(super) fn certain_writes(&self, key: &Key) -> impl Iterator<Item = i64> {
         let is_certain = |(writer, _): &(&usize, &i64)| {
             self.fates[**writer] == Fate::Committed || self.is_seen[**writer]

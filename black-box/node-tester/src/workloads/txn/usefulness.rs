@@ -47,9 +47,9 @@ fn find_refused_kind(transactions: &Transactions<'_>) -> Option<String> {
 
 #[derive(Clone, Copy, Default)]
 struct ReadCounts {
-    /// The reads that began after a write of their key had been acknowledged.
+    /// The number of reads that began after a write of their key had been acknowledged.
     chances: usize,
-    /// The values of other transactions that reads have found.
+    /// The number of values that reads have found, counting only values that another transaction wrote.
     finds: usize,
 }
 

@@ -111,8 +111,8 @@ fn versions(transactions: &Transactions<'_>, key: &Key) -> Vec<Version> {
     readers.into_iter().map(version).collect()
 }
 
-/// Numbers the events. Transaction `t` starts at event `2t` and commits at `2t + 1`, or also at `2t` without snapshots.
-/// Higher numbers are the extra nodes that represent real-time order.
+/// Numbers the events. Transaction `t` starts at event `2t` and commits at event `2t + 1`. Without snapshots, both
+/// happen at `2t`. Higher numbers are the extra nodes that represent real-time order.
 #[derive(Clone, Copy)]
 struct Events {
     count: usize,
@@ -193,7 +193,7 @@ struct Search<'a> {
     /// The current order of the events. Each edge is labelled with the position of the choice that added it.
     order: TopologicalOrder,
     keys: &'a [KeyVersions],
-    /// For each transaction, the keys of which it writes or reads a version.
+    /// For each transaction, the keys for which it writes or reads a version.
     keys_of: Vec<Vec<usize>>,
     /// The keys for which the order may be wrong.
     unchecked: BTreeSet<usize>,
@@ -267,7 +267,7 @@ impl<'a> Search<'a> {
                 .collect(),
         })?;
 
-        // Moving a transaction may invalidate the order of any key that it uses.
+        // Moving a transaction may invalidate the order of any key that it uses, so check these keys again.
         for transaction in moved.into_iter().filter_map(|event| events.transaction(event)) {
             self.unchecked.extend(&self.keys_of[transaction]);
         }
