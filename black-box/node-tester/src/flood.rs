@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_may_poll_and_send_bursts_for_minutes() {
+    fn minutes_of_polling_with_bursts_of_messages_do_not_count_as_a_flood() {
         assert_eq!(overflow_ms(|ms| if ms % 1000 == 0 { 2_500 } else { 0 }), None);
     }
 

@@ -55,8 +55,12 @@ impl Project {
     /// If no built-in project has the folder's name, or if the folder's files are unreadable or invalid.
     pub fn read(path: &Path) -> Result<Self, String> {
         let known = FOLDERS.iter().find(|folder| path.ends_with(folder.name));
-        let known =
-            known.ok_or_else(|| format!("This build has no stages for {}.", path.display()))?;
+        let known = known.ok_or_else(|| {
+            format!(
+                "This build has no stages for {}. If the project is new, rebuild first.",
+                path.display()
+            )
+        })?;
 
         let unreadable = |error| format!("{} cannot be read: {error}.", path.display());
         let mut files = BTreeMap::new();

@@ -82,7 +82,7 @@ pub(crate) fn read(
         ));
     }
     if let Some(lab) = manifest.library_of.as_ref().filter(|lab| Lab::named(lab).is_none()) {
-        return Err(format!("{path}: there is no lab {lab}."));
+        return Err(format!("{path}: there is no lab {lab}. `archipel lab list` lists the labs."));
     }
 
     // An entry of the form `../PROJECT/FILE` shares a file of another project.

@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn omitted_retries_and_silent_pauses_get_a_note() {
+    fn a_story_notes_the_retries_that_it_leaves_out_and_any_period_without_messages() {
         let mut scene = Scene::default();
         scene.tell("Start.", true);
         for second in 1..=60 {
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_power_cut_and_the_loaded_records_are_always_told() {
+    fn a_story_always_mentions_a_power_cut_and_the_records_read_back_from_disk() {
         let mut scene = Scene::default();
         scene.tell("Start.", true);
         let cut = scene.add(Event::PowerCut(0));
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn the_loss_of_a_forwarded_request_is_told_if_the_request_is_cited() {
+    fn a_story_mentions_the_loss_of_a_forwarded_request_if_the_violation_cites_it() {
         let mut scene = Scene::default();
         let request = scene.add(Event::Received(message("c1", "n0", "write")));
         let forward = scene.add(Event::Sent(message("n0", "n1", "write")));

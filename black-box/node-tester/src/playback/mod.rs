@@ -220,7 +220,8 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     let report = &timeline.report;
     let step = requested_step(timeline, request)?;
     if report.options.is_real_time {
-        return Err("a run in real time can only be watched".to_owned());
+        return Err("a run in real time cannot be changed; to add faults, run without --real-time"
+            .to_owned());
     }
     if is_scene(report) {
         return Ok(json!({ "refusal": "a scene follows its script" }));

@@ -68,7 +68,7 @@ pub(super) fn check_options(options: &Options) -> Result<(), String> {
     )?;
     require(
         options.rate == 0.0 || (0.001..=REQUESTS_MAX).contains(&options.rate),
-        "--rate must be between 0.001 and a million, or 0.",
+        "--rate must be between 0.001 and 1,000,000 requests per second. To run only races, use --rate 0.",
     )?;
     require(options.time_limit_ns <= TIME_NS_MAX, "--time-limit must be at most 3,600 seconds.")?;
     require(options.latency_ns <= 60 * SECOND_NS, "--latency must be at most 60,000 ms.")?;

@@ -40,7 +40,7 @@ fn assert_fails(result: &StageResult, texts: &[&str]) {
 }
 
 #[test]
-fn a_missing_package_is_named_and_the_log_cannot_control_the_terminal() {
+fn a_story_names_a_missing_package_and_escapes_control_characters_in_the_log() {
     let server = edited(Python, "import os", "print('\\x1b[2J')\nimport no_such_package");
     let result = check(&server, "listen", French);
     assert_fails(

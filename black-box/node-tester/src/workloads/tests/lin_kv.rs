@@ -44,7 +44,7 @@ fn a_stale_read_is_reported_with_the_old_and_the_new_write() {
 }
 
 #[test]
-fn wrong_errors_and_null_reads_are_violations_that_maelstrom_misses() {
+fn false_error_replies_and_null_reads_are_violations_that_maelstrom_misses() {
     for (request, reply) in
         [(read(), json!(20)), (cas(1, 2), json!(20)), (read(), json!({ "value": null }))]
     {

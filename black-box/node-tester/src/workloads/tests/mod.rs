@@ -165,7 +165,7 @@ fn a_key_count_of_zero_is_rejected() {
 }
 
 #[test]
-fn an_echo_may_time_out_only_if_nodes_are_stopped() {
+fn an_echo_may_time_out_only_if_the_faults_can_stop_a_node() {
     let echo = json!({ "type": "echo", "echo": "a" });
     let mut script = Script::new(WorkloadKind::Echo);
     script
