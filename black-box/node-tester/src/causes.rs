@@ -157,7 +157,7 @@ impl Trace {
             let Event::Turn(_, Some(number)) = *event else { continue };
             let message = &self.messages[number];
             // Startup requests, such as `init`, are not reported as causes.
-            if message.from == Party::Client(0) || arrivals.contains_key(&number) {
+            if message.from == Party::SETUP_CLIENT || arrivals.contains_key(&number) {
                 continue;
             }
             let link = (message.from, message.to);

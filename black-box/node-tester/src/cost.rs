@@ -38,7 +38,7 @@ impl Cost {
         let messages = report.trace.messages.iter();
         for sent in messages.filter(|sent| matches!(sent.from, Party::Node(_)) && !sent.is_copy) {
             match (sent.to, &*sent.kind) {
-                (Party::Client(0), _) | (Party::Service(disk::NAME), "load") => {}
+                (Party::SETUP_CLIENT, _) | (Party::Service(disk::NAME), "load") => {}
                 (Party::Service(disk::NAME), "flush") => self.flushes += 1,
                 (Party::Service(disk::NAME), _) => self.disk_bytes += sent.bytes as u64,
                 _ => {

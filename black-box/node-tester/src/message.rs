@@ -23,6 +23,8 @@ pub mod code {
     pub const TEMPORARILY_UNAVAILABLE: i64 = 11;
     /// The request lacks a field, or has a wrong one.
     pub const MALFORMED_REQUEST: i64 = 12;
+    /// The node has failed while handling the request. The outcome is unknown.
+    pub const CRASH: i64 = 13;
     /// The key does not exist.
     pub const KEY_DOES_NOT_EXIST: i64 = 20;
     /// The key's value differs from the value that the request expects.

@@ -23,6 +23,11 @@ pub enum Party {
     Service(&'static str),
 }
 
+impl Party {
+    /// The client that sends the startup requests, such as `init`.
+    pub(crate) const SETUP_CLIENT: Self = Self::Client(0);
+}
+
 impl fmt::Display for Party {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

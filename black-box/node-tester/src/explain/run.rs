@@ -23,13 +23,15 @@ use crate::{
 const MESSAGES_MAX: usize = 6;
 const FAULTS_MAX: usize = 8;
 const CAUSES_MAX: usize = 8;
+/// The `step` of a [`Line`] that describes no step. Such a line sorts after the others with the same time and message.
+const NO_STEP: usize = usize::MAX;
 
 /// A line of a story. Lines are sorted by time, then by message, then by step.
 struct Line {
     at_ns: u64,
     /// The number of the message that the line describes, or else of the next message that is sent.
     message: usize,
-    /// The step that the line describes; `usize::MAX` if the line describes the sending of a message.
+    /// The step that the line describes; [`NO_STEP`] if the line describes the sending of a message.
     step: usize,
     text: String,
 }
@@ -181,7 +183,7 @@ impl Report {
     fn message_line(&self, number: usize) -> Line {
         let message = &self.trace.messages[number];
         let text = message.describe(self.options.language);
-        Line { at_ns: message.sent_ns, message: number, step: usize::MAX, text }
+        Line { at_ns: message.sent_ns, message: number, step: NO_STEP, text }
     }
 
     fn operation_lines(&self, violation: &Violation) -> Vec<Line> {
@@ -191,7 +193,7 @@ impl Report {
             lines.push(Line {
                 at_ns: operation.start.ns,
                 message: self.requests[*index].message,
-                step: usize::MAX,
+                step: NO_STEP,
                 text: operation.describe(remark, self.options.language),
             });
         }

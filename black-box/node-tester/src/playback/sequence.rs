@@ -161,6 +161,7 @@ impl Diagram<'_> {
             Event::Turn(..) | Event::Service(_) | Event::Request(_) => false,
             Event::Start(_) => step.at_ns > 0,
             Event::Response(index) => {
+                // All clients share one lane, so any client selects it.
                 self.add_row(number, Some(Party::Client(0)), "");
                 report.history[index].outcome == Outcome::Timeout || report.remark(index).is_some()
             }

@@ -19,8 +19,6 @@ use crate::{
 const FINAL_PHASE_NS: u64 = 10 * SECOND_NS;
 /// In a run with bursts, one in this many requests is sent at the same time as the previous request.
 const BURST_PERIOD: u64 = 4;
-/// The code that replaces an invalid error code. It means "crash", which leaves the outcome unknown.
-const CRASH: i64 = 13;
 
 #[derive(Debug)]
 pub(super) struct Clients {
@@ -235,7 +233,8 @@ impl Run {
 
         let outcome = if reply.kind() == "error" {
             let text = reply.body["text"].as_str().unwrap_or_default().to_owned();
-            Outcome::Error { code: code::of(&reply.body).unwrap_or(CRASH), text }
+            // An invalid error code is treated as a crash, which leaves the outcome unknown.
+            Outcome::Error { code: code::of(&reply.body).unwrap_or(code::CRASH), text }
         } else {
             let mut body = reply.body;
             if let Some(fields) = body.as_object_mut() {

@@ -141,7 +141,7 @@ impl Run {
         let (number, bytes) = self.trace.add_message((from, to), &message, self.now_ns, cause);
         let incarnation = match (from, to) {
             (Party::Node(node), Party::Service(_))
-            | (Party::Service(_) | Party::Client(0), Party::Node(node)) => {
+            | (Party::Service(_) | Party::SETUP_CLIENT, Party::Node(node)) => {
                 Some(self.nodes[node].incarnation)
             }
             _ => None,
@@ -171,7 +171,7 @@ impl Run {
 
         self.finish_message(&in_flight, Fate::Delivered(self.now_ns));
         match (in_flight.from, in_flight.to) {
-            (Party::Node(node), Party::Client(0)) => {
+            (Party::Node(node), Party::SETUP_CLIENT) => {
                 self.handle_setup_reply(node, &in_flight.message);
             }
             (_, Party::Client(client)) => self.handle_reply(client - 1, in_flight.message),

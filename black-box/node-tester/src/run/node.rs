@@ -96,7 +96,7 @@ impl Node {
 
     /// True if the node can handle a message from this sender now.
     pub(super) fn accepts(&self, from: Party) -> bool {
-        let is_for_start = matches!(from, Party::Client(0) | Party::Service(_));
+        let is_for_start = matches!(from, Party::SETUP_CLIENT | Party::Service(_));
         !self.is_paused && (self.state == NodeState::Ready || is_for_start)
     }
 
@@ -140,7 +140,7 @@ impl Run {
     fn send_setup(&mut self, node: usize, body: Value, after_ns: u64) {
         let request =
             Self::numbered("c0", &self.names[node], body, self.nodes[node].setup_msg_id());
-        self.plan_arrival(Party::Client(0), Party::Node(node), request, None, after_ns);
+        self.plan_arrival(Party::SETUP_CLIENT, Party::Node(node), request, None, after_ns);
     }
 
     fn plan_start_timeout(&mut self, node: usize) {

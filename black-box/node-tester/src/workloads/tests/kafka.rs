@@ -2,8 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::Script;
-use crate::workloads::{WorkloadKind, create};
+use super::{NO_REPLY, Script, TXN_CONFLICT, error_reply, ok_reply};
+use crate::{
+    message::code,
+    workloads::{WorkloadKind, create},
+};
 
 impl Script {
     fn send(&mut self, node: usize, message: u64, reply: Value) -> &mut Self {
@@ -40,8 +43,8 @@ fn three_sends() -> Script {
 fn offsets_may_have_gaps_and_polls_may_stop_early() {
     let mut script = three_sends();
     script.poll(0, Value::Null).poll(0, json!([[10, 1]])).poll(11, json!([[20, 2], [30, 3]]));
-    script.send(0, 4, Value::Null).send(0, 5, json!(13)).poll(31, json!([[35, 5]]));
-    script.finally().poll(0, json!([[30, 3]])).assert_valid();
+    script.send(0, 4, NO_REPLY).send(0, 5, error_reply(code::CRASH)).poll(31, json!([[35, 5]]));
+    script.begin_final_phase().poll(0, json!([[30, 3]])).assert_valid();
 }
 
 #[test]
@@ -50,7 +53,7 @@ fn messages_and_offsets_correspond_one_to_one() {
     three_sends().poll(0, json!([[10, 2]])).assert_breaks("offset-reused", &[0, 3]);
     three_sends().poll(31, json!([[40, 3]])).assert_breaks("duplicate-message", &[2, 3]);
     three_sends()
-        .send(0, 4, json!(30))
+        .send(0, 4, error_reply(TXN_CONFLICT))
         .poll(31, json!([[40, 4]]))
         .assert_breaks("failed-send-seen", &[3, 4]);
     let all_and_more = json!([[10, 1], [20, 2], [30, 3], [40, null]]);
@@ -76,7 +79,7 @@ fn offsets_must_increase_for_each_client_and_polls_must_not_skip_messages() {
 fn a_message_is_lost_only_if_polls_passed_it_or_stopped_finding_anything() {
     three_sends().poll(0, json!([[20, 2], [30, 3]])).assert_breaks("lost-message", &[0, 3]);
     let mut script = three_sends();
-    script.finally().poll(0, json!([[10, 1]])).assert_valid();
+    script.begin_final_phase().poll(0, json!([[10, 1]])).assert_valid();
     assert_eq!(
         script.verdict().notes,
         ["The run ended before the polls had reached 2 acknowledged messages."]
@@ -88,7 +91,7 @@ fn a_message_is_lost_only_if_polls_passed_it_or_stopped_finding_anything() {
 fn a_listed_offset_may_be_stale_but_not_ahead_of_the_commits() {
     three_sends().list(json!({})).list(json!({ "k": 0 })).list(json!({ "k": 10 })).assert_valid();
     let mut script = three_sends();
-    script.then(0, json!({ "type": "commit_offsets", "offsets": { "k": 10 } }), json!({}));
+    script.then(0, json!({ "type": "commit_offsets", "offsets": { "k": 10 } }), ok_reply());
     script.list(json!({ "k": 10 })).list(json!({ "k": 11 })).list(Value::Null).assert_valid();
     assert!(
         script.verdict().notes.concat().contains("missed all acknowledged commits of a key 1 time")
@@ -101,7 +104,7 @@ fn a_listed_offset_may_be_stale_but_not_ahead_of_the_commits() {
 fn final_polls_continue_until_the_last_acknowledged_offset_or_until_they_find_nothing() {
     let mut script = three_sends();
     script
-        .finally()
+        .begin_final_phase()
         .poll(0, json!([[10, 1]]))
         .poll(11, json!([]))
         .poll(11, json!([[20, 2], [30, 3]]));

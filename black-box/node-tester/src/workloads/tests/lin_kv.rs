@@ -3,9 +3,10 @@
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{Script, any_order};
+use super::{NO_REPLY, Script, any_order, error_reply, ok_reply};
 use crate::{
     history::{Operation, Outcome},
+    message::code,
     workloads::{WorkloadKind, create},
 };
 
@@ -25,7 +26,7 @@ fn cas(from: u64, to: u64) -> Value {
 fn long_beginning() -> Script {
     let mut script = Script::new(WorkloadKind::LinKv);
     for value in (0..5).cycle().take(15) {
-        script.then(0, write(value), json!({})).then(1, read(), json!({ "value": value }));
+        script.then(0, write(value), ok_reply()).then(1, read(), json!({ "value": value }));
     }
     script
 }
@@ -45,15 +46,17 @@ fn a_stale_read_is_reported_with_the_old_and_the_new_write() {
 
 #[test]
 fn false_error_replies_and_null_reads_are_violations_that_maelstrom_misses() {
-    for (request, reply) in
-        [(read(), json!(20)), (cas(1, 2), json!(20)), (read(), json!({ "value": null }))]
-    {
+    for (request, reply) in [
+        (read(), error_reply(code::KEY_DOES_NOT_EXIST)),
+        (cas(1, 2), error_reply(code::KEY_DOES_NOT_EXIST)),
+        (read(), json!({ "value": null })),
+    ] {
         let violation =
             long_beginning().then(2, request, reply).assert_breaks("not-linearizable", &[28, 30]);
         assert!(violation.stricter.is_some());
     }
     let mismatch = long_beginning()
-        .then(2, cas(4, 2), json!(22))
+        .then(2, cas(4, 2), error_reply(code::PRECONDITION_FAILED))
         .assert_breaks("not-linearizable", &[26, 28, 30]);
     assert!(mismatch.stricter.is_some());
 }
@@ -67,15 +70,16 @@ fn a_write_may_take_effect_after_a_timeout_but_not_after_a_definite_error() {
         script.then(1, read(), json!({ "value": 7 }));
         script
     };
-    seen_after(Value::Null).assert_valid();
-    seen_after(json!(13)).assert_valid();
-    seen_after(json!(11)).assert_breaks("not-linearizable", &[30, 32]);
+    seen_after(NO_REPLY).assert_valid();
+    seen_after(error_reply(code::CRASH)).assert_valid();
+    seen_after(error_reply(code::TEMPORARILY_UNAVAILABLE))
+        .assert_breaks("not-linearizable", &[30, 32]);
 }
 
 #[test]
 fn a_value_that_appears_and_vanishes_gives_a_counterexample_of_four_operations() {
     let mut script = long_beginning();
-    script.then(0, write(7), Value::Null);
+    script.then(0, write(7), NO_REPLY);
     script.then(1, read(), json!({ "value": 7 }));
     script.then(1, read(), json!({ "value": 7 }));
     script
@@ -86,7 +90,7 @@ fn a_value_that_appears_and_vanishes_gives_a_counterexample_of_four_operations()
 #[test]
 fn two_successful_cas_requests_from_the_same_value_are_not_linearizable() {
     let mut script = long_beginning();
-    script.during(500..510, 0, cas(4, 1), json!({})).during(501..511, 1, cas(4, 2), json!({}));
+    script.during(500..510, 0, cas(4, 1), ok_reply()).during(501..511, 1, cas(4, 2), ok_reply());
     script.assert_breaks("not-linearizable", &[28, 30, 31]);
 }
 
@@ -129,11 +133,29 @@ fn the_checker_agrees_with_brute_force_and_its_counterexamples_are_not_lineariza
         let mut script = Script::new(WorkloadKind::LinKv);
         for start in 0..rng.between(2, 7) {
             let (request, replies) = match rng.below(4) {
-                0 => (read(), [json!({ "value": 0 }), json!({ "value": 1 }), json!(20)]),
-                1 => (cas(rng.below(2), rng.below(2)), [json!({}), json!(22), Value::Null]),
+                0 => (
+                    read(),
+                    [
+                        json!({ "value": 0 }),
+                        json!({ "value": 1 }),
+                        error_reply(code::KEY_DOES_NOT_EXIST),
+                    ],
+                ),
+                1 => (
+                    cas(rng.below(2), rng.below(2)),
+                    [ok_reply(), error_reply(code::PRECONDITION_FAILED), NO_REPLY],
+                ),
                 _ => (
                     write(rng.below(2)),
-                    [json!({}), json!({}), if rng.ratio(1, 2) { json!(11) } else { Value::Null }],
+                    [
+                        ok_reply(),
+                        ok_reply(),
+                        if rng.ratio(1, 2) {
+                            error_reply(code::TEMPORARILY_UNAVAILABLE)
+                        } else {
+                            NO_REPLY
+                        },
+                    ],
                 ),
             };
             let end = start + rng.below(3);

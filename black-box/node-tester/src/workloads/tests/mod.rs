@@ -13,9 +13,25 @@ use super::{WorkloadKind, create};
 use crate::{
     MILLISECOND_NS,
     history::{Moment, Operation, Outcome},
+    message::code,
     options::{Nemesis, Options},
     verdict::{Verdict, Violation},
 };
+
+/// As the `reply` of a [`Script`] operation: the request times out.
+pub(super) const NO_REPLY: Value = Value::Null;
+/// The error code with which a node aborts a transaction. The failure is definite.
+pub(super) const TXN_CONFLICT: i64 = 30;
+
+/// As the `reply` of a [`Script`] operation: a success without further fields.
+fn ok_reply() -> Value {
+    json!({})
+}
+
+/// As the `reply` of a [`Script`] operation: an error with this code.
+pub(super) fn error_reply(code: i64) -> Value {
+    json!(code)
+}
 
 /// A history under construction. Its times are milliseconds.
 pub(super) struct Script {
@@ -29,7 +45,7 @@ impl Script {
         Self { options: Options::new(workload, 3), history: Vec::new(), is_final: false }
     }
 
-    /// Adds an operation. A number as `reply` is the code of an error, and `null` a timeout.
+    /// Adds an operation. `reply` is the body of a successful reply, an [`error_reply`], or [`NO_REPLY`].
     pub(super) fn during(
         &mut self,
         span_ms: Range<u64>,
@@ -80,7 +96,7 @@ impl Script {
     }
 
     /// Marks all further operations as part of the final phase.
-    pub(super) const fn finally(&mut self) -> &mut Self {
+    pub(super) const fn begin_final_phase(&mut self) -> &mut Self {
         self.is_final = true;
         self
     }
@@ -170,7 +186,7 @@ fn an_echo_may_time_out_only_if_the_faults_can_stop_a_node() {
     let mut script = Script::new(WorkloadKind::Echo);
     script
         .then(0, echo.clone(), json!({ "echo": "a" }))
-        .then(0, echo, Value::Null)
+        .then(0, echo, NO_REPLY)
         .assert_breaks("wrong-echo", &[1]);
     script.options.nemeses.insert(Nemesis::PowerCut);
     script.assert_valid();
@@ -223,14 +239,24 @@ fn a_request_type_must_fail_ten_times_under_faults_to_count_as_never_succeeding(
     let mut script = Script::new(WorkloadKind::LinKv);
     script.options.nemeses.insert(Nemesis::Partition);
     script
-        .then(0, json!({ "type": "cas", "key": 0, "from": 1, "to": 2 }), json!(20))
+        .then(
+            0,
+            json!({ "type": "cas", "key": 0, "from": 1, "to": 2 }),
+            error_reply(code::KEY_DOES_NOT_EXIST),
+        )
         .assert_valid();
-    script.then(0, write.clone(), json!(11)).then(0, write.clone(), Value::Null).assert_valid();
+    script
+        .then(0, write.clone(), error_reply(code::TEMPORARILY_UNAVAILABLE))
+        .then(0, write.clone(), NO_REPLY)
+        .assert_valid();
     for _ in 2..9 {
-        let verdict = script.then(0, write.clone(), json!(11)).verdict();
+        let verdict =
+            script.then(0, write.clone(), error_reply(code::TEMPORARILY_UNAVAILABLE)).verdict();
         assert!(verdict.violation.is_none() && verdict.undecided.is_some());
     }
-    script.then(0, write, json!(11)).assert_breaks("never-succeeded", &[10]);
+    script
+        .then(0, write, error_reply(code::TEMPORARILY_UNAVAILABLE))
+        .assert_breaks("never-succeeded", &[10]);
 }
 
 #[test]
@@ -238,7 +264,7 @@ fn requests_that_a_crash_has_left_without_a_reply_do_not_count_as_failures() {
     let mut script = Script::new(WorkloadKind::UniqueIds);
     script.options.nemeses.insert(Nemesis::PowerCut);
     for _ in 0..10 {
-        script.then(0, generate(), Value::Null);
+        script.then(0, generate(), NO_REPLY);
     }
     script.assert_breaks("never-succeeded", &[9]);
     script.history.iter_mut().for_each(|operation| operation.is_interrupted = true);
@@ -247,7 +273,7 @@ fn requests_that_a_crash_has_left_without_a_reply_do_not_count_as_failures() {
 
 #[test]
 fn a_program_that_ignores_or_does_not_support_a_request_fails_at_once() {
-    for reply in [Value::Null, json!(10)] {
+    for reply in [NO_REPLY, error_reply(code::NOT_SUPPORTED)] {
         Script::new(WorkloadKind::UniqueIds)
             .then(0, generate(), reply)
             .assert_breaks("never-succeeded", &[0]);
@@ -260,7 +286,8 @@ fn availability_is_the_share_of_successes() {
     for id in 0..9 {
         script.then(0, generate(), json!({ "id": id }));
     }
-    script.then(0, generate(), json!(11)).options.availability = Some(0.9);
+    script.then(0, generate(), error_reply(code::TEMPORARILY_UNAVAILABLE)).options.availability =
+        Some(0.9);
     script.assert_valid();
     script.options.availability = Some(0.95);
     let violation = script.assert_breaks("availability", &[9]);
@@ -273,7 +300,7 @@ fn failed_requests_count_for_messages_per_operation_but_not_for_latency() {
     for ms in [5, 1, 9] {
         script.during(0..ms, 0, generate(), json!({ "id": ms }));
     }
-    script.during(0..5000, 0, generate(), Value::Null);
+    script.during(0..5000, 0, generate(), NO_REPLY);
     let figures = create(&script.options).unwrap().check(&script.history, 10).figures;
     assert_eq!(figures.iter().map(|figure| figure.value).collect::<Vec<_>>(), [2.5, 5.0, 9.0, 9.0]);
     assert!(figures.iter().all(|figure| figure.targets.is_empty()));

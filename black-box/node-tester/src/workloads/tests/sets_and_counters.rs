@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::Script;
+use super::{NO_REPLY, Script, error_reply, ok_reply};
 use crate::{
+    message::code,
     options::{Options, Topology},
     workloads::{WorkloadKind, counter::possible_sums, create},
 };
@@ -23,13 +24,14 @@ fn add(delta: i64) -> Value {
     json!({ "type": "add", "delta": delta })
 }
 
-/// A history in which broadcasting 0 succeeds and broadcasting 1 times out, followed by these final reads.
+/// A history in which broadcasting 0 succeeds and broadcasting 1 times out, followed by these final reads. A final
+/// read that is given as [`NO_REPLY`] times out.
 fn broadcast_ending_with(reads: &[Value]) -> Script {
     let mut script = Script::new(WorkloadKind::Broadcast);
-    script.then(0, broadcast(0), json!({})).then(0, broadcast(1), Value::Null);
-    script.then(1, read(), json!({ "messages": null })).finally();
+    script.then(0, broadcast(0), ok_reply()).then(0, broadcast(1), NO_REPLY);
+    script.then(1, read(), json!({ "messages": null })).begin_final_phase();
     for (node, values) in reads.iter().enumerate() {
-        let reply = if values.is_null() { Value::Null } else { json!({ "messages": values }) };
+        let reply = if values.is_null() { NO_REPLY } else { json!({ "messages": values }) };
         script.then(node, read(), reply);
     }
     script
@@ -51,7 +53,7 @@ fn every_final_read_must_be_complete_although_maelstrom_checks_only_the_last() {
     assert!(first_lacks.stricter.is_some() && last_lacks.stricter.is_none());
     assert_eq!(last_lacks.traced, Some(json!(0)));
     let unanswered =
-        broadcast_ending_with(&[json!([0]), Value::Null]).assert_breaks("no-final-read", &[4]);
+        broadcast_ending_with(&[json!([0]), NO_REPLY]).assert_breaks("no-final-read", &[4]);
     assert!(unanswered.stricter.is_some());
 }
 
@@ -65,15 +67,15 @@ fn reading_a_value_that_no_client_has_sent_yet_is_a_violation() {
 
     let mut script = Script::new(WorkloadKind::GSet);
     script.then(0, read(), json!({ "value": [1] }));
-    script.then(0, json!({ "type": "add", "element": 1 }), json!({}));
+    script.then(0, json!({ "type": "add", "element": 1 }), ok_reply());
     script.assert_breaks("invented-value", &[0]);
 }
 
 #[test]
 fn stable_latency_ends_at_the_start_of_the_last_read_without_the_value() {
     let mut script = Script::new(WorkloadKind::Broadcast);
-    script.during(0..10, 0, broadcast(0), json!({})).during(1..900, 1, broadcast(1), json!({}));
-    script.during(2..3, 2, broadcast(2), json!({}));
+    script.during(0..10, 0, broadcast(0), ok_reply()).during(1..900, 1, broadcast(1), ok_reply());
+    script.during(2..3, 2, broadcast(2), ok_reply());
     for (start, values) in [
         (100, json!([0, 1, 2])),
         (130, json!([0, 2])),
@@ -109,8 +111,8 @@ fn each_topology_has_the_same_neighbours_as_in_maelstrom() {
 fn a_final_read_is_repeated_only_until_it_succeeds() {
     let mut script = Script::new(WorkloadKind::GCounter);
     script
-        .finally()
-        .then(0, read(), json!(11))
+        .begin_final_phase()
+        .then(0, read(), error_reply(code::TEMPORARILY_UNAVAILABLE))
         .then(0, read(), json!({ "value": 0 }))
         .assert_valid();
     let mut workload = create(&script.options).unwrap();
@@ -126,8 +128,12 @@ fn a_final_read_is_repeated_only_until_it_succeeds() {
 fn final_reads_of_a_counter_are_one_of_the_possible_sums() {
     let ending_with = |values: &[i64]| {
         let mut script = Script::new(WorkloadKind::PnCounter);
-        script.then(0, add(4), json!({})).then(1, add(-3), Value::Null).then(2, add(2), json!(11));
-        script.then(0, read(), json!({ "value": 99 })).finally();
+        script.then(0, add(4), ok_reply()).then(1, add(-3), NO_REPLY).then(
+            2,
+            add(2),
+            error_reply(code::TEMPORARILY_UNAVAILABLE),
+        );
+        script.then(0, read(), json!({ "value": 99 })).begin_final_phase();
         for (node, value) in values.iter().enumerate() {
             script.then(node, read(), json!({ "value": value }));
         }

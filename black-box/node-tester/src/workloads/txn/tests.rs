@@ -19,7 +19,7 @@ use crate::{
         Workload,
         WorkloadKind::{self, TxnListAppend, TxnRwRegister},
         replies::items,
-        tests::{Script, any_order},
+        tests::{NO_REPLY, Script, TXN_CONFLICT, any_order, error_reply},
     },
 };
 
@@ -44,8 +44,8 @@ fn script(workload: WorkloadKind, text: &str) -> Script {
             let request =
                 json!({ "type": "txn", "txn": steps.iter().map(blank).collect::<Vec<_>>() });
             let reply = match transaction.split_whitespace().last() {
-                Some("abort") => json!(30),
-                Some("timeout") => Value::Null,
+                Some("abort") => error_reply(TXN_CONFLICT),
+                Some("timeout") => NO_REPLY,
                 _ => json!({ "txn": steps }),
             };
             script.during(start..start + 1, script.history.len(), request, reply);
@@ -294,7 +294,7 @@ fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
     order.sort_by_cached_key(|index| *index as u64 + rng.below(3));
 
     let mut states = vec![State::new()];
-    let mut replies = vec![Value::Null; requests.len()];
+    let mut replies = vec![NO_REPLY; requests.len()];
     for index in order {
         let mut newest = states.last().unwrap().clone();
         let mut snapshot =
@@ -305,7 +305,7 @@ fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
             }
         }
         let steps = for_workload(workload, execute(&mut snapshot, &requests[index]["txn"]));
-        replies[index] = if rng.ratio(1, 8) { Value::Null } else { json!({ "txn": steps }) };
+        replies[index] = if rng.ratio(1, 8) { NO_REPLY } else { json!({ "txn": steps }) };
         execute(&mut newest, &requests[index]["txn"]);
         states.push(newest);
     }
@@ -464,7 +464,7 @@ fn overlapping_history(
     events.sort_unstable();
 
     let mut state = State::new();
-    let mut replies = vec![Value::Null; requests.len()];
+    let mut replies = vec![NO_REPLY; requests.len()];
     let mut snapshots = BTreeMap::new();
     for (_, index, is_commit) in events {
         let steps = &requests[index]["txn"];
@@ -481,10 +481,10 @@ fn overlapping_history(
             .iter()
             .any(|step| step[0] == "w" && snapshot[&key(step)] != current[&key(step)])
         {
-            replies[index] = json!(30);
+            replies[index] = error_reply(TXN_CONFLICT);
         } else {
             let reply = json!({ "txn": for_workload(TxnRwRegister, execute(snapshot, steps)) });
-            replies[index] = if rng.ratio(1, 50) { Value::Null } else { reply };
+            replies[index] = if rng.ratio(1, 50) { NO_REPLY } else { reply };
             execute(&mut state, steps);
         }
     }
