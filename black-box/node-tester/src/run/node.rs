@@ -96,7 +96,7 @@ impl Node {
 
     /// True if the node can handle a message from this sender now.
     pub(super) fn accepts(&self, from: Party) -> bool {
-        let is_for_start = matches!(from, Party::Client(0) | Party::Service(_));
+        let is_for_start = matches!(from, Party::SETUP_CLIENT | Party::Service(_));
         !self.is_paused && (self.state == NodeState::Ready || is_for_start)
     }
 
@@ -140,7 +140,7 @@ impl Run {
     fn send_setup(&mut self, node: usize, body: Value, after_ns: u64) {
         let request =
             Self::numbered("c0", &self.names[node], body, self.nodes[node].setup_msg_id());
-        self.plan_arrival(Party::Client(0), Party::Node(node), request, None, after_ns);
+        self.plan_arrival(Party::SETUP_CLIENT, Party::Node(node), request, None, after_ns);
     }
 
     fn plan_start_timeout(&mut self, node: usize) {
@@ -327,8 +327,8 @@ impl Run {
             return self.judge_end_of_turn(index, wake_ns);
         }
 
-        // A timer's turn has no step yet. In real time, other steps may also have come between the input and this
-        // output.
+        // Add a step for the turn if the last step is not this turn. That is the case after a timer, and in real time
+        // if other steps came between the input and this output.
         let cause = self.nodes[index].input;
         if cause.is_none()
             || self.trace.steps.last().is_none_or(|step| step.event != Event::Turn(index, cause))
@@ -348,7 +348,7 @@ impl Run {
         }
         self.judge_end_of_turn(index, wake_ns);
 
-        // Right after a message that precedes its flush, a power cut is most likely to expose a bug.
+        // The node has sent a message before flushing its records. A power cut now is most likely to expose a bug.
         if tells_others && self.nodes[index].disk.unflushed() > 0 {
             self.trigger_kill(index);
             self.note_message_before_flush(index);
