@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_write_whose_key_is_refused_is_retried_without_it_until_its_outcome_is_unknown() {
+    async fn a_write_is_retried_without_a_refused_idempotency_key_unless_its_outcome_is_unknown() {
         let (keys, result) = write_to_node(&[KEY_REFUSED, NO_LEADER]).await;
         assert_eq!((keys, result.unwrap()), (vec![true, false, false], 200));
         for end in [UNKNOWN, DISCONNECT] {
@@ -431,7 +431,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_isolated_node_describes_the_cluster_only_if_no_other_node_does() {
+    async fn the_member_list_of_an_isolated_node_is_used_only_as_a_last_resort() {
         const FENCED: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\n\
                               content-length: 22\r\n\r\n{\"isolation\":\"fenced\"}";
         const HEALTHY: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";

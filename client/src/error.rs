@@ -84,7 +84,7 @@ mod tests {
     use super::Error;
 
     #[test]
-    fn a_reused_key_is_an_error_of_its_own() {
+    fn a_reused_idempotency_key_has_its_own_error() {
         let reused = Error::refused(422, "serial_used", "Not done.".to_owned());
         assert_eq!(reused, Error::KeyReused("Not done.".to_owned()));
         assert!(reused.is("serial_used") && !reused.is("full"));

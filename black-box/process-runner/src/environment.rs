@@ -97,7 +97,7 @@ mod tests {
     use super::kept_options;
 
     #[test]
-    fn an_option_of_node_is_removed_with_its_value() {
+    fn a_nodejs_option_is_removed_together_with_its_value() {
         let options = r#"--input-type module -r "a --watch.js" --inspect_brk=9 --expose-gc"#;
         assert_eq!(kept_options(options), r#"-r "a --watch.js" --expose-gc"#);
     }

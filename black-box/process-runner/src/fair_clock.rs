@@ -57,7 +57,7 @@ mod tests {
     use super::{Duration, step};
 
     #[test]
-    fn waiting_for_a_processor_does_not_count() {
+    fn time_spent_waiting_for_a_processor_is_not_counted() {
         let ms = Duration::from_millis;
         assert_eq!(step(ms(100), ms(0), Some(false)), ms(100));
         assert_eq!(step(ms(100), ms(10), Some(true)), ms(10));

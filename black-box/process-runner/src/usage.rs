@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nodes_of_a_program_add_up_only_the_turns_that_keep_growing() {
+    fn only_turns_that_keep_getting_longer_count_towards_the_total_of_all_nodes() {
         let of_program = Growth::default();
         let totals = |turns_ms: &[u64]| -> Vec<u128> {
             let mut node = of_program.clone();
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_node_that_was_measured_is_said_to_be_blocked() {
+    fn a_node_is_reported_as_blocked_only_if_its_cpu_time_was_measured() {
         let unknown_to_the_system = [u32::MAX];
         assert_eq!(blame(&[], Duration::ZERO), ("has run for 4 s".into(), false));
         assert_eq!(

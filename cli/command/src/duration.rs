@@ -90,7 +90,7 @@ mod tests {
     use super::{DAY, HOUR, SECOND, format, parse, parser};
 
     #[test]
-    fn a_duration_is_read_as_it_is_written() {
+    fn a_duration_survives_parsing_and_formatting() {
         let parse = parser(SECOND, 0..=DAY);
         for (text, ms) in
             [("0ms", 0), ("1500ms", 1500), ("90s", 90_000), ("10m", 600_000), ("1d", DAY)]

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_is_refused() {
+    fn a_malformed_peer_is_refused() {
         for wrong in
             ["", "node2", "node2:", "node2:0", ":3000", "a=:1", "=b:1", "a=b:65000", "a:1/x"]
         {

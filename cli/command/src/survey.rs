@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn two_clusters_of_the_same_weight_are_ambiguous() {
+    fn a_tie_between_two_clusters_is_an_error() {
         let views = [view("one", "a", "a", 3, "ready"), view("other", "b", "b", 3, "ready")];
         assert!(choose(&views).unwrap_err().contains("different clusters"));
     }

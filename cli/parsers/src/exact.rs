@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn only_numbers_that_a_float_cannot_represent_are_restored() {
+    fn only_numbers_that_a_float_cannot_represent_are_kept_as_strings() {
         assert_eq!(read("[1.50, 1e3, -0.0, 7]"), json!([1.5, 1000.0, -0.0, 7]));
         assert_eq!(read("100000000000000000001"), json!("100000000000000000001"));
         assert_eq!(

@@ -206,7 +206,7 @@ mod tests {
     use super::is_steady;
 
     #[test]
-    fn a_disk_whose_time_doubles_within_a_step_is_not_steady() {
+    fn a_disk_whose_latency_doubles_within_a_step_is_not_steady() {
         assert!(is_steady(&[]) && is_steady(&[30]) && is_steady(&[30, 60]) && is_steady(&[0, 2]));
         assert!(!is_steady(&[30, 61]) && !is_steady(&[900, 40]));
     }

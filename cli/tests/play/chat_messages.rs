@@ -404,7 +404,7 @@ fn layout_count(browser: &mut Browser) -> u64 {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_partner_is_shown_as_online_and_a_refused_nickname_is_reset_in_its_field() {
+fn a_direct_chat_shows_who_is_online_and_the_nickname_field_reverts_after_a_refusal() {
     let node = start_chat(&[]);
     let mut browser = Browser::start();
     open(&mut browser, &node);

@@ -271,7 +271,7 @@ fn a_system_ends_with_the_course_or_when_the_page_starts_another() {
 }
 
 #[test]
-fn compose_has_the_processes_of_the_manifest_on_request() {
+fn compose_includes_the_processes_of_the_manifest_only_with_the_system_option() {
     for (lab, options, present, absent) in [
         ("durable-queue", "--system", "worker-3:", "n1:"),
         ("shop", "--system", "/app/bank.py", "n2:"),

@@ -167,7 +167,7 @@ fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_deletion_and_an_overwrite_can_be_undone_and_download_needs_no_server() {
+fn deleted_or_overwritten_code_is_kept_and_a_draft_can_be_downloaded_while_the_server_is_down() {
     let mut learn = Learn::start(|_| {});
     let mut browser = Browser::start();
     let page = address(&learn, "queue-labs/echo");

@@ -167,7 +167,7 @@ fn without_the_current_servers_secret_the_book_is_read_only() {
 }
 
 #[test]
-fn the_secret_is_not_enough_for_another_origin_another_host_or_a_link() {
+fn a_request_from_another_origin_or_host_or_via_a_link_is_refused_despite_the_secret() {
     let learn = Learn::start(|_| {});
     let Learn { host, secret, .. } = &learn;
     let authorization = format!("Authorization: Bearer {secret}");

@@ -21,7 +21,7 @@ fn wait_for_parts(browser: &mut Browser, ids: &str) {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
+fn a_session_is_read_part_by_part_and_the_table_of_contents_shows_the_progress() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "en/sessions/06.html#exercise");

@@ -55,7 +55,7 @@ type Exchange = Option<(String, String)>;
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn no_page_in_chromium_passes_for_a_program() {
+fn no_page_in_chromium_can_pose_as_a_non_browser_client() {
     require_program("chromium");
     let folder = Folder::new("chromium");
     let mut chromium = command("chromium");
@@ -68,7 +68,7 @@ fn no_page_in_chromium_passes_for_a_program() {
 
 #[test]
 #[ignore = "needs Firefox: `cargo xtask ci --only play` runs it"]
-fn no_page_in_firefox_passes_for_a_program() {
+fn no_page_in_firefox_can_pose_as_a_non_browser_client() {
     require_program("firefox-esr");
     for languages in ["en", ""] {
         let folder = Folder::new("firefox");

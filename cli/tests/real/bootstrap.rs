@@ -114,7 +114,7 @@ fn an_erased_founder_that_started_alone_is_fenced_by_two_earlier_members_but_not
 
 /// The id of a single chat node's cluster is random, so the earlier members belong to another cluster.
 #[test]
-fn a_founder_that_serves_gives_way_to_three_of_five_earlier_voters_but_not_to_two() {
+fn a_serving_erased_founder_is_fenced_by_three_of_five_earlier_voters_but_not_by_two() {
     let mut cluster = grown_cluster("chat", 5);
     let voters = |status: Value| {
         status["members"]
@@ -162,7 +162,7 @@ fn two_bootstraps_that_share_only_an_erased_node_do_not_mix() {
 }
 
 #[test]
-fn a_first_member_that_starts_late_makes_up_for_a_failed_member() {
+fn an_initial_member_that_starts_late_restores_the_majority_after_another_fails() {
     let mut cluster = cluster_without_node1();
     cluster.nodes[1].kill();
     start(&mut cluster, &[0]);
@@ -170,7 +170,7 @@ fn a_first_member_that_starts_late_makes_up_for_a_failed_member() {
 }
 
 #[test]
-fn no_write_is_lost_with_the_disk_of_a_first_member_that_another_has_never_met() {
+fn no_write_is_lost_when_an_initial_member_is_erased_before_another_has_met_it() {
     let mut cluster = cluster_without_node1();
     cluster.nodes[2].kill();
     start(&mut cluster, &[0]);

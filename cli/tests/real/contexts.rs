@@ -17,7 +17,7 @@ fn ask(port: u16, user: &str, method: &str, path: &str, body: &Value) -> Value {
 }
 
 #[test]
-fn a_user_who_may_only_write_is_shown_nothing() {
+fn a_user_who_may_only_write_is_shown_no_stored_values() {
     let folder = Folder::new("contexts-write-only");
     let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "writers", "write:secret*"], "");
@@ -47,7 +47,7 @@ fn a_user_who_may_only_write_is_shown_nothing() {
 }
 
 #[test]
-fn the_context_of_a_deletion_covers_nothing_that_remains() {
+fn a_write_with_the_context_of_a_deletion_keeps_the_siblings_that_survived_it() {
     let (_node, port) = start_node("dynamo", &[]);
     let send = |method, body| ask(port, "", method, "/key/color", &body);
     let red = send("PUT", json!({ "value": "red" }));

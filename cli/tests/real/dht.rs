@@ -118,7 +118,7 @@ fn a_node_reports_that_it_has_reached_its_limit_of_torrents() {
 }
 
 #[test]
-fn a_picture_overwrites_only_a_picture() {
+fn the_svg_option_overwrites_only_a_file_that_archipel_drew() {
     let folder = Folder::new("dht-picture");
     let picture = folder.join("ring.svg");
     let diary = folder.join("diary");

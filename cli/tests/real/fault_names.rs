@@ -163,7 +163,7 @@ fn verify_says_what_kill_means_in_a_manifest() {
 }
 
 #[test]
-fn the_address_of_a_player_has_the_current_names() {
+fn the_players_url_uses_the_current_fault_names() {
     let folder = folder_with_program();
     for line in [
         "play --actions 500:kill:1",

@@ -152,7 +152,7 @@ fn a_program_is_carried_over_on_request_and_no_work_is_replaced() {
 }
 
 #[test]
-fn the_keys_of_a_watched_check_help_and_leave_the_terminal_as_it_was() {
+fn the_keyboard_shortcuts_of_watch_mode_work_and_the_terminal_is_restored_afterwards() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
     let steps = [

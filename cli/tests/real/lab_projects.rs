@@ -146,7 +146,7 @@ fn the_steps_of_a_stage_are_listed_with_what_the_servers_have_exchanged() {
 }
 
 #[test]
-fn the_database_begins_with_the_learners_raft_once_that_is_solved_and_complete() {
+fn the_database_project_starts_from_the_learners_raft_if_it_is_solved_and_complete() {
     let learner = Learner::new();
     learner.run(".", "lab new raft-log --python --short").success();
     let own = format!("import mine\n{}", read(&learner, "raft-log/main.py"));
@@ -320,7 +320,7 @@ fn a_server_on_pythons_http_server_passes_although_name_lookups_hang() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only projects` runs it"]
-fn a_node_without_typescript_gives_neither_a_verdict_nor_a_score() {
+fn nodejs_without_typescript_support_gives_neither_a_verdict_nor_a_score() {
     let learner = Learner::new();
     let refusal = "if (process.argv[1]?.endsWith('.ts')) throw new Error('ERR_NO_TYPESCRIPT');";
     write(&learner, "refusal.cjs", refusal);

@@ -173,7 +173,7 @@ fn a_queue_gets_a_producer_and_workers_in_the_languages_of_the_learner() {
 }
 
 #[test]
-fn a_french_node_logs_and_refuses_in_french() {
+fn a_node_set_to_french_writes_its_log_and_errors_in_french() {
     let folder = Folder::new("lab-serve-french");
     let port = free_ports(1);
     let mut command = archipel();

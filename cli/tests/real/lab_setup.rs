@@ -124,7 +124,7 @@ fn the_commands_work_in_one_folder_in_any_order() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_completely_is_not_begun() {
+fn lab_new_leaves_no_files_if_it_cannot_write_all_of_them() {
     let folder = Folder::new("lab-full");
     // With this limit, the small files can be written, and the library cannot.
     let mut limited = command("sh");

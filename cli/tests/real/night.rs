@@ -333,7 +333,7 @@ fn the_doctor_names_a_replaced_disk_and_a_removed_node() {
 }
 
 #[test]
-fn the_doctor_asks_the_cluster_of_the_folder() {
+fn the_doctor_checks_the_cluster_that_a_data_folder_belongs_to() {
     let folder = Folder::new("doctor-own");
     let port = free_ports(3);
     let mut up = Up::start(&folder.join("data"), port, 1, &[]);

@@ -62,7 +62,7 @@ fn a_wrong_configuration_is_explained() {
 }
 
 #[test]
-fn the_check_refuses_what_a_start_refuses() {
+fn the_check_option_refuses_the_same_options_as_a_real_start() {
     let folder = Folder::new("check");
     let at = |name: &str| folder.join(name).display().to_string();
     let dir = at("data");

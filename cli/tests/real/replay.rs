@@ -119,7 +119,7 @@ fn the_output_can_be_filtered_and_printed_as_json() {
 }
 
 #[test]
-fn a_file_that_cannot_be_used_is_exit_code_2() {
+fn an_unusable_file_gives_exit_code_2() {
     let folder = Folder::new("replay-unusable");
     let path = file(&folder, &[2]);
     let whole = fs::read(&path).unwrap();

@@ -51,7 +51,7 @@ fn former_options_give_the_same_run_and_former_fields_remain() {
 }
 
 #[test]
-fn the_same_seed_twice_gives_the_same_bytes() {
+fn two_runs_of_a_seed_give_identical_output() {
     let args = ["--seed", "7", "--time-limit", "1s", "--trace"];
     let one = sim(&args);
     let other = sim(&args);
@@ -129,7 +129,7 @@ fn the_time_limit_accepts_the_same_forms_as_in_the_lab() {
 }
 
 #[test]
-fn invalid_arguments_are_exit_code_2() {
+fn invalid_arguments_give_exit_code_2() {
     for args in [
         ["--system", "dns"],
         ["--mutant", "q00"],

@@ -47,7 +47,7 @@ mod tests {
     use super::{CodeLanguage, Language, experiments};
 
     #[test]
-    fn the_lab_of_each_demo_has_experiments_without_inserts() {
+    fn the_lab_of_each_demo_has_experiments_with_no_unexpanded_inserts() {
         for language in Language::ALL {
             for lab in ["work-queue", "failover", "room", "raft-log"] {
                 let experiments = experiments(lab, language, CodeLanguage::TypeScript);

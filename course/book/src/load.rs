@@ -296,7 +296,7 @@ mod tests {
     use super::{FOLDED_RULES, LINE_READ_S, Language, Load, count_new_lines};
 
     #[test]
-    fn words_figures_commands_and_code_each_take_their_time() {
+    fn the_time_estimate_counts_words_figures_commands_and_code() {
         let text = format!(
             "{}\n\n{{{{#widget quorum}}}}\n\n```console\n$ one\noutput\n```\n\n```python\nrun(\n)\n```\n",
             "[word](a.md) ".repeat(260)
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_walkthrough_and_the_longer_language_take_time_and_folded_rules_do_not() {
+    fn the_estimate_counts_walkthroughs_and_the_longer_variant_but_not_folded_rules() {
         let load = |text: &str| Load::of(text, Language::English);
         let folded = format!("a {{{{b|c d}}}}\n\n{FOLDED_RULES}\n\ne\n\n</details>\n\nf\n");
         assert_eq!(load(&folded).words, 4);

@@ -185,7 +185,7 @@ mod tests {
     use super::Source;
 
     #[test]
-    fn the_page_of_a_lab_gets_its_number_and_links_to_addresses() {
+    fn a_lab_page_gets_its_number_and_its_links_are_rewritten_for_the_book() {
         let source = "# Shards\n[a](../one-node/en.md#b) [c](../../book/en/index.md) [d](https://e.org/f.md) [g](#h)\n";
         assert_eq!(
             Source::of("../labs/shards/en.md").unwrap().complete(source),

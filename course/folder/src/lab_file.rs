@@ -113,7 +113,7 @@ mod tests {
     use super::parse;
 
     #[test]
-    fn the_line_may_have_been_saved_by_any_editor() {
+    fn the_lab_line_is_parsed_whatever_encoding_quotes_and_spaces_an_editor_used() {
         for text in [
             "lab = 'echo'",
             "\u{feff}lab = \"echo\"\r\n",

@@ -122,7 +122,7 @@ mod tests {
     use super::{Language, LearnerFolder, fs};
 
     #[test]
-    fn only_what_is_imported_goes_with_the_program_unless_the_folder_is_its_own() {
+    fn only_imported_files_count_as_modules_unless_the_program_has_its_own_folder() {
         let folder = Folder::new("modules");
         fs::create_dir(folder.join("parts")).unwrap();
         for (name, text) in [

@@ -131,7 +131,7 @@ fn heartbeat(state: &Value) -> Value {
 }
 
 #[test]
-fn a_write_that_the_other_side_displaces_is_lost_and_its_message_is_named() {
+fn a_write_overwritten_by_another_nodes_copy_is_reported_as_lost_with_the_message_that_did_it() {
     let mut story = Story::new();
     story.book(0, "Ada");
     story.book(2, "Ben");
@@ -249,7 +249,7 @@ fn a_repeated_poll_is_listed_when_its_reply_is_new() {
 }
 
 #[test]
-fn a_held_message_keeps_its_request_through_a_long_partition() {
+fn a_message_held_by_a_long_partition_stays_linked_to_its_request() {
     let mut story = Story::new();
     story.observe(0, Event::Links(vec![[0, 1]]));
     let request = story.book_unconfirmed(0, "Ada");
@@ -296,7 +296,7 @@ fn a_replaced_entry_is_reported_with_both_commands_and_is_lost_only_if_it_was_co
 }
 
 #[test]
-fn a_chatty_program_leaves_the_history_bounded() {
+fn the_history_stays_bounded_even_for_a_chatty_program() {
     let mut story = Story::new();
     for round in 0..5000_u32 {
         let letters: String =

@@ -133,7 +133,7 @@ mod tests {
     use super::{Duration, Instant, Overview, json};
 
     #[test]
-    fn the_leader_is_connected_and_in_the_highest_term_or_epoch() {
+    fn the_connected_node_that_leads_the_highest_term_or_epoch_counts_as_the_leader() {
         for term in ["term", "epoch"] {
             let mut overview = Overview::default();
             let report = json!({ "state": { "role": "leader", term: 2 } });

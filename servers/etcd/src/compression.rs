@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn members_are_concatenated_up_to_the_limit() {
+    fn gzip_members_are_concatenated_up_to_the_size_limit() {
         assert_eq!(decompress_members(MEMBER, 6000), Ok(b"ab".repeat(3000)));
         assert_eq!(decompress_members(&MEMBER.repeat(2), 12_000), Ok(b"ab".repeat(6000)));
         assert_eq!(decompress_members(MEMBER, 5999), Err(Code::ResourceExhausted));

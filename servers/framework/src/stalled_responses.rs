@@ -141,7 +141,7 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_millis(20);
 
     #[tokio::test]
-    async fn a_response_is_complete_and_stalled_only_while_it_is_not_read() {
+    async fn a_response_counts_as_stalled_only_while_unread_and_still_arrives_in_full() {
         let stalled = StalledResponses::default();
         let sent = vec![7; 3 * CHUNK_BYTES + 1];
         let response = Response::new(Full::new(Bytes::from(sent.clone())).boxed_unsync());

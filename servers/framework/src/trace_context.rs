@@ -34,7 +34,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_context_is_read_if_the_caller_records_it() {
+    fn a_trace_context_is_used_only_if_it_is_valid_and_sampled() {
         let trace = "0af7651916cd43dd8448eb211c80319c";
         let expected =
             TraceContext { trace: 0x0af7_6519_16cd_43dd_8448_eb21_1c80_319c, span: 0xb7 };

@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn only_positions_and_ids_are_cursors() {
+    fn a_cursor_must_be_a_position_or_a_stream_id() {
         for text in ["0", "18446744073709551615", "1700000000000-3"] {
             assert!(Cursor::parse(Some(text)).is_ok(), "{text}");
         }

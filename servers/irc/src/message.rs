@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn words_fill_a_list_up_to_its_limit() {
+    fn words_are_joined_into_lines_up_to_the_length_limit() {
         assert_eq!(join_words(&["one", "two", "three", "four"], 7), ["one two", "three", "four"]);
         assert_eq!(join_words(&["one", "two"], 6), ["one", "two"]);
     }

@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_is_reused_with_a_higher_serial_and_only_after_its_request() {
+    fn a_session_row_is_reused_only_after_its_request_ends_and_with_a_higher_serial() {
         const IN_FLIGHT: usize = 100;
         let row = |key: &PooledSession| (key.session().client, key.session().serial % WINDOW);
         let pool = SessionPool::new(u64::MAX);

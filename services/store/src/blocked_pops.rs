@@ -522,7 +522,7 @@ mod tests {
     }
 
     #[test]
-    fn a_push_takes_the_pops_that_wait_for_its_key_in_their_order() {
+    fn a_push_serves_the_pops_blocked_on_its_key_in_arrival_order() {
         let pops = Arc::new(BlockedPops::new(Arc::default()));
         let mut first = block(&pops, 0, "blpop a b 0");
         let _second = block(&pops, 1, "blmove b c left left 0");

@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_is_taken_once_and_not_before_the_tables_have_it() {
+    fn a_backlog_entry_is_taken_once_and_only_after_it_was_applied_to_the_tables() {
         let mut backlog = MessageBacklog::default();
         backlog.add(entry(0, 1));
         assert_eq!(backlog.take(0), (None, 0));

@@ -41,7 +41,7 @@ fn threads_without_a_lock_are_not_serializable() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn tasks_promises_and_locks_around_single_steps_are_not_serializable() {
+fn async_handlers_race_unless_a_lock_covers_the_whole_transaction() {
     for style in ["tasks", "step_locks"] {
         pythons().iter().for_each(|python| assert_needs_its_lock(python, "racing.py", style));
     }

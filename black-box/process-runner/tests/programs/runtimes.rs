@@ -49,7 +49,7 @@ fn assert_echoes(lockstep: &mut Lockstep, turns: u64) {
 /// With compilers in other threads, a quarter of these starts hang on Node 22.6.
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn node_does_not_hang_when_it_optimizes_a_function() {
+fn nodejs_does_not_hang_when_it_optimizes_a_function() {
     let folder = Folder::new("runtimes");
     for mut lockstep in nodes().iter().filter_map(|node| echo_server(&folder, node, "")) {
         (0..16).for_each(|_| assert_echoes(&mut lockstep, 100));
@@ -114,7 +114,7 @@ fn python_runs_the_library_that_lies_beside_the_program() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn the_modules_of_node_are_patched_however_a_program_first_reaches_them() {
+fn nodejs_modules_are_patched_no_matter_how_a_program_first_loads_them() {
     let ways = [
         ("main.mjs", "import { randomUUID } from 'crypto'; const value = randomUUID()"),
         ("main.mjs", "const value = (await import('node:crypto')).randomUUID()"),

@@ -65,12 +65,12 @@ fn python_waits_in_virtual_time_in_every_style() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn node_waits_in_virtual_time_in_every_style() {
+fn nodejs_waits_in_virtual_time_in_every_style() {
     nodes().iter().for_each(|node| check_styles(node, "styles.mjs", NODE_STYLES));
 }
 
 #[test]
-fn a_program_can_take_turns_by_itself() {
+fn a_program_that_implements_the_turn_protocol_itself_runs_in_virtual_time() {
     let program = sample("python3", "turns.py", &[]);
     check_delayed_answers(Lockstep::taking_turns(vec![program]).unwrap(), "turns.py");
 }
@@ -111,7 +111,7 @@ fn the_run_determines_pythons_clocks_and_random_numbers() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn the_run_determines_nodes_clocks_and_random_numbers() {
+fn the_run_determines_the_clocks_and_random_numbers_of_nodejs() {
     nodes().iter().for_each(|node| check_facts(sample(node, "facts.cjs", &[])));
 }
 

@@ -103,7 +103,7 @@ soak_tests! {
 
 #[test]
 #[ignore = "runs 25 interpreters"]
-fn the_broadcast_solution_meets_the_targets_of_3d_and_3e() {
+fn the_broadcast_solution_meets_the_targets_of_gossip_glomers_3d_and_3e() {
     let mut options = Options::new(WorkloadKind::Broadcast, 25);
     options.rate = 100.0;
     options.latency_ns = 100 * MILLISECOND_NS;

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_node_replaces_the_defaults_and_only_if_they_are_closed() {
+    fn the_fallback_address_is_used_only_if_it_is_a_node_and_the_default_ports_are_closed() {
         const NODE: &str = r#"{"healthy":true,"health":"true","uptimeSeconds":1}"#;
         let closed = [format!("127.0.0.1:{}", harness::free_ports(1))];
         assert!(replaces(&closed, server(NODE), false));

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shell_finds_that_out_too() {
+    fn the_shell_probe_detects_whether_sighup_is_ignored() {
         assert!(survives_hang_up(Command::new("nohup").arg("/bin/sh")));
         assert_eq!(survives_hang_up(&mut Command::new("/bin/sh")), ignores_hang_up());
     }

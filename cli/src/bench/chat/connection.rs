@@ -127,7 +127,7 @@ mod tests {
     use super::command_of;
 
     #[test]
-    fn the_command_of_a_line_follows_its_source() {
+    fn the_command_of_a_line_is_the_first_word_after_the_irc_prefix() {
         for (line, command) in [
             (":here 001 anna :Welcome", "001"),
             (":here 250 anna :Highest connection count: 433 (434 received)", "250"),

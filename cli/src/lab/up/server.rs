@@ -281,7 +281,7 @@ mod tests {
     use super::move_ports;
 
     #[test]
-    fn each_usual_port_is_replaced_once() {
+    fn each_default_port_in_a_text_is_replaced_exactly_once() {
         let moved =
             move_ports("127.0.0.1:4001 127.0.0.1:4002 127.0.0.1:40010 4001", 4001, &[4002, 4001]);
         assert_eq!(moved, "127.0.0.1:4002 127.0.0.1:4001 127.0.0.1:40010 4001");

@@ -39,7 +39,7 @@ fn nodes_from_different_etcd_snapshots_refuse_each_other_despite_the_same_token(
 }
 
 #[test]
-fn an_imported_node_refuses_one_that_began_empty() {
+fn a_node_with_imported_data_refuses_a_peer_that_started_empty() {
     let (old, _) = start_node("kv", &[]);
     let mut new = Cluster::new("imported-and-empty", 2);
     new.nodes[0].add_options(&["--import", &back_up(&old)]);

@@ -38,7 +38,7 @@ fn record_of(backup: &Path) -> PathBuf {
 }
 
 #[test]
-fn the_schedules_keep_the_last_backups_and_set_the_metric() {
+fn scheduled_backups_keep_the_newest_files_and_update_the_last_backup_metric() {
     let folder = Folder::new("rotation");
     let (mut cluster, port) = start_node("queue", &[]);
     let last_backup = || metric(port, "archipel_last_backup_timestamp_seconds").unwrap();
@@ -89,7 +89,7 @@ fn a_node_that_returns_empty_does_not_delete_the_backups_of_its_old_data() {
 }
 
 #[test]
-fn backups_belong_together_if_their_common_nodes_have_the_same_disks() {
+fn backups_count_as_the_same_cluster_if_their_common_nodes_have_the_same_disks() {
     let folder = Folder::new("origins");
     let (_node, port) = start_node("bank", &[]);
     let source = ["--cluster", &port.to_string()];

@@ -72,7 +72,7 @@ fn no_page_assumes_the_other_programming_language() {
 }
 
 #[test]
-fn marks_choose_words_and_blocks_and_leave_other_braces() {
+fn language_marks_select_words_and_blocks_and_leave_other_braces_unchanged() {
     let page = "`a.{{py|ts}}` {{python}}b{{typescript}}c{{end}} {{.Id}} | {{#d}}\n\n\
                 {{typescript}}\n\n```\ne\n\n{{f|g}}\n```\n\n{{end}}\n\nh\n";
     assert_eq!(

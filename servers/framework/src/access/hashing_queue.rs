@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn logins_without_failures_come_first_and_then_the_latest() {
+    async fn logins_are_served_by_fewest_failures_and_then_newest_first() {
         let queue = Arc::new(HashingQueue::default());
         let in_flight = fill_slots(&queue).await;
         queue.record_failure(&login(1, "ann"));

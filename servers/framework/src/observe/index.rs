@@ -42,7 +42,7 @@ mod tests {
     use crate::{route::all, system::tests::SHOP};
 
     #[test]
-    fn a_line_describes_a_route() {
+    fn the_index_line_of_a_route_shows_its_method_path_fields_and_summary() {
         let lines: Vec<String> = all(&SHOP).map(route_line).collect();
         assert_eq!(lines[0], "POST /goods  {species, name, price, picture?}  Add goods");
         assert_eq!(lines[1], "GET /goods/{name}?consistency=  Show a price");

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_is_bounded() {
+    fn the_list_of_consumers_is_bounded() {
         let consumers = Consumers::default();
         let begin = |queue| consumers.begin_request(consumer(queue));
         let _requests: Vec<_> = (0..=CONSUMERS_MAX).map(begin).collect();

@@ -300,7 +300,7 @@ async fn a_violation_of_the_protocol_is_named() {
 }
 
 #[tokio::test]
-async fn only_data_waits_for_the_window_of_the_connection() {
+async fn only_data_frames_wait_for_the_connections_flow_control_window() {
     for path in ["/direct", "/other"] {
         let mut client = RawClient::connect().await;
         client.set(&[(4, 1 << 20)]).await;
