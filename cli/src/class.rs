@@ -24,7 +24,7 @@ use crate::learn;
 const SEND_ATTEMPTS: usize = 10;
 const SEND_PAUSE: Duration = Duration::from_secs(3);
 
-/// Show a teacher who is stuck, count votes, and collect programs.
+/// Run a class board for teachers: see who is stuck, count votes, and collect programs.
 ///
 /// Learners join from their book, or with `archipel lab join`. Their results are self-reported, and this server never
 /// runs their code. `archipel learn teachers` shows how to use it in a session.

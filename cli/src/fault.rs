@@ -310,8 +310,8 @@ impl Target {
             CommandError::new(
                 Exit::Unavailable,
                 format!(
-                    "No cluster of `archipel up` is running in {folder}. Start it, or name its folder with --dir. \
-                     For `archipel lab up`, go into the folder of the lab or project."
+                    "No cluster started by `archipel up` is running in {folder}. Start it, or name its folder with \
+                     --dir. For `archipel lab up`, go into the folder of the lab or project."
                 ),
             )
         };

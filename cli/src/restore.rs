@@ -51,8 +51,9 @@ pub(crate) struct RestoreOptions {
 
     /// How many revisions, task ids, fencing tokens and order numbers to skip, because the old cluster may have used
     /// them after the backup. The key/value store also compacts its history, so that watchers read their keys again; 0
-    /// keeps the history. All members need the same value. Default: one billion, or a value from 2 to 1000 billion that
-    /// is derived from --cluster-token; 0 for a snapshot of etcd, which is what the key/value store writes to a file.
+    /// keeps the history. All members need the same value. Default: one billion. With --cluster-token, the default is
+    /// derived from the token and lies between 2 and 1000 billion. For a snapshot of etcd, the format in which the
+    /// key/value store is backed up to a file, the default is 0.
     #[arg(long, value_name = "COUNT", value_parser = bump_parser())]
     bump: Option<u64>,
 

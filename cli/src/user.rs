@@ -49,7 +49,7 @@ pub(crate) struct AddOptions {
     name: String,
     /// The user's roles.
     roles: Vec<String>,
-    /// Use no password: the user logs in with a certificate of this name, see `archipel certs user`.
+    /// Use no password: the user logs in with a certificate issued to this name. See `archipel certs user`.
     #[arg(long)]
     certificate: bool,
     #[command(flatten)]

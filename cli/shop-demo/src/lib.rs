@@ -86,12 +86,12 @@ pub struct ShopOptions {
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_000))]
     peer_port: Option<u16>,
 
-    /// A file that contains the password for registering the customer root at the shop's nodes, as for `archipel node`.
-    /// A backup of the shop requires the customer root.
+    /// A file that contains the password for registering the customer named root at the shop's nodes, as for
+    /// `archipel node`. Only root can back up the shop.
     #[arg(long, value_name = "FILE")]
     root_password_file: Option<PathBuf>,
 
-    /// Create the customer root, and let nobody else sell animals, open accounts, inject faults or administer the
+    /// Create a customer named root, and let nobody else sell animals, open accounts, inject faults or administer the
     /// clusters. The password is read from --root-password-file or ARCHIPEL_ROOT_PASSWORD. Default: a random password,
     /// which is written to the file root-password in --dir.
     #[arg(long)]

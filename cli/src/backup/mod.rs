@@ -62,8 +62,8 @@ Examples:
 pub(crate) struct BackupOptions {
     /// The file to write, which must not exist yet, or - for standard output. With --keep, a folder.
     file: PathBuf,
-    /// Write SYSTEM-TIME.backup into the folder FILE. Then keep only this many of the cluster's newest backups in that
-    /// folder. Backups of other clusters are never deleted.
+    /// Treat FILE as a folder, and write the backup there as SYSTEM-TIME.backup. Then keep only this many of the
+    /// cluster's newest backups in that folder. Backups of other clusters are never deleted.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..))]
     keep: Option<u16>,
     /// Read one node's own copy, without asking a majority. The last acknowledged writes may be missing. A node that

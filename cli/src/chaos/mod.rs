@@ -188,7 +188,10 @@ impl<'a> Printer<'a> {
             format!("{sentence}\nThe logs, requests and timelines are in {}.", folder.display());
         println!("\n{}", escape_lines(&end));
         if !self.caveats.is_empty() {
-            println!("{} If that is by design, add failover = false.", self.caveats.join(" "));
+            println!(
+                "{} If that is by design, add failover = false to the file that describes the server.",
+                self.caveats.join(" ")
+            );
         }
     }
 }
@@ -301,10 +304,11 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
 
 fn write_junit(options: &ChaosOptions, cases: &[TestCase]) -> CommandResult<()> {
     let Some(path) = &options.junit else { return Ok(()) };
-    // In `archipel chaos --junit etcd.toml`, the report's name was forgotten.
+    // Catches `archipel chaos --junit etcd.toml`, where the user forgot the report's name, so that the report would
+    // overwrite the configuration.
     if path.extension() == Some("toml".as_ref()) || *path == options.file {
         return Err(CommandError::usage(format!(
-            "The report would replace {}. Write --junit report.xml, for example.",
+            "The report would replace {}. Give the report its own name, as in --junit report.xml.",
             path.display()
         )));
     }
@@ -325,8 +329,10 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
             quote(&file.to_string_lossy()),
             scenario.name()
         );
-        let sentence =
-            format!("The server has failed. To try one scenario again: {}", adapt(&command));
+        let sentence = format!(
+            "The server has failed the test. To rerun a failed scenario: {}",
+            adapt(&command)
+        );
         return ("violated", Exit::CHECK_FAILED, sentence);
     }
     if has(|verdict| matches!(verdict, ScenarioVerdict::Undecided(_))).is_some()

@@ -10,7 +10,7 @@ use torrent::{
 
 use super::put::{count_noun, parse_outcome};
 
-/// Announce for 45 minutes that a peer on this machine has a torrent.
+/// Announce that a peer on this machine has a torrent. The announcement lasts 45 minutes.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -25,7 +25,7 @@ pub(crate) struct PutOptions {
     /// Store a mutable item, signed with this secret key of 64 hexadecimal digits; `new` generates one.
     #[arg(long, value_name = "SECRET")]
     sign: Option<String>,
-    /// The salt, which distinguishes several items of one key.
+    /// The salt, which distinguishes items that are signed with the same key.
     #[arg(
         long,
         value_name = "TEXT",
@@ -87,7 +87,10 @@ fn item(options: &PutOptions) -> CommandResult<Item> {
     };
     let key = if text == "new" { random_secret() } else { parse_secret(text)? };
     if text == "new" {
-        eprintln!("The secret key is {}. Keep it: it is not stored anywhere.", to_hex(&key));
+        eprintln!(
+            "The secret key is {}. Save it now, because archipel does not store it.",
+            to_hex(&key)
+        );
     }
     eprintln!("The public key is {}.", to_hex(&public_key(&key)));
     Ok(Item::signed(&key, options.salt.clone().into(), options.seq, value))

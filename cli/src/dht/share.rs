@@ -48,7 +48,7 @@ pub(super) fn run(options: &ShareOptions) -> CommandResult {
     }
     for (id, path) in ids.iter().zip(&options.files) {
         println!("{id}  {}", path.display());
-        eprintln!("As a link for other clients: {}", magnet_link(*id));
+        eprintln!("Magnet link for other BitTorrent clients: {}", magnet_link(*id));
     }
     eprintln!(
         "{}",

@@ -21,7 +21,8 @@ use super::repair;
 /// The pause of a client after each request.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// How long a client waits for a response. The nodes respond earlier, if only with a refusal.
+/// How long a client waits for a response. This is longer than the nodes' own timeout, so a reply or a refusal arrives
+/// first.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// How often the nodes are asked whether the handoff has ended.
@@ -346,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn the_values_of_both_systems_are_found() {
+    fn values_are_extracted_from_the_responses_of_both_stores() {
         assert_eq!(values(&json!({ "key": "color", "value": { "value": "red" } })), ["red"]);
         assert_eq!(values(&json!({ "key": "color", "value": "red" })), ["red"]);
         let siblings = json!({ "siblings": [{ "value": "red" }, { "value": "blue" }] });

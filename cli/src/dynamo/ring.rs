@@ -147,7 +147,8 @@ fn describe_state(body: &RingState) -> Vec<String> {
     let (silent, late): (Vec<&str>, Vec<&str>) = waits_for.partition(is_silent);
     if !silent.is_empty() {
         lines.push(format!(
-            "The ring cannot change further without {}. A node that will never return must be removed.",
+            "The ring cannot finish changing while there is no response from {}. A node that will never return must \
+             be removed.",
             escape_line(&silent.join(", "))
         ));
     } else if !late.is_empty() {

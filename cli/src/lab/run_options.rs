@@ -40,7 +40,7 @@ pub(crate) struct RunOptions {
     /// The number of nodes, which are called n0, n1, ... Default: 5.
     #[arg(long, value_name = "N")]
     node_count: Option<usize>,
-    /// The number of nodes, or a list of names as in Maelstrom, of which only the length is used. --node-count
+    /// The number of nodes, or a list of names as in Maelstrom (the names are only counted). --node-count
     /// overrides this option.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', hide = true)]
     nodes: Vec<String>,
@@ -86,7 +86,7 @@ pub(crate) struct RunOptions {
     /// The share of requests that must succeed: total, or a fraction such as 0.9.
     #[arg(long, value_name = "SHARE", help_heading = WORKLOAD, value_parser = parse_availability)]
     availability: Option<f64>,
-    /// The neighbours that `broadcast` suggests: grid, line, total, tree2, tree3 or tree4.
+    /// The topology that the `broadcast` workload suggests to the nodes: grid, line, total, tree2, tree3 or tree4.
     #[arg(long, value_name = "NAME", default_value = "grid", help_heading = WORKLOAD)]
     topology: Topology,
     /// What transactions must guarantee, such as read-uncommitted, read-committed, snapshot-isolation or serializable.

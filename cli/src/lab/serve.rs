@@ -83,7 +83,7 @@ pub(crate) struct ServeOptions {
     )]
     request_timeout: Duration,
 
-    /// How long a request may take to arrive, and a response to be read.
+    /// How long a client may take to send a request or to read a response.
     #[arg(
         long,
         alias = "client-timeout-ms",
@@ -116,9 +116,9 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_REQUEST_TYPES", value_name = "TYPE,...", value_delimiter = ',')]
     request_types: Vec<String>,
 
-    /// The ports of all nodes on the machine of the browser. If a page at localhost loses its node, it fails over to
-    /// another of these ports, so requests from pages at these ports are allowed. Default: the ports of the nodes at
-    /// localhost in --peers.
+    /// The ports at which the browser reaches the nodes on its own machine. A page at localhost fails over to another
+    /// of these ports if its node is down. Pages served at these ports may therefore send requests to this node.
+    /// Default: the ports of the nodes at localhost in --peers.
     #[arg(long, env = "ARCHIPEL_PAGE_PORTS", value_name = "PORT,...", value_delimiter = ',')]
     page_ports: Vec<u16>,
 
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_network_must_be_trusted() {
+    fn using_a_network_requires_the_trust_network_option() {
         for line in
             ["--listen 0.0.0.0", "--peers n0=192.0.2.1:3001", "--listen ::1 --peers n1=host1:3001"]
         {

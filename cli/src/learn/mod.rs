@@ -81,7 +81,7 @@ pub(crate) struct LearnOptions {
     /// The language: en or fr. Default: the terminal's language.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
-    /// Write the course to this folder, for any web server.
+    /// Write the course to this folder as a static website.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "lang"])]
     out: Option<PathBuf>,
     /// Write the book's example programs to this folder. Existing files are kept.

@@ -71,10 +71,10 @@ pub(crate) struct PlayOptions {
     /// Only print the address of the page.
     #[arg(long)]
     no_open: bool,
-    /// Run the cluster in this program instead of the browser, for browsers without WebAssembly.
+    /// Run the simulation in this process instead of in the browser, for browsers without WebAssembly.
     #[arg(long)]
     native: bool,
-    /// Write the page to this folder, for any web server.
+    /// Write the page to this folder as a static website.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "native"])]
     out: Option<PathBuf>,
     #[command(flatten)]

@@ -54,7 +54,7 @@ pub(crate) struct PutOptions {
     /// high, normal, low, or a number; the lowest number is served first.
     #[arg(long, value_name = "PRIORITY")]
     priority: Option<String>,
-    /// Wait this long before the task is ready.
+    /// Make the task ready only after this delay.
     #[arg(
         long,
         alias = "delay-ms",
@@ -63,7 +63,8 @@ pub(crate) struct PutOptions {
         conflicts_with = "execute_at"
     )]
     delay: Option<Duration>,
-    /// Wait until this time: 2027-01-01T08:00:00+01:00, +1 day, +1h30m, or seconds or milliseconds since 1970.
+    /// Make the task ready at this time: 2027-01-01T08:00:00+01:00, +1 day, +1h30m, or seconds or milliseconds since
+    /// 1970.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     execute_at: Option<u64>,
     /// How long a worker may take, unless it extends the lease. Then another worker gets the task.
@@ -285,8 +286,8 @@ fn task(options: &PutOptions, payload: &str) -> String {
     set("key", options.key.as_deref().map(Value::from));
     if is_reformatted_json(payload) {
         eprintln!(
-            "archipel: This payload is sent as a string. It would be JSON with straight quotes (\") and normal spaces: \
-             {}",
+            "archipel: This payload is sent as a string. To send it as JSON, use straight quotes (\") and normal \
+             spaces: {}",
             escape_line(payload)
         );
     }
@@ -333,7 +334,7 @@ mod tests {
     use super::{AddedTasks, PutTask, document_warning, is_reformatted_json};
 
     #[test]
-    fn a_document_in_place_of_lines_is_noticed() {
+    fn a_json_or_markdown_document_given_as_task_lines_causes_a_warning() {
         let warning =
             |text: &str| document_warning(&text.lines().collect::<Vec<_>>()).unwrap_or_default();
         assert!(warning("[\n {\"a\": 1},\n {\"a\": 2}\n]").contains("JSON array"));
@@ -346,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn reformatted_json_is_noticed() {
+    fn json_with_typographic_quotes_or_spaces_is_detected() {
         assert!(is_reformatted_json("{\"to\":\u{a0}1}"));
         assert!(is_reformatted_json("{\u{201c}to\u{201d}: \u{201e}ada\u{201c}}"));
         for fine in ["{\"to\": \"\u{201c}ada\u{201d}\"}", "\u{201c}hello\u{201d}", "{\"to\": 1}"] {

@@ -9,7 +9,7 @@ use command::{
     table::print_json,
 };
 
-/// Retry dead tasks, with their original number of attempts.
+/// Retry dead tasks. Each task gets its full number of attempts again.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

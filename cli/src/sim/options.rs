@@ -28,7 +28,7 @@ pub(crate) struct SimOptions {
     /// Choose the first seed from the clock, so that the seeds are new.
     #[arg(long, conflicts_with_all = ["first", "seed"])]
     pub(super) fresh: bool,
-    /// Start no more seeds after this much real time.
+    /// Stop starting new seeds after this much real time.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration,
         conflicts_with_all = ["seed", "minutes", "page", "bug", "bench"])]
     search_time: Option<Duration>,

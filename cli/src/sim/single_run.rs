@@ -39,7 +39,7 @@ pub(super) fn run_bug(options: &SimOptions, path: &Path) -> CommandResult {
     let exercised = bug.scenario.run(None).all_counters();
     for need in bug.missing_counters(&exercised).map_err(|malformed| invalid(&malformed))? {
         eprintln!(
-            "archipel: This run has no {need}, without which it cannot show the bug. The simulator has changed since \
+            "archipel: This run has no {need}, so it cannot reproduce the bug. The simulator has changed since \
              the file was written, so the seed now gives another run."
         );
     }

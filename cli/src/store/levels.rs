@@ -132,7 +132,7 @@ async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {
     }
     let leader = &pair.leader.name;
     let reader = &pair.follower.name;
-    println!("Written at {leader}, read at {reader}.\n");
+    println!("Writes went to {leader}, and reads to {reader}.\n");
     let mut table = Table::new(&["", "level", "p50", "p99", "stale reads", "max staleness"]);
     results.iter().for_each(|result| table.add_row(result.cells()));
     table.print();

@@ -81,9 +81,9 @@ pub struct UpOptions {
     #[arg(long)]
     pub forward_links: bool,
 
-    /// Where the API for fault injection listens: 127.0.0.1:PORT, or 0.0.0.0:PORT in a container, which then publishes
-    /// this port under the same number. It always requires the token in the address of the page. Default: a free port
-    /// of 127.0.0.1.
+    /// Where the API for fault injection listens: 127.0.0.1:PORT, or 0.0.0.0:PORT in a container. The container must
+    /// publish this port under the same number. The API always requires the token from the address of the page.
+    /// Default: a free port of 127.0.0.1.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_controls_address)]
     pub controls: Option<SocketAddrV4>,
 
@@ -117,7 +117,7 @@ mod tests {
     use super::parse_controls_address;
 
     #[test]
-    fn the_controls_listen_where_the_page_reaches_them() {
+    fn the_controls_may_listen_only_on_ipv4_loopback_or_on_all_addresses() {
         for address in ["127.0.0.1:3000", "0.0.0.0:3000"] {
             assert_eq!(parse_controls_address(address).unwrap().to_string(), address);
         }

@@ -60,7 +60,9 @@ pub(crate) fn parse_file_link(text: &str) -> CommandResult<FileLink> {
         CommandError::usage(if is_version_1 {
             format!("This link contains only a BitTorrent v1 hash. A link with {V2_HASH_URN} is needed.")
         } else {
-            format!("This link contains no file id: it needs a field xt={V2_HASH_URN} with 64 more digits.")
+            format!(
+                "This link contains no file id: it needs a field xt={V2_HASH_URN} followed by 64 hexadecimal digits."
+            )
         })
     })?;
     Ok(FileLink { id, peers: values_of("x.pe") })

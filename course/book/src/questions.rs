@@ -72,7 +72,9 @@ impl Answers {
             |choice: &&Choice| choice.is.as_deref().is_some_and(|part| result.contains(part));
         match choices.iter().filter(is_right).count() {
             1 => Ok(choices.iter().position(|choice| is_right(&choice)).expect("there is one")),
-            count => Err(format!("the run gives `{result}`, which {count} choices describe")),
+            count => Err(format!(
+                "the run gives `{result}`, which matches {count} choices instead of exactly one"
+            )),
         }
     }
 }

@@ -17,7 +17,10 @@ pub(crate) fn find(lines: &[&str], anchor: &str) -> Result<Range<usize>, String>
     let has = |index: usize, text: &str| code_of(lines[index]).contains(text);
     let found: Vec<usize> = (0..lines.len()).filter(|index| has(*index, first)).collect();
     let [start] = found[..] else {
-        return Err(format!("{} lines of the starter have `{first}`, instead of one", found.len()));
+        return Err(format!(
+            "{} lines of the starter contain `{first}`, but exactly one must",
+            found.len()
+        ));
     };
     let end = (start..lines.len()).find(|index| has(*index, last));
     let end = end.ok_or_else(|| format!("no line after `{first}` has `{last}`"))?;

@@ -89,7 +89,7 @@ impl Note {
             Ok(lines) if lines == commands && !is_continued => Ok(None),
             Ok(lines) => Ok(Some(Self::PowerShell(lines.join("\n")))),
             Err(command) if needs_docker => Err(format!(
-                "`{command}` has no form in PowerShell: simplify it, or use ```bash if it is not for Windows"
+                "`{command}` has no PowerShell equivalent: simplify it, or use ```bash if it is not for Windows"
             )),
             Err(_) => Ok(Some(Self::Bash)),
         }

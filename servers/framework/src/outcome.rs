@@ -74,8 +74,8 @@ pub fn key_reused_error() -> ApiError {
 /// The tables cannot be read, so the node is about to stop.
 pub fn storage_error(error: &FatalError) -> ApiError {
     if *error == FatalError::ViewRevoked {
-        let message = "The node has ended this backup, because the old data that it keeps would fill its disk. Add \
-                       space, or back up while there are fewer writes.";
+        let message = "The node has ended this backup, because the old data kept for the backup would fill its disk. \
+                       Add space, or back up while there are fewer writes.";
         return ApiError::new(StatusCode::INSUFFICIENT_STORAGE, "disk_full", message);
     }
     tracing::error!("A read failed: {error}.");

@@ -71,7 +71,10 @@ fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     };
     let finding = Finding::problem(
         "unreachable",
-        format!("{left} of {members} nodes respond, without {}. {consequence}", list(&down)),
+        format!(
+            "{left} of {members} nodes respond. No response from {}. {consequence}",
+            list(&down)
+        ),
         "Start the missing processes again, with their data. If they stop, their logs say why.",
     );
     Some(finding.with(severity))
@@ -224,8 +227,8 @@ mod tests {
             NodeReport::default(),
         ];
         let expected = [
-            "4 of 5 nodes respond, without n5. The other nodes act as fallback nodes, and hand off the missed writes \
-             later.",
+            "4 of 5 nodes respond. No response from n5. The other nodes act as fallback nodes, and hand off the \
+             missed writes later.",
             "The network is partitioned between n1 on one side and n2, n3, n4 on the other.",
         ];
         assert_eq!(problems(&reports), expected);

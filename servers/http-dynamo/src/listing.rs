@@ -80,7 +80,8 @@ async fn read_page(store: &LeaderlessStore, scan: Scan, needed: u8) -> Result<Pa
             let answered = nodes.len();
             let message = format!(
                 "{answered} of the {needed} needed replicas of partition {partition} responded. Ask for this page \
-                 again, or read from fewer nodes with a smaller r. Nodes whose release cannot list keys do not respond."
+                 again, or read from fewer nodes with a smaller r. Nodes that run a version too old to list keys do \
+                 not respond."
             );
             Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message).with(
                 |body| {

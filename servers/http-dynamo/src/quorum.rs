@@ -27,10 +27,10 @@ impl Quorums {
         let count = |name: &str| match number(query, name)? {
             None => Ok(majority),
             Some(0) => Err(invalid(format!(
-                "{name}=0 would wait for nobody. Choose a number from 1 to {replicas}."
+                "{name}=0 is too small: at least one node must respond. Choose a number from 1 to {replicas}."
             ))),
             Some(number) if number > replicas => Err(invalid(format!(
-                "{name}={number} does not fit n={replicas}: only {replicas} nodes store the key."
+                "{name}={number} is greater than n={replicas}: only {replicas} nodes store the key."
             ))),
             Some(number) => Ok(number),
         };

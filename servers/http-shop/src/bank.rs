@@ -40,16 +40,18 @@ pub(super) async fn set(
     Ok(ApiResponse::ok(&body))
 }
 
-/// `DELETE /bank`. An order and the bank's address are read from one view, so no later order reaches the bank. Backups
-/// of the shop and of the bank then agree.
+/// `DELETE /bank`. An order and the bank's address are always read from the same view, so no order that is placed after
+/// this request reaches the bank. Backups of the shop and of the bank that are taken afterwards therefore agree.
 pub(super) async fn remove(server: &ShopServer) -> Result<ApiResponse, ApiError> {
     let no_bank = BankEndpoint { addresses: Bytes::new(), uses_dispatcher: false };
     execute(server, &Command::SetBank(no_bank), None).await?;
     Ok(ApiResponse::ok(&Empty {}))
 }
 
-/// `POST /verdicts`: a callback with which the bank reports a payment's result after its initial response. The proof in
-/// the payment's number shows that the sender has received the payment message, or may read the bank's payments.
+/// `POST /verdicts`: a callback with which the bank reports a payment's result after its initial response. The
+/// payment's number authenticates the sender: it contains a code that only this shop can compute (see
+/// `payment_number`). The sender must therefore have received the payment message, or have permission to read the
+/// bank's payments.
 pub(super) async fn payment_result(
     server: &ShopServer,
     request: &ApiRequest,

@@ -183,7 +183,7 @@ fn expected_revision(request: &ApiRequest) -> Result<Option<u64>, ApiError> {
         Some("absent") => 0,
         Some(text) => text.parse().map_err(|_| {
             let message =
-                "The parameter \"expect\" must be absent, or a revision from the header X-Revision.";
+                "The parameter \"expect\" must be the word \"absent\", or a revision from the header X-Revision.";
             ApiError::bad_request("bad_expect", message)
         })?,
     };

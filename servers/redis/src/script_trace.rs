@@ -47,7 +47,7 @@ pub(super) async fn use_script_trace(
             })
         };
         let read = keys_with(CommandSpec::READONLY).collect();
-        // With `NOLOOP` the client needs no invalidations for its own writes.
+        // The writer id is nonzero only with `NOLOOP`, where the client wants no invalidations for its own writes.
         let written = if tracking.writer() == 0 {
             keys_with(CommandSpec::WRITE).collect()
         } else {

@@ -24,8 +24,8 @@ use super::svg_file;
 ///
 /// The nodes run the code of `archipel dht node` on a simulated internet. After they have joined, 200 values are
 /// stored. Then random nodes look up random values, while other nodes disappear, datagrams are lost, and hostile nodes
-/// answer queries only with other hostile nodes. The same seed gives the same results. Options that take a list give a
-/// row for each number.
+/// refer queries only to other hostile nodes. The same seed gives the same results. Options that take a list give a row
+/// for each number.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -54,7 +54,7 @@ pub(crate) struct DhtSimOptions {
     #[arg(long, value_name = "LIST", default_value = "2", value_delimiter = ',',
         value_parser = value_parser!(u64).range(1..=16))]
     paths: Vec<u64>,
-    /// How long values are looked up, in virtual time; rounded up to whole minutes.
+    /// The duration of the lookup phase, in virtual time; rounded up to whole minutes.
     #[arg(
         long,
         alias = "minutes",
@@ -69,7 +69,7 @@ pub(crate) struct DhtSimOptions {
     /// The seed of all random choices.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How many rows are measured at the same time. Default: one for each CPU.
+    /// How many simulations (rows of the table) run in parallel. Default: one for each CPU.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..=1024))]
     jobs: Option<u64>,
     /// Print the results as JSON.

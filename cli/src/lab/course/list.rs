@@ -25,7 +25,7 @@ pub(crate) struct ListOptions {
     /// List only the projects.
     #[arg(long)]
     projects: bool,
-    /// Print the labs as JSON, or with --projects the projects.
+    /// Print the labs as JSON. With --projects, print the projects instead.
     #[arg(long)]
     json: bool,
     #[command(flatten)]

@@ -144,8 +144,8 @@ fn parse_node(text: &str, lab: &Lab, language: Language) -> Result<(usize, Learn
     parsed.filter(|(node, _)| *node <= last).ok_or_else(|| {
         translate!(
             language,
-            "--node {text}: write a node from n0 to n{last}, `=`, and a file or folder.",
-            "--node {text} : écrivez un nœud de n0 à n{last}, `=`, puis un fichier ou un dossier."
+            "--node {text}: write NODE=PATH, with a node from n0 to n{last} and a file or folder.",
+            "--node {text} : écrivez NŒUD=CHEMIN, avec un nœud de n0 à n{last} et un fichier ou un dossier."
         )
     })
 }

@@ -87,7 +87,7 @@ pub(crate) struct NewOptions {
     /// Continue from a copy of your program for an earlier lab: its folder, or its file.
     #[arg(long, value_name = "PATH")]
     from: Option<PathBuf>,
-    /// Begin with our solution to the earlier lab, without asking about yours.
+    /// Begin with our solution to the earlier lab, without offering to copy yours.
     #[arg(long, conflicts_with = "from")]
     fresh: bool,
     /// Write the short starter that a session of the book uses: more of its code is already written.

@@ -410,9 +410,10 @@ pub(super) const OF_IRC: &[(&str, &str)] = &[
     ("QUIT", "yyyy"),
 ];
 
-/// The modes of a room, and what they allow a user who has no role and has not joined the room. `{out}` is that user,
-/// and a mode with a slash is a setting of the page. The three columns are HTTP, WebSocket and IRC, and their letters
-/// mean:
+/// The modes of a room, and what each allows an outsider: a user who has no role and has not joined the room. `{out}`
+/// stands for the outsider's nickname. `/private` is not an IRC mode, but a room setting that is changed over
+/// WebSocket. The three columns are HTTP, WebSocket and IRC. Each lists the allowed actions, one letter per action.
+/// These letters are unrelated to the `y`, `w` and `n` of the other tables:
 ///
 /// ```text
 /// l  find it in the list    u  see its users    r  read its messages    w  write from outside    j  join it

@@ -27,7 +27,7 @@ impl Slide {
                 Some(_) => None,
             };
             filled.map(|text| text + "\n").ok_or_else(|| {
-                format!("the slide \"{}\" shows {line}, which the prose below it lacks", self.title)
+                format!("the slide \"{}\" shows {line}, which is missing from the prose below the slide", self.title)
             })
         };
         self.body.lines().map(fill_line).collect()

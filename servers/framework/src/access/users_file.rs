@@ -315,7 +315,7 @@ fn likely_mistake(names: &str) -> Option<&'static str> {
     if names.contains([',', ';']) {
         Some("If you meant several permissions, separate them with spaces only: write:a read:b.")
     } else if names.strip_suffix('*').unwrap_or(names).contains('*') {
-        Some("A * stands for any text only at the end of a name.")
+        Some("A * is a wildcard only at the end of a name.")
     } else {
         (names.starts_with(QUOTES) || names.ends_with(QUOTES))
             .then_some("The quotes are part of that name.")

@@ -113,7 +113,7 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
     let founder =
         one.status.bootstrap.as_ref()?.disputed_founder(other.status.bootstrap.as_ref()?)?;
     Some(format!(
-        "{} and {} began with different disks of node {}.",
+        "{} and {} were initialized with different data folders of the same initial member, node {}.",
         one.name(),
         other.name(),
         founder.id

@@ -65,10 +65,10 @@ pub(crate) struct GradeOptions {
     /// A folder or a zip file with the submissions, or one program.
     #[arg(value_name = "PATH")]
     path: PathBuf,
-    /// The name, number or folder of the lab, or the name of the project. Repeat it to grade a term.
+    /// The name, number or folder of the lab, or the name of the project. Repeat the option to grade several labs.
     #[arg(long, value_name = "LAB", required = true)]
     lab: Vec<String>,
-    /// How much a lab counts in the total of a term, such as pay-once=2. Default: 1.
+    /// The weight of a lab in the total over several labs, such as pay-once=2. Default: 1.
     #[arg(long, value_name = "LAB=WEIGHT", help_heading = HEADING)]
     weight: Vec<String>,
     /// How the file names identify the students. By default, the layout is detected automatically.

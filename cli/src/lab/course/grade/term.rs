@@ -43,8 +43,8 @@ pub(super) fn weights(
         let (index, weight) = parse(option).ok_or_else(|| {
             translate!(
                 language,
-                "--weight {option}: write one of the labs of --lab, `=`, and a number from 0 to {WEIGHT_MAX}.",
-                "--weight {option} : écrivez un des TP de --lab, `=`, puis un nombre de 0 à {WEIGHT_MAX}."
+                "--weight {option}: write LAB=WEIGHT, with a lab given in --lab and a weight from 0 to {WEIGHT_MAX}.",
+                "--weight {option} : écrivez TP=POIDS, avec un des TP de --lab et un poids de 0 à {WEIGHT_MAX}."
             )
         })?;
         weights[index] = weight;
