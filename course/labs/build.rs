@@ -3,7 +3,8 @@
 
 use std::{env, fs, path::PathBuf};
 
-/// The files of a lab that the program needs. The book takes the pages, and only tests read the wrong solutions.
+/// The files of a lab that are embedded in the program. Only the book reads the pages, and only tests read the wrong
+/// solutions.
 const FILES: [&str; 6] =
     ["manifest.toml", "solution.py", "solution.ts", "solution.go", "comments.toml", "cost.toml"];
 
@@ -16,7 +17,7 @@ fn main() {
         .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .collect();
     names.sort();
-    // Go does not run in the book's page.
+    // Go does not run in the book's page, so the build for the page leaves out the Go files.
     let is_for_page = env::var("CARGO_CFG_TARGET_FAMILY").is_ok_and(|family| family == "wasm");
     let is_needed = |file: &str| !is_for_page || file != "solution.go";
     let mut folders = String::new();

@@ -41,7 +41,7 @@ struct Topic {
     decision: Option<Decision>,
 }
 
-/// A request may go to several nodes, so its sentence names none.
+/// The story's sentence for a request. It names no receiver, because a request may go to several nodes.
 fn describe_call(at: &Moment, text: &str) -> String {
     let name = &at.name;
     translate!(at.language, "{name} sends {text}.", "{name} envoie {text}.")
@@ -77,12 +77,12 @@ pub(super) struct Decisions {
     calls: BTreeMap<(String, u64), (String, Call)>,
     /// The last node-to-node request that each node has sent.
     last_calls: BTreeMap<String, Call>,
-    /// The nodes that have heard from another one.
+    /// The nodes that have received a message from another node.
     connected: BTreeSet<String>,
 }
 
 impl Decisions {
-    /// The first topic that a value names.
+    /// The first known topic that occurs in a JSON value, as a string or as a field name.
     fn topic_in(&self, value: &Value) -> Option<String> {
         match value {
             Value::String(text) => self.topics.contains_key(text).then(|| text.clone()),

@@ -10,8 +10,8 @@ use serde_json::json;
 
 /// A client waits a little longer than a node may take.
 const TIMEOUT_MS: u64 = 3050;
-/// The number of topics that get a proposal, one per millisecond. When half of them are answered, a power cut
-/// interrupts attempts in every phase.
+/// The number of topics that get a proposal, one per millisecond. The power is cut when half of them are answered, so
+/// the cut interrupts attempts in every phase of the protocol.
 const STAGGERED_COUNT: usize = 80;
 
 scenes! {

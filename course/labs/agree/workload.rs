@@ -35,7 +35,7 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
 const REQUESTS_PER_TOPIC: u64 = 4;
 /// How many topics each node is asked about in the end.
 const FINAL_TOPICS: usize = 5;
-/// One proposal in this many has the empty value, which a careless test mistakes for a missing vote.
+/// One proposal in this many has the empty value, which a truthiness check mistakes for a missing vote.
 const EMPTY_VALUE_PERIOD: u64 = 13;
 const DISHES: [&str; 4] = ["pizza", "sushi", "curry", "tacos"];
 

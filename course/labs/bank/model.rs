@@ -131,7 +131,8 @@ impl Bank {
     fn explain_decision(&self, at: &Moment, request: &Request, possible: &[&str]) -> RuleViolation {
         let order = &self.orders[order_of(&request.body)];
         let status = possible.join(at.language.choose(["\" or \"", "\" ou \""]));
-        // A cancellation that a crash may have erased is possible too, but explains nothing.
+        // "cancelled" may be possible only because a crash may have erased a cancellation, so the explanation ignores
+        // that status.
         let decisions =
             Vec::from_iter(possible.iter().copied().filter(|decision| *decision != "cancelled"));
         let is_reason = |balance: &i64| {

@@ -38,7 +38,7 @@ impl Merchants {
         self.clients.send_from(play, src, body);
     }
 
-    /// Begins an order with a payment or a cancellation. Either may follow during the flush.
+    /// Begins an order with a payment or a cancellation. A second request of either kind may follow during the flush.
     fn begin_order(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let is_used = |name: &str| self.payments.iter().any(|payment| payment["order"] == name);
         let order = new_name(play, "o", self.payments.len(), is_used);

@@ -54,7 +54,7 @@ struct Node {
 #[derive(Default)]
 pub(super) struct Gossip {
     nodes: BTreeMap<String, Node>,
-    /// The clock of the sender of each fingerprint.
+    /// For each message fingerprint, the sender's vector clock when it first sent that message.
     clocks: BTreeMap<u64, Clock>,
 }
 
@@ -110,7 +110,7 @@ impl Gossip {
 
     pub(super) fn receive(&mut self, at: &Moment, message: &Message) {
         let id = fingerprint(message);
-        // The reply of a service may contain anything.
+        // A message that no node has sent, such as the reply of a service, may carry any change.
         let everything = || at.names.iter().map(|name| (name.clone(), at.event)).collect();
         let carried = self.clocks.get(&id).cloned().unwrap_or_else(everything);
         let node = self.node(at);

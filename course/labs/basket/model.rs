@@ -55,7 +55,8 @@ struct Change {
     view: View,
     /// The event and the time of its confirmation.
     confirmed: Option<(usize, u64)>,
-    /// For each node, the first reply that only this addition explains.
+    /// For each node, the first reply that proves that the node has seen this addition, because no other addition
+    /// explains the reply.
     shown: BTreeMap<String, usize>,
 }
 

@@ -15,7 +15,7 @@ use super::{
     scenes::{Cluster, Recording, change, deliver, read, record, send_change},
 };
 
-/// Each scene uses one of these lists. Their items resemble each other, or parts of a tag.
+/// Each scene uses one of these lists. The items resemble each other, or look like parts of a tag.
 const ITEMS: [[&str; 6]; 2] = [
     ["book", "Book", "books", "", "n0", "n1:2, \"x\" | y"],
     ["book", "book-1", "book ", "1", "n1", "thé vert"],
@@ -30,7 +30,7 @@ const SLEEP_BYTES_MAX: usize = 500_000;
 
 #[derive(Default)]
 pub(super) struct Shoppers {
-    /// The few items of this scene.
+    /// The short list of items that this scene uses, one of `ITEMS`.
     items: Vec<&'static str>,
     recordings: Vec<Recording>,
     /// For each sender, the index after the latest of its recordings that the node has received in order.
@@ -87,7 +87,7 @@ impl Peers for Shoppers {
         (0..self.recordings.len()).try_for_each(|_| self.receive_next(play))
     }
 
-    /// Gossip between two steps is lost.
+    /// Drops the gossip that the node sends between two steps.
     fn hear(&mut self, _play: &mut Play<'_, '_>, _message: &Message) -> Result<(), Stop> {
         Ok(())
     }
@@ -179,7 +179,7 @@ impl Shoppers {
         Cluster::new(play.stage).become_node(next).map(drop)
     }
 
-    /// A node that forgets its removals after a while lets old gossip bring the item back.
+    /// Lets a long time pass. If a node forgets its removals after a while, old gossip then brings the item back.
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if !Self::has_cancelled_for_peer(play) || std::mem::replace(&mut self.has_slept, true) {
             return play.skip();

@@ -34,7 +34,7 @@ struct Known {
     arrived_ns: u64,
     /// The event in which the node first confirmed it to a sender.
     confirmation: Option<usize>,
-    /// The last attempt for each peer that has not confirmed it promptly.
+    /// For each peer that has not promptly confirmed the value, the last attempt to send it.
     attempts: BTreeMap<String, Attempt>,
     /// The peers that have confirmed the value, each with the event of its confirmation, and the time of the last
     /// confirmation.
@@ -54,7 +54,7 @@ pub(super) struct Node {
     neighbours: Vec<String>,
     /// Keyed by the value as JSON.
     values: BTreeMap<String, Known>,
-    /// The values that neighbours must get, and since when they have waited for the next attempt.
+    /// For each value and each neighbour that must still get it, the time since which the next attempt has been due.
     owed: BTreeMap<(String, String), u64>,
     /// Nothing in `owed` is overdue before this time.
     next_check_ns: u64,
@@ -83,7 +83,8 @@ impl Node {
         self.owed.remove(&(value, sender.to_owned()));
     }
 
-    /// A value may have waited in the node's queue until now, so the deadline for the first attempt restarts.
+    /// Records the node's first confirmation of a value. The value may have waited in the node's queue until now, so
+    /// the deadline for the first attempt to pass it on restarts.
     fn confirm(&mut self, at: &Moment, value: &str) {
         let Some(known) = self.values.get_mut(value).filter(|known| known.confirmation.is_none())
         else {

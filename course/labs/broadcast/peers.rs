@@ -76,7 +76,7 @@ impl Cluster {
         self.sleep(play, RETRY_MS + 2500)
     }
 
-    /// A value that all neighbours have confirmed comes again: from a client, alone, and together with a new one.
+    /// Delivers again a value that all neighbours have confirmed: from a client, alone, and together with a new value.
     fn revisit(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         play.stage.heal();
         let value = self.new_value(play);

@@ -21,11 +21,12 @@ use crate::shared::{
 const PROMPT_MS: u64 = 100;
 /// The maximum number of promptly answered fetches of one key per second.
 const FETCHES_MAX: usize = 3;
-/// A cache with a single timer for all retries may retry a fetch that it has just sent.
+/// The maximum number of fetches of one key in flight. It is not 1, because a cache with a single timer for all retries
+/// may retry a fetch that it has just sent.
 const OPEN_FETCHES_MAX: usize = 2;
 /// The number of fetches of one key per second that the shortest timeout can cause, plus one.
 const ATTEMPTS_MAX: usize = 7;
-/// The longest timeout, for a cache that polls its timers.
+/// The longest retry timeout, plus slack for a cache that polls its timers.
 const SILENCE_MS_MAX: u64 = 1_500;
 
 struct Fetch {

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::shared::{clients::pick_recent, requests::SLACK_NS};
 
-/// With more open requests, a node that handles them one by one could not catch up in time.
+/// The maximum number of open requests. With more, a node that handles them one by one could not catch up in time.
 const OPEN_MAX: usize = 6;
 /// More leases than a store is likely to keep, if it has a limit.
 const LEASE_CROWD: usize = 1_100;
@@ -28,7 +28,8 @@ pub(super) struct Cluster {
     /// How many more times a cache refetches a key as soon as it is invalidated. Without a limit, a store that
     /// invalidates each new lease would be kept busy for thousands of turns.
     refetches_left: u64,
-    /// True if a write follows each `fetch` of the node. A value then shows from which reply it comes.
+    /// True if a write follows each `fetch` of the node. Each reply then carries a different value, which identifies
+    /// that reply.
     has_busy_store: bool,
 }
 
@@ -232,7 +233,7 @@ impl Cluster {
         self.settle(play)
     }
 
-    /// A cache gets a read just after the end of a lease, and the store a write just before it.
+    /// Probes the end of a lease: a cache gets a read just after the end, and the store gets a write just before it.
     fn probe_lease_end(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let is_store = play.stage.name() == STORE;
         let age_ns = if is_store { LEASE_MS - 20 } else { LEASE_MS + 10 } * MILLISECOND_NS;

@@ -14,7 +14,7 @@ use super::{
 };
 
 const KEY: &str = KEYS[0];
-/// Long enough for a node to react, and so short that three such waits cause no timeout.
+/// Long enough for a node to react, but short enough that three such waits cause no timeout.
 const MOMENT_MS: u64 = 50;
 
 scenes! {
@@ -58,7 +58,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
         Ok(())
     }
 
-    /// Afterwards, n1 has a copy.
+    /// Opens a scene in which the node is the store: a client writes a value, and the cache n1 fetches it.
     fn begin_as_store(&mut self) -> Result<(), Stop> {
         tell!(self.stage, "You were the store n0.", "Vous étiez la base n0.");
         self.write(500).finish(REPLY_MS)?;
@@ -123,7 +123,7 @@ impl<'s, 'a> Cluster<'s, 'a> {
 
 fn popular_key(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin_as_cache()?;
-    // Nobody has written the second key.
+    // The second key was never written, so these reads also cover a missing key.
     for key in [[KEY; 4].to_vec(), KEYS.repeat(4)].concat() {
         cluster.read(key).finish(REPLY_MS)?;
     }

@@ -1,7 +1,7 @@
-//! [`Store`]: the model of the store. No lease that is still running may be on a value older than a confirmed one.
+//! [`Store`]: the model of the store. Once a write is confirmed, no unexpired lease may cover an older value.
 //!
-//! The version of a value is the event in which its write has arrived, and `None` for the initial `null`. A store may
-//! apply a write at any time between its arrival and its confirmation, and may hold fetches back meanwhile.
+//! The version of a value is the event in which its write arrived, and `None` for the initial `null`. A store may apply
+//! a write at any time between its arrival and its confirmation, and may hold fetches back meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,7 +77,8 @@ impl Store {
             ));
         }
         let lease = self.leases.iter_mut().rfind(|lease| lease.fetch.id == request.id);
-        // Under a lease, the value also serves reads that have not begun yet.
+        // A leased value also serves future reads, so it must be fresh at the time of the reply, not just of the
+        // request.
         let due = if lease.is_some() { at.event } else { request.id };
         let latest = writes.iter().rfind(|write| write.confirmed.is_some_and(|event| event < due));
         if let Some(write) = latest.filter(|write| Some(write.request.id) > version) {

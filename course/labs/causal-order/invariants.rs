@@ -108,7 +108,8 @@ impl Model for Reads {
         let Some(request) = close_request(&mut self.requests, at, message)? else { return Ok(()) };
         let reply = &message.body;
         let is_read = request.kind() == "read";
-        // A run counts the requests that fail, and its options say how many may.
+        // Only a scene requires every request to succeed. A run counts the failed requests, and its options set the
+        // limit.
         if at.is_scene() {
             let blame = |violation| request.blame(at, reply, violation);
             request.expect_ok(at, reply, FORMAT).map_err(blame)?;

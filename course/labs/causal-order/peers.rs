@@ -67,7 +67,7 @@ impl Thread {
             _ => play.rng.pick(&self.shown).copied(),
         };
         let prefix = play.pick(&ID_PREFIXES);
-        // In half of the scenes the first question has the empty id, which a careless test mistakes for `null`.
+        // In half of the scenes the first question has the empty id, which a truthiness check mistakes for `null`.
         let has_empty_id = number == 0 && play.stage.names().len() == 3;
         let id = if has_empty_id { String::new() } else { format!("{prefix}{number}") };
         let text = play.pick(&TEXTS);

@@ -211,8 +211,8 @@ impl Ring {
         Ok(())
     }
 
-    /// The model cannot tell a forwarded `find` from one that the node started, so only the ring can detect a routing
-    /// loop.
+    /// Ends the scene if the node is in a routing loop. The model cannot detect that, because it cannot tell a
+    /// forwarded `find` from one that the node started.
     fn check_circle(&self, stage: &mut Stage<'_>, request: &Message, key: u64) -> Result<(), Stop> {
         if self.returns.get(&key).is_none_or(|count| *count <= RETURNS_MAX) {
             return Ok(());

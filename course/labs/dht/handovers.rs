@@ -1,4 +1,5 @@
-//! [`Place`]: the arc of a node, and the rules of the handovers that shorten it. A handover counts from its reply on.
+//! [`Place`]: the arc of a node, and the rules of the handovers that shorten it. A handover takes effect when the node
+//! replies to it.
 
 use node_tester::{
     message::code,

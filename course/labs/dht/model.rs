@@ -111,7 +111,7 @@ impl RingNode {
         };
         self.last_step = (at.now_ns, at.event);
         self.calls.send(at, message)?;
-        // A `find` may be the node's own, which can begin at any contact.
+        // The routing rule below does not apply: a `find` may be the node's own lookup, which can begin at any contact.
         if matches!(message.kind(), "find" | "handover") {
             return Ok(());
         }

@@ -32,8 +32,8 @@ pub(super) struct RandomRing {
     rivals_left: u64,
 }
 
-/// Each scene gives the node a different name, which selects how the scene begins. So every check covers each
-/// beginning.
+/// Selects how the scene begins, from the node's name. Each scene gives the node a different name, so every check
+/// covers all beginnings.
 fn beginning(play: &Play<'_, '_>) -> usize {
     play.stage.names().iter().position(|name| name == play.stage.name()).unwrap_or_default()
 }
@@ -115,7 +115,7 @@ impl RandomRing {
             self.send_request(play, key);
         }
         self.wait(play, 1)?;
-        // A join takes several timeouts, which must not use up the steps.
+        // A join may take several timeouts. Wait here, so that it does not use up the scene's steps.
         self.wait_until(play, REPLY_MS, |peers, _| peers.ring.has_joined).map(drop)
     }
 
@@ -278,7 +278,8 @@ impl Peers for RandomRing {
         }
     }
 
-    /// The protocol gives an owner no way to recognise a duplicate write. A client's retry is a new write.
+    /// Writes between nodes are never duplicated, because the protocol gives an owner no way to recognise a duplicate.
+    /// A client's retry counts as a new write.
     fn may_repeat(message: &Message) -> bool {
         (message.kind() == "write") == message.src.starts_with('c')
     }

@@ -104,7 +104,7 @@ impl Workload for Dht {
         self.planned.get_mut(&operation.client)?.pop()
     }
 
-    /// The protocol gives an owner no way to recognise a duplicate write.
+    /// Writes are never duplicated, because the protocol gives an owner no way to recognise a duplicate.
     fn may_copy(&self, message: &Message) -> bool {
         message.kind() != "write"
     }

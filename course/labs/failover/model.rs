@@ -376,7 +376,8 @@ impl Replica {
                 "Cela applique une écriture que vous aviez transmise, et qui n'avait pas été refusée. Elle peut donc \
                  prendre effet deux fois.").citing(forwards.concat()));
         }
-        // A write that has reached a follower may come back from its leader after later ones.
+        // A write that arrived at a follower may come back from its leader after later writes, so its order is not
+        // checked.
         let may_be_late = |write: &&Request| {
             self.states_from(self.arrivals[&write.id].reached).any(|state| state.leader != at.name)
         };

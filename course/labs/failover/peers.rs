@@ -24,7 +24,7 @@ const ODD_KEYS: [&str; 2] = ["epoch", "constructor"];
 const CROWD: usize = 140;
 /// A move cuts the power only if the scene has had fewer power cuts than this.
 const POWER_CUTS_MAX: u64 = 5;
-/// A little longer than a flush may be put off, and than any election timeout.
+/// A little longer than a flush may be delayed, and than any election timeout.
 const SAVED_MS: u64 = 1050;
 const SILENCE_MS: u64 = HEARTBEAT_COUNT * HEARTBEAT_MS;
 
@@ -98,8 +98,8 @@ impl Cluster {
         self.begin(play, read(&key))
     }
 
-    /// Nothing changes until the state must be on the disk, and a power cut may show whether it is. The long scene
-    /// keeps its process, so that it has many takeovers.
+    /// Waits without any change until the state must be on the disk, and may then cut the power to check that it is.
+    /// The long scene gets no such power cut, so that a single process goes through many takeovers.
     fn rest(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.sleep(play, SAVED_MS)?;
         if play.is_long || play.power_cuts >= POWER_CUTS_MAX || play.rng.ratio(1, 2) {
@@ -317,13 +317,14 @@ impl Peers for Cluster {
         Self { clients: Clients::default(), peers, announced: Vec::new() }
     }
 
-    /// A node may hear from nobody after its start.
+    /// In the scenes in which the node is n2, it hears from no peer for a while after its start.
     fn prepare(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.ask(play, read(ODD_KEYS[1]))?;
         if play.stage.name() == "n2" { self.sleep(play, SILENCE_MS) } else { Ok(()) }
     }
 
-    /// A leader could not tell a duplicate of a forwarded write from a new write. A client's retry is a new write.
+    /// Forwarded writes are never duplicated, because a leader could not tell a duplicate from a new write. A client's
+    /// retry counts as a new write.
     fn may_repeat(message: &Message) -> bool {
         (message.kind() == "write") == message.src.starts_with('c')
     }
@@ -402,7 +403,8 @@ impl Peers for Cluster {
         self.clients.open.clear();
         self.clients.tell_repetitions_once();
         self.show_state(play)?;
-        // A takeover shows the whole state, and that the timer runs.
+        // A silence forces a takeover, which reveals the node's whole state and proves that its election timer is
+        // running.
         if play.rng.ratio(1, 2) { self.sleep(play, SILENCE_MS) } else { Ok(()) }
     }
 

@@ -26,9 +26,10 @@ pub(super) struct Timers {
     latest_start_ns: u64,
     /// The last heartbeat that the node had to accept.
     accepted: Option<usize>,
-    /// A heartbeat that ends a long silence may wait in the node's input while the timer runs out.
+    /// Until this time the node may take over despite a heartbeat. A heartbeat that ends a long silence may still be in
+    /// the node's input queue when the timer expires.
     may_take_over_until_ns: u64,
-    /// For each node: since when a leader has sent it nothing.
+    /// For each peer, the time since which this node, as leader, has sent it nothing.
     last_sent_at_ns: Vec<u64>,
     /// For each node: since when it has been owed a heartbeat for a state change.
     owed_since_ns: Vec<Option<u64>>,

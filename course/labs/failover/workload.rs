@@ -127,7 +127,7 @@ impl Workload for Failover {
         }
     }
 
-    /// A leader could not tell a duplicate of a forwarded write from a new write.
+    /// Forwarded writes are never duplicated, because a leader could not tell a duplicate from a new write.
     fn may_copy(&self, message: &Message) -> bool {
         message.kind() != "write"
     }

@@ -86,12 +86,12 @@ const CITED_CHANGES_MAX: usize = 6;
 #[derive(Default)]
 struct Key {
     register: Interleavings<Register>,
-    /// The reply that has confirmed or first shown the present value, and that value.
+    /// The reply that confirmed or first revealed the current value. `value` holds that value.
     promise: Option<Promise>,
     value: Register,
     /// True if that reply has shown a change that was not confirmed yet.
     is_unconfirmed: bool,
-    /// The number of records when the oldest of the overlapping changes arrived.
+    /// The number of records on disk when the oldest of the concurrent changes arrived.
     records_before: usize,
     /// The events of its changes and of their replies.
     changes: Vec<usize>,

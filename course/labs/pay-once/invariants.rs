@@ -47,7 +47,7 @@ impl Account {
         i128::from(INITIAL_BALANCE) - self.answered
     }
 
-    /// True if a payment without an answer can have left this balance.
+    /// True if a so far unanswered payment of `amount` can have left the balance `after`.
     fn is_possible(&self, amount: i128, after: i128) -> bool {
         let lowest = self.ranges.keys().next().map_or(after, |lowest| after.min(*lowest));
         let below = self.ranges.range(..after + amount).next_back();

@@ -29,7 +29,7 @@ impl Model for Writes {
         if is_of_client {
             self.requests.receive(at, message);
         }
-        // The primary that a scene plays has clients of its own.
+        // In a scene, a `copy` counts as a write too, because the primary that the lab plays has clients of its own.
         if message.kind() == "write" && is_of_client || message.kind() == "copy" && at.is_scene() {
             *self.counts.entry(write_of(&message.body)).or_default() += 1;
         }

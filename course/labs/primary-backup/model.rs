@@ -55,8 +55,8 @@ struct Backup {
     waits_since_ns: Option<u64>,
     /// The last event in which each copy was sent to this backup.
     sent: BTreeMap<u64, usize>,
-    /// In a scene: the numbers that were sent to it a moment ago and await their acknowledgements, with the times and
-    /// the `msg_id`s.
+    /// In a scene: the copies just sent to this backup that await acknowledgement, as their numbers, send times and
+    /// `msg_id`s.
     in_flight: Vec<(u64, u64, Option<u64>)>,
     /// The copies that this backup acknowledged so promptly that the primary has no reason to resend them.
     settled: BTreeSet<u64>,
@@ -108,7 +108,7 @@ impl Replica {
             return Self::default();
         }
         let backups = at.names.iter().skip(1).map(|name| (name.clone(), Backup::default()));
-        // A primary without backups sends no copies.
+        // A primary without backups sends no copies, so it behaves like a promoted backup.
         let role = if at.names.len() == 1 { Role::Promoted } else { Role::Primary };
         Self { role, backups: backups.collect(), ..Self::default() }
     }
@@ -170,8 +170,9 @@ impl Replica {
         Err(violation.citing(unnumbered).citing(self.arrivals_of(number)))
     }
 
-    /// A copy that is not settled shows that the primary is still waiting. That excuses it from sending a later copy
-    /// to the same backup, and from sending this or a later one to any backup for the first time.
+    /// Records a copy that the primary sends. Sending an unsettled copy shows that the primary is still waiting for it.
+    /// Meanwhile the primary need not send a later copy to the same backup, nor send this or a later copy to any backup
+    /// for the first time.
     fn note_copy(&mut self, at: &Moment, number: u64, copy: &Message) {
         let Some(receiver) = self.backups.get_mut(&copy.dest) else { return };
         receiver.sent.insert(number, at.event);
@@ -365,7 +366,7 @@ impl Replica {
                          acquittée."
                     )
                 };
-                // Later writes matter too, because they may have displaced it.
+                // Cite the later writes too, because they may have displaced the missing copy.
                 let writes = self.requests.of_kind("write").map(|request| request.id);
                 return Err(violation.citing(sent).citing(backup.acknowledgement).citing(writes));
             }
@@ -373,7 +374,8 @@ impl Replica {
         Ok(())
     }
 
-    /// A late acknowledgement obliges the primary to nothing, because it may have stopped waiting for that one.
+    /// Checks that the primary confirms writes in time. A late acknowledgement does not oblige the primary to confirm,
+    /// because it may have stopped waiting for that acknowledgement.
     fn check_confirmation(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         for backup in self.backups.values_mut() {
             let lost = backup.in_flight.extract_if(.., |(_, ns, _)| at.now_ns > *ns + PROMPT_NS);

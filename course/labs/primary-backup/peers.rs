@@ -173,7 +173,7 @@ impl Cluster {
             self.clients.send(play, json!({ "type": "write", "key": "busy", "value": value }));
             self.wait(play, 1)?;
         }
-        // Behind that backlog, the other backups miss a copy too.
+        // While that backlog is pending, the other backups miss a copy too.
         self.wait(play, 20)?;
         play.stage.set_links(Link::Cut);
         self.clients.send(play, json!({ "type": "write", "key": "busy", "value": "last" }));
@@ -195,7 +195,7 @@ impl Cluster {
         for _ in 0..4 {
             self.write(play)?;
         }
-        // The last copy that a backup has applied or seen need not be the latest.
+        // Send copies in reverse order, so that the last copy that the backup applies or sees is not the newest.
         let copies =
             ["x", "y", "z"].map(|key| self.add_copy(&json!({ "key": key, "value": "old" })));
         copies.into_iter().rev().for_each(|copy| self.send_copy(play, copy));

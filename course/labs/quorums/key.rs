@@ -1,4 +1,4 @@
-//! [`Key`]: what a node has heard and promised about one key, and what it may therefore say.
+//! [`Key`]: what a node has received and promised about one key, and which replies it may therefore send.
 //!
 //! A coordinator may use its own replica without a message, so the model always counts that replica. If the majority
 //! depends on it, the reply to the client is also a promise by that replica.
@@ -42,7 +42,7 @@ struct Version {
 
 impl Version {
     fn new(at: &Moment, item: Item, is_own: bool) -> Self {
-        // A node may store its own version long before it sends it.
+        // A node may store its own version long before it sends it, so any of its records may contain that version.
         let older_records = if is_own { 0 } else { at.appended };
         Self { item, event: at.event, is_own, last_set: None, older_records }
     }
@@ -356,7 +356,7 @@ impl Key {
             }
             None => Some(text(request.field(at, reply, "value", FORMAT, Some)?)),
         };
-        // A value can have several versions. The lowest has the most holders.
+        // A value can have several versions. Try the lowest first, because the most nodes hold at least that version.
         let ranks: Vec<Rank> = value.map_or_else(
             || vec![Rank::default()],
             |value| self.versions_of(&value).map(|(rank, _)| rank.clone()).collect(),
@@ -401,13 +401,14 @@ impl Key {
                 describe_minority(at, request, &holders).citing([self.versions[rank].event])
             );
         }
-        // A read may find a version that the replica has stored before.
+        // A read may return a version that the replica stored before the read arrived, so count records from that
+        // version's first appearance.
         let older_records = if is_write { own.records } else { self.versions[rank].older_records };
         self.promise(at, rank.clone(), request, older_records, reply);
         Ok(())
     }
 
-    /// The replies to `get` do not justify the version that a write has `chosen`, or the result of a read.
+    /// The violation for a write's `chosen` version, or a read's result, that the replies to `get` do not justify.
     fn describe_first_round(
         &self,
         at: &Moment,
@@ -491,7 +492,7 @@ fn describe_collision(
     violation.citing([*event])
 }
 
-/// The node has answered a client although only these peers had the value.
+/// The violation for a node that answered a client although only these peers, a minority, had the value.
 fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]) -> RuleViolation {
     let majority = at.names.len() / 2 + 1;
     let total = at.names.len();

@@ -106,7 +106,7 @@ impl Cluster {
     /// A request that must succeed, although the node reaches no more than a majority.
     fn request_with_majority(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.cut_off_minority(play);
-        // A program that carries out one request after the other may first have to give up the earlier ones.
+        // Wait first, because a program that handles requests one at a time may have to time out on the earlier ones.
         self.sleep_until(play, play.stage.after_ms(3000))?;
         self.clients.open.clear();
         self.clients.tell_repetitions_once();
@@ -156,7 +156,8 @@ impl Cluster {
         reached: &[String],
     ) -> Value {
         let (key, value) = self.written.last().cloned().unwrap_or_default();
-        // One write of each key has the lowest possible string, which a key that was never written has too.
+        // One write of each key gets the empty version string, which is also the string of a key that was never
+        // written.
         let is_empty_used = self
             .history
             .iter()

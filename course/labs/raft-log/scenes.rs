@@ -49,7 +49,7 @@ fn lost_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.wait(2 * HEARTBEAT_MS)?;
     cluster.connect_only(&[]);
     let client = cluster.stage.request(write(2));
-    // A longer silence would allow the leader to step down.
+    // The outage is short, because a longer silence would allow the leader to step down.
     tell!(
         cluster,
         "A client sent a write of 2, and for 40 ms all your messages to n1 and n2 were lost.",

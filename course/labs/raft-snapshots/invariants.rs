@@ -20,7 +20,8 @@ use crate::shared::raft::{invariants::Invariants, messages::LogEnd, rules};
 #[derive(Default)]
 pub(super) struct SnapshotInvariants {
     raft: Invariants,
-    /// The peers of a scene add the entries of their snapshots, which no message may have shown.
+    /// All known entries. In a scene, the peers add the entries that their snapshots replace, because those may never
+    /// have appeared in a message.
     pub history: RefCell<History>,
 }
 
@@ -100,7 +101,8 @@ impl Model for SnapshotInvariants {
             return self.check_snapshot(at, message);
         }
         match self.raft.send(at, message) {
-            // A follower may acknowledge all that it has committed, which only the model of that node can judge.
+            // A follower may acknowledge every entry that it has committed. Only that node's model can judge this, so
+            // the violation is ignored here.
             Err(violation) if violation.rule == rules::ACKNOWLEDGE => Ok(()),
             result => result.map(|()| self.add_entries(message)),
         }

@@ -1,4 +1,4 @@
-//! [`CompactingRaft`]: the model of one node. It sees each snapshot as an `append`, and says so in its violations.
+//! [`CompactingRaft`]: the model of one node. It treats each snapshot as an `append`, and its violations mention that.
 
 use node_tester::{
     message::Message,

@@ -1,4 +1,4 @@
-//! Lets the peers in the scenes of Raft read and send snapshots. They keep their whole logs all the same.
+//! Lets the peers in Raft scenes read and send snapshots. The peers still keep their whole logs.
 //!
 //! Under the rulebook of an earlier lab, peers send no snapshots, and ignore those of the node.
 

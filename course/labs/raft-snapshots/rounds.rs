@@ -1,4 +1,5 @@
-//! Scenes in rounds, each of which ends when the node sends a snapshot, and so shows all its values and sessions.
+//! Scenes that consist of rounds. Each round ends when the node sends a snapshot, which reveals all its values and
+//! sessions.
 //!
 //! The rounds differ in where that snapshot comes from, in what the node has applied since, and in their faults.
 

@@ -154,7 +154,7 @@ fn long_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     await_catch_up(cluster, "n2", MISSED_WRITES)
 }
 
-/// Waits for one heartbeat at most, and returns true as soon as the disk is in this state.
+/// Waits for at most one heartbeat interval, and returns true as soon as `holds` is true of the disk.
 fn watch_disk(cluster: &mut Cluster<'_, '_>, holds: fn(&Disk) -> bool) -> Result<bool, Stop> {
     for _ in 0..HEARTBEAT_MS {
         cluster.wait(1)?;
@@ -258,7 +258,7 @@ fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         cluster.stage.cut_power()?;
         cluster.offer("n1", &leader.heartbeat())?;
     }
-    // The records from before a restart count too.
+    // The records from before a restart count towards the disk budget too.
     for _ in 0..MANY_WRITES / 7 {
         let previous = add_long_writes(&mut leader, 7);
         leader.commit = leader.log.len();
@@ -352,7 +352,7 @@ fn old_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     elect_and_read(cluster, &leader, &["n2"])
 }
 
-/// Snapshots alone must keep a follower from campaigning, and tell it where to forward requests.
+/// Snapshots, without any `append`, must keep a follower from campaigning and tell it where to forward requests.
 fn only_snapshots(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let mut leader = cluster.new_leader("n1", &[]);
     for value in 1..=5 {

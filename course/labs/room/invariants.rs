@@ -31,7 +31,7 @@ pub(super) struct Room {
     confirmed: BTreeMap<String, (u64, [usize; 2])>,
     /// By the id as JSON: the event in which a post has last reached a node.
     last_arrivals: BTreeMap<String, usize>,
-    /// By their clients.
+    /// Keyed by client.
     readers: BTreeMap<String, Reader>,
     /// For each user name, as JSON: the event of the user's last `join` or `leave`.
     last_requests: BTreeMap<String, usize>,
@@ -115,7 +115,7 @@ impl Room {
                 "Vous avez envoyé le message {number} avec le texte {found}, que personne n'avait publié."
             ));
         };
-        // If several posts have this text, nothing shows which of them has got a second number.
+        // If several posts have this text, there is no way to tell which of them was numbered twice.
         if ids.len() > 1 && numbers.len() >= ids.len() {
             let count = ids.len();
             let violation = violation!(

@@ -41,7 +41,8 @@ pub(super) struct Node {
     posts: BTreeMap<String, Post>,
     /// On n0: the highest number that it has announced.
     announced: u64,
-    /// The rest is kept only in scenes. In a run, a node may be paused, and reports can overtake each other.
+    /// This field and those below are used only in scenes, because in a run a node may be paused and reports can
+    /// overtake each other.
     requests: Requests,
     /// The `msg_id` and the time of each `fetch` that awaits its reply.
     fetches: Vec<(Value, u64)>,
@@ -246,7 +247,7 @@ impl Node {
         Ok(())
     }
 
-    /// A report may be a second behind.
+    /// Judges a `present` that the node sends. Its list of users may be up to a second out of date.
     fn judge_report(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.report_due_ns.entry(message.dest.clone()).and_modify(|ns| *ns = next_report_ns(at));
         let listed = names(items(&message.body["users"]));

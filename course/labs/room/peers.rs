@@ -200,7 +200,7 @@ impl Visitors {
         self.request(play, &client, body);
     }
 
-    /// A new post, or new messages of n0.
+    /// Sends a new post if the node is n0. Otherwise the lab, as n0, adds new messages to the room.
     fn write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_sequencer(play) {
             let id = match self.posts.len() {

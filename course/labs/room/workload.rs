@@ -33,7 +33,7 @@ pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
 
 struct Users {
     options: Options,
-    /// By their clients.
+    /// Indexed by client.
     users: Vec<User>,
     /// The highest number that was confirmed.
     last_number: u64,

@@ -53,7 +53,8 @@ impl Shard {
         self.owners.get(&(text(key), nodes.to_string())).map(|(owner, _)| owner.as_str())
     }
 
-    /// The owner of a key in the running cluster. It is `owner` if the node has not named or used another one.
+    /// The owner of a key in the running cluster. The first owner that the node names or uses is recorded, so `owner`
+    /// counts only for a new key.
     fn place(&mut self, at: &Moment, key: &Value, owner: &str) -> (String, usize) {
         let entry = self.owners.entry((text(key), json!(at.names).to_string()));
         entry.or_insert_with(|| (owner.to_owned(), at.event)).clone()
@@ -122,7 +123,8 @@ impl Shard {
         }
         self.store.disown(&text(&body["key"]));
         let open = &mut self.store.requests.open;
-        // With the client's name as `src`, the owner answers the client itself.
+        // If the node forwards with the client's name as `src`, the owner answers the client directly, so the node owes
+        // no reply.
         open.retain(|request| request.src != *src || request.body["msg_id"] != body["msg_id"]);
         self.forwards.retain(|forward| open.iter().any(|request| forward.serves(request)));
         let message = message.clone();

@@ -23,7 +23,7 @@ use crate::{
 };
 
 const KEYS: [&str; 10] = ["", "0", "a", "b", "A", "é☃", "n0", "n1 0", "key", "a b:c=d"];
-/// How often a scene places a sample of keys.
+/// The maximum number of times that a scene asks for the owners of a sample of keys.
 const PLACEMENTS_MAX: usize = 3;
 
 #[derive(Default)]

@@ -97,7 +97,7 @@ fn foreign_key(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         cluster.peers.iter().find(|message| message.kind() == "write").cloned()
     };
     cluster.run_until(TIMEOUT_MS, |cluster| find(cluster).is_some())?;
-    // With the client's name as `src`, the owner answers the client itself.
+    // If the node forwards with the client's name as `src`, the owner answers the client directly.
     let Some(passed_on) = find(cluster).filter(|message| message.src != client) else {
         return Ok(());
     };

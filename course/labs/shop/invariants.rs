@@ -39,7 +39,8 @@ fn price(order: &Value) -> i64 {
 
 #[derive(Default)]
 pub(super) struct Payments {
-    /// In a run: the models of both services, by their nodes. No scene judges a classmate's program.
+    /// In a run: the models of both services, keyed by node. They are needed because no scene judges a classmate's
+    /// program.
     services: BTreeMap<&'static str, Box<dyn Model>>,
     /// True once a customer has ordered. In a scene, this distinguishes a shop from a bank.
     has_customers: bool,

@@ -21,7 +21,7 @@ use crate::shared::{
 };
 
 const RETRY_NS_MAX: u64 = 5 * SECOND_NS + SLACK_NS;
-/// In real time, a program also needs time to start.
+/// Extra time for a program to start, if it runs in real time.
 const START_NS: u64 = 2 * SECOND_NS;
 /// The time that a shop has to act on a reply of the bank.
 pub(super) const SETTLE_MS: u64 = 100;
@@ -55,7 +55,7 @@ struct Purchase {
     settled_ns: Option<u64>,
     /// The first reply that has reported a final status.
     closed: Option<(&'static str, Seen)>,
-    /// False until a customer cancels, or a `pay` can have timed out.
+    /// True once the shop may cancel the payment: a customer has cancelled, or a `pay` may have timed out.
     may_cancel: bool,
     /// The first reply that has confirmed a cancellation, and the event of its request.
     cancelled: Option<(Seen, usize)>,
@@ -230,7 +230,7 @@ impl Shop {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let parse = |status: &Value| STATUSES.into_iter().find(|known| status == known);
-        // An audit need not wait for a flush, so it promises nothing.
+        // An audit need not wait for a flush, so its reply does not have to survive a power cut.
         if request.kind() == "audit" {
             let listed = request.field(at, reply, "orders", REPLY, |orders| {
                 let entry = |(order, status): (&String, _)| {

@@ -52,7 +52,7 @@ impl World {
         self.begin_with_copy(play, request)
     }
 
-    /// The animals on offer change slowly, because those that are paid for stay sold.
+    /// Places an order. The animals on offer change gradually, because an animal that is paid for stays sold.
     fn order(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let animals = (0..play.pick(&[1, 1, 2, 3])).map(|_| {
             let number = self.orders.len() / 2 + play.pick(&[0, 1, 2, 3, 4]);
@@ -162,7 +162,7 @@ impl Peers for World {
         Ok(())
     }
 
-    /// The bank is silent at first, so that it cannot make up for a status that the shop has lost.
+    /// The bank is silent after the restart, so that its replies cannot restore a status that the shop has lost.
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
         self.clients.tell_repetitions_once();
@@ -171,7 +171,7 @@ impl Peers for World {
         if play.rng.ratio(1, 2) { self.settle(play) } else { self.sleep(play, RETRY_MS) }
     }
 
-    /// An order for an animal that nobody else wants needs the bank, and so does its cancellation.
+    /// Orders an animal that nobody else wants, and may cancel the order. Both force the shop to contact the bank.
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.place_order(play, &[format!("ram{}", self.orders.len())].into())?;
         if play.rng.ratio(1, 2) {

@@ -127,7 +127,8 @@ impl Merge {
         CarriedOver { program, additions, is_code_in_comments }
     }
 
-    /// Without a solution to compare with, the tasks go to the end: one for each new type of message.
+    /// Appends one task for each new message type to the end of the program. This is the fallback if there is no
+    /// solution to compare with.
     fn append_tasks(&self, [old, new]: [Vec<String>; 2], own: Vec<&str>) -> CarriedOver {
         let general = translate!(
             self.language,
@@ -312,7 +313,8 @@ impl Programs<'_> {
         only(&self.own)
     }
 
-    /// The place of a change whose neighbour, or whose replaced lines, the learner has kept.
+    /// Finds the exact place of a change, provided that the learner has kept the lines that it replaces, or a
+    /// neighbouring line.
     fn sure_place(&self, change: &Change<'_>) -> Option<Place> {
         let Range { start, end } = change.old;
         if start < end {
@@ -352,7 +354,7 @@ impl Programs<'_> {
         Some(Place { replaced: at..at, indent: self.own[found].indent.into() })
     }
 
-    /// The place at this depth that follows a line of ours, which the learner has at `found`.
+    /// The place, indented by `depth`, that follows our line `index`. The learner's copy of that line is at `found`.
     fn place_after(&self, index: usize, found: usize, depth: usize) -> Option<Place> {
         let our = &self.base[index];
         let own = &self.own[found];

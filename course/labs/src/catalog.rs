@@ -13,7 +13,7 @@ static FOLDERS: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/folders.r
 /// All labs of the course, in order.
 ///
 /// # Panics
-/// If the folder of one is wrong. Every test of the labs reads them all.
+/// If a lab's folder is invalid. Every test of the labs reads all folders.
 pub fn labs() -> impl Iterator<Item = &'static Lab> {
     all().iter()
 }

@@ -42,7 +42,8 @@ impl Comments {
         Ok(Self(lines?.unwrap_or_default()))
     }
 
-    /// A program or some of its lines, with the known comments in this language. All else stays as it is.
+    /// Translates the known comments in a program, or in some of its lines, into `language`. Everything else is
+    /// unchanged.
     #[must_use]
     pub fn translate(&self, program: &str, language: Language) -> String {
         program.split_inclusive('\n').map(self.translator(language)).collect()
@@ -95,7 +96,7 @@ impl Comments {
     }
 }
 
-/// True if the text of a comment can follow this beginning of a line.
+/// True if `before`, the start of a line, can be followed by the text of a comment.
 fn begins_comment(before: &str) -> bool {
     let before = before.trim();
     matches!(before, "" | "*")

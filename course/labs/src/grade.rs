@@ -204,7 +204,8 @@ pub struct Grade {
     pub cost: Cost,
     /// The search through the generated scenes, until it has ended.
     search: Option<Search>,
-    /// The first scene if it is a generated one, until it has been played. It counts only if it fails again.
+    /// The plan's `first_scene`, if that is a generated scene and has not been played yet. Its result counts only if it
+    /// fails again.
     repeated: Option<&'static Scene>,
     /// The work spent on written scenes since the first failure.
     work_after_failure: usize,
@@ -318,8 +319,8 @@ impl Grade {
         })
     }
 
-    /// The [`Outcome::work`] beyond which the next scene is not counted, and can be given up. Once a scene has failed,
-    /// the learner is waiting for its story.
+    /// The limit on the next scene's [`Outcome::work`]. A scene that exceeds it is not counted, and can be abandoned,
+    /// because after a failure the learner is waiting for the story.
     #[must_use]
     pub fn scene_work_max(&self) -> usize {
         if self.limits_written_scenes() {
@@ -330,7 +331,8 @@ impl Grade {
     }
 
     fn limits_written_scenes(&self) -> bool {
-        // In real time, the work reflects polling the program every millisecond.
+        // The limit does not apply in real time, where the work mostly comes from polling the program every
+        // millisecond.
         self.verdict() == LabVerdict::Failed
             && !self.plan.plays_every_scene
             && !self.plan.is_real_time

@@ -23,7 +23,7 @@ pub struct Lab {
     pub argument: String,
     /// The labs whose solution its starter contains, the latest first.
     pub continues: Vec<String>,
-    /// The lab of the course whose place it takes, if it is a teacher's variant.
+    /// If this is a teacher's variant: the lab of the course that it replaces.
     pub variant_of: Option<String>,
     /// Where the starter fails. It is `None` if the lab needs no new code, or does not say.
     pub starter_failure: Option<StarterFailure>,
@@ -147,7 +147,7 @@ impl Lab {
         Some(Options { language, ..self.runs()[kind].clone() })
     }
 
-    /// True if it has generated scenes, or runs that a model judges: what `model = false` leaves out.
+    /// True if the lab has generated scenes, or runs that a model judges. `model = false` turns off both.
     #[must_use]
     pub fn has_model(&self) -> bool {
         self.scenes.iter().any(|scene| scene.is_generated())

@@ -200,7 +200,8 @@ impl Manifest<'_> {
         own.or_else(|| self.original.map(part).cloned()).unwrap_or_default()
     }
 
-    /// A teacher may have copied our folder and changed its runs, so only the course's own file counts.
+    /// Reads the cost of the solutions. Only the course's own `cost.toml` is trusted, because a teacher may have copied
+    /// our folder and changed its runs.
     fn read_cost(&self, has_own_source: bool) -> Result<SolutionCosts, FolderError> {
         if self.is_of_course {
             return SolutionCosts::read(self.folder);

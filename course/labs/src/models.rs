@@ -73,13 +73,14 @@ fn plays(lab: &Lab, scene: &Scene) -> bool {
     lab.scenes.iter().any(|other| is_same(other, scene))
 }
 
-/// Scenes of different labs may have the same name.
+/// Compares more than the names, because scenes of different labs may have the same name.
 fn is_same(one: &Scene, other: &Scene) -> bool {
     (one.name, one.summary) == (other.name, other.summary)
 }
 
-/// The model of a single-node lab would reject what a node has learned from its peers. The model of a cluster tracks
-/// the messages between nodes, which a single node does not send.
+/// True if `lab` has a run of the same kind, so that its model can judge `run`. The model of a single-node lab would
+/// reject what a node has learned from its peers. The model of a cluster tracks the messages between nodes, which a
+/// single node does not send.
 fn has_run_like(lab: &Lab, run: &Options) -> bool {
     let is_alike = |own: &Options| {
         own.workload == run.workload && (own.node_count == 1) == (run.node_count == 1)

@@ -33,7 +33,8 @@ impl Lab {
         let mut above = "";
         for line in starter.lines() {
             if let Some((_, argument)) = line.split_once("node.on(") {
-                // A variable gets its values from a loop that begins on this line or the one above.
+                // If the argument is a variable, the types are listed in a loop that begins on this line or the one
+                // above.
                 let (text, count) = match argument.starts_with(['"', '\'']) {
                     true => (argument, 1),
                     false => (above, usize::MAX),

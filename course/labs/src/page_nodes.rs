@@ -107,7 +107,7 @@ impl PageNodes {
                 source: source.to_owned(),
                 function: advice::lines_down_to(program, line),
             };
-            // Every handler is called from `node.run()`, and a recursion repeats its frames.
+            // Skip `node.run()`, which calls every handler, and the frames that a recursion repeats.
             if frames.len() < FRAMES_MAX && source != "node.run()" && !frames.contains(&frame) {
                 frames.push(frame);
             }

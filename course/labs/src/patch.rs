@@ -25,7 +25,7 @@ pub struct Mistake {
     pub patch: Patch,
     /// The rule of its first failure.
     pub rule: String,
-    /// A part of the English story that fits this mistake.
+    /// A phrase that the English story of this mistake must contain.
     pub told: String,
 }
 

@@ -111,7 +111,8 @@ impl Grade {
         result
     }
 
-    /// The player for the failure, or else for the last scene or run. `run` makes the runs with the reader's faults.
+    /// The player for the failure, or else for the last scene or run. `run` repeats a run with the faults that the
+    /// reader adds.
     pub fn player(
         &self,
         mut run: impl FnMut(&Options, u64) -> Result<Report, String> + 'static,

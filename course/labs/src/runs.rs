@@ -63,7 +63,8 @@ impl Runs {
     ) -> Result<Self, FolderError> {
         let mut original = original.cloned().unwrap_or_default();
         if is_of_course {
-            // A service such as `lin-kv` would do the work that a lab is about.
+            // By default there are no services, because a service such as `lin-kv` would do the work that the lab is
+            // about.
             original.shared.insert(0, ("services".to_owned(), String::new()));
         }
         let own = manifest.read("all-runs", read_settings)?.unwrap_or_default();

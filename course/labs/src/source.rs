@@ -80,7 +80,8 @@ impl Lab {
             .filter(|code_language| self.source_in(*code_language).is_some())
     }
 
-    /// The solution languages that the book shows and runs. A lab of the course supports both of the book's languages.
+    /// The lab's programming languages that the book shows and runs. A lab of the course supports both of the book's
+    /// languages.
     pub fn book_languages(&self) -> impl Iterator<Item = CodeLanguage> {
         self.code_languages().filter(|language| CodeLanguage::IN_BOOK.contains(language))
     }

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::shared::requests::{Request, Requests, error_code, explain_loss, is_from_client, text};
 
-/// The shortest lease that passes. Programs round their clocks.
+/// The shortest lease that is accepted. The margin allows for programs that round their clocks.
 const LEASE_NS_MIN: u64 = (LEASE_MS - 10) * MILLISECOND_NS;
 /// The time after a delivery by which every queue must have noticed that the lease has expired.
 pub(super) const NOTICED_NS: u64 = LEASE_MS * MILLISECOND_NS + SECOND_NS;
@@ -73,7 +73,7 @@ pub(super) struct Queue {
     requests: Requests,
     /// Keyed by the task's name as JSON.
     tasks: BTreeMap<String, Task>,
-    /// The tokens that were accepted before any reply had shown them, with their tasks.
+    /// The tokens that the queue accepted before any reply had revealed them, each with its task.
     guessed: BTreeSet<(String, String)>,
     /// When a node last restarted.
     restarted_ns: Option<u64>,
@@ -150,7 +150,7 @@ impl Queue {
         // A queue that polls its leases also gets a grace period of one second after a restart.
         let is_recent = |ns: u64| ns + SECOND_NS >= request.arrived_ns;
         let has_settled = at.setting != Setting::Run && !self.restarted_ns.is_some_and(is_recent);
-        // The nodes of a cluster may need time to tell each other.
+        // The nodes of a cluster may need time to propagate a change to each other.
         let is_known = has_settled || at.names.len() == 1;
         self.tasks.iter().filter(move |(name, task)| {
             let leased_ns = task.unseen_ns.max(task.deliveries.last().map(|last| last.replied_ns));

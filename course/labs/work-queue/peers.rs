@@ -226,8 +226,8 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
         Ok(())
     }
 
-    /// A forgotten lease is detected at once, a restarted lease after a second, and a forgotten completion when its
-    /// lease expires.
+    /// Checks what survived the power cut. A lost lease shows at once, a lease whose timer restarted shows after a
+    /// second, and a lost completion shows when the task's lease expires.
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
         let started_ns = play.stage.now_ns();

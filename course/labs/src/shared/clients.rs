@@ -74,7 +74,8 @@ impl Clients {
         }
     }
 
-    /// Handles the restart of a peer. As with the library, its `msg_id`s are new, but may be lower than before.
+    /// Handles the restart of a peer. Like a node that uses the library, the peer then uses fresh `msg_id`s, which may
+    /// be lower than before.
     pub(crate) fn renumber(&mut self, peer: &str) {
         self.restart_count += 1;
         self.last_ids.insert(peer.to_owned(), (1000 - self.restart_count) * 10_000);
@@ -214,7 +215,8 @@ pub(crate) fn new_name(
     ];
     let name = play.pick(&odd);
     let is_odd = play.rng.ratio(1, 3) && !is_used(&name);
-    // Every scene uses the empty name early, so that it meets many faults. A short story still has ordinary names.
+    // Every scene uses the empty name early, so that this name is exposed to many faults. It is only the third name, so
+    // that a short story can still have ordinary names.
     if count == 2 && !is_used("") {
         return String::new();
     }

@@ -52,7 +52,7 @@ impl<S: Sequential> Interleavings<S> {
         if self.candidates.is_empty() && !others.is_empty() { Err(others) } else { Ok(()) }
     }
 
-    /// Each open operation has taken effect, or never will.
+    /// Records a crash: each open operation has either taken effect already, or never will.
     pub(crate) fn crash(&mut self) {
         let reached = self.explore(None).into_iter();
         self.candidates = reached.map(|(state, _)| (state, BTreeMap::new())).collect();

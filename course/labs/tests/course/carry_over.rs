@@ -93,6 +93,7 @@ fn new_code_is_added_whole_or_only_as_comments() {
 #[test]
 fn a_skipped_lab_is_added_with_its_solution_and_an_unrelated_lab_is_refused() {
     let [echo, log, disk] = ["echo", "raft-log", "raft-disk"].map(|name| Lab::named(name).unwrap());
+    // The learner skips `raft-leaders`, which comes between these two labs.
     let solution = program(log, CodeLanguage::Python, Version::Solution);
     let carried = carry("raft-log", "raft-disk", &solution).program;
     assert_eq!(filled_lines(&carried), filled_lines(&starter("raft-disk")));
@@ -110,6 +111,7 @@ fn the_language_of_the_comments_does_not_change_where_a_task_goes() {
             let carried = lab.carry_over(earlier, own, starter, Language::French).unwrap();
             (carried.additions, carried.is_code_in_comments)
         };
+        // `mixed` is the starter of earlier releases, which had French tasks among English comments.
         let [_, french, mixed] = &earlier.starter_texts(code_language, Version::Starter)[..] else {
             panic!("{} lacks a starter", earlier.name)
         };

@@ -15,7 +15,8 @@ use harness::{Folder, sweep};
 use node_tester::{language::Language, run::Run, turn::Misbehaviour};
 use process_runner::{Lockstep, Program};
 
-/// While a program exists, the runner keeps its compiled shims, and probes no interpreter again.
+/// Kept alive because, while any program exists, the runner keeps its compiled shims and does not probe an interpreter
+/// again.
 static FIRST_PROGRAM: OnceLock<Program> = OnceLock::new();
 
 /// The folder that contains all labs.

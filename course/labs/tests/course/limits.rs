@@ -5,7 +5,7 @@ use node_tester::language::Language;
 
 use crate::judge;
 
-/// With this arc, a node of `dht` forwards the requests for its own keys.
+/// The solution of `dht` with a wrong arc test, so that a node forwards the requests for its own keys.
 fn circling_dht() -> String {
     let test = "return start == end or 0 < distance(key, start) <= distance(end, start)\n    if start < end:";
     judge::edited("dht", &[("if start < end:", test)])

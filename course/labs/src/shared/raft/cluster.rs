@@ -252,7 +252,8 @@ impl Cluster<'_, '_> {
         campaign.map_or_else(|| self.fail_to_campaign(), Ok)
     }
 
-    /// In real time the model cannot tell when a program has started, and so when its first timeout ends.
+    /// Ends the scene because the node has not campaigned. In real time the model cannot report this, because it cannot
+    /// tell when the program started, and hence when its first timeout expires.
     fn fail_to_campaign(&mut self) -> Result<u64, Stop> {
         fail!(
             self,

@@ -1,4 +1,4 @@
-//! [`Promise`]: a reply that must stay true after a power cut, and what the disk shows about why it has not.
+//! [`Promise`]: a reply that must stay true after a power cut. If it does not, the disk is used to explain why.
 
 use node_tester::{
     explain::format_body,
@@ -14,7 +14,8 @@ pub(crate) struct Promise {
     pub(crate) request: Request,
     reply: Value,
     event: usize,
-    /// The numbers of records when the change arrived and when the reply left, and how many were flushed then.
+    /// The number of records when the change arrived and, below, the numbers of written and of flushed records when the
+    /// reply was sent.
     records_before: usize,
     appended: usize,
     durable: usize,
@@ -93,7 +94,7 @@ impl Promise {
         RuleViolation { sentence, ..violation }.citing([self.request.id, self.event])
     }
 
-    /// The format of the records is up to the program, so only their counts are known.
+    /// Describes what the disk shows. The format of the records is up to the program, so only their counts are known.
     fn describe_disk(&self, at: &Moment) -> [&'static str; 2] {
         let deleted = at.power_cuts.last().map_or(0, |cut| cut.deleted);
         match self.may_be_erased() {

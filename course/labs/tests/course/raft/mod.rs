@@ -220,7 +220,7 @@ fn benchmark_scenes_give_the_same_verdicts_in_real_time() {
     let folder = Folder::new("raft-real-time");
     let play = |lab, text: &str| broken_rule(lab, &mut Paced::new(program(&folder, text)), 1);
     assert_eq!(play("raft-clients", &judge::edited("raft-clients", &[])), None);
-    // By the wall clock, equal timeouts differ a little.
+    // Skip the mistakes of `random-timeout`: by the wall clock, even equal timeouts differ a little.
     for (lab, mistake) in
         all_mistakes().iter().filter(|(_, mistake)| mistake.rule != "random-timeout")
     {

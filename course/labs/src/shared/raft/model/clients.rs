@@ -49,7 +49,8 @@ pub(super) struct Ledger {
     /// The `op` of every entry in an `append` to or from this node, and the first event that carried the entry.
     ops: BTreeMap<LogEnd, (Option<Op>, usize)>,
     places: BTreeMap<RequestId, Vec<LogEnd>>,
-    /// By index: an entry that a `commit` has covered although the same `append` did not confirm it, and that event.
+    /// Keyed by index: an entry that the `commit` of an `append` covered although that `append` did not confirm the
+    /// entry, and the event of that `append`.
     pub unconfirmed: BTreeMap<usize, (LogEnd, usize)>,
 }
 

@@ -11,7 +11,7 @@ use crate::shared::raft::rules;
 
 impl State {
     pub(super) fn check_time(&mut self, is_flushing: bool, facts: &Facts) -> Judged {
-        // A new leader may first write to its disk.
+        // A new leader may first write to its disk, so the deadline for its first `append` restarts during a flush.
         for debt in &mut self.debts {
             if is_flushing && matches!(debt.item, Debt::FirstAppend(_)) {
                 debt.until_ns = debt.item.due_ns(facts);

@@ -16,8 +16,8 @@ use crate::shared::raft::{
     rules,
 };
 
-/// The error has no violation if the message is one that the invariants judge: a second vote, or an `append` of a node
-/// that has not won its term.
+/// The error is `None` if the invariants report the violation instead: for a second vote, or for an `append` from a
+/// node that has not won its term.
 pub(super) type Judged = Result<(), Option<RuleViolation>>;
 
 impl State {
@@ -52,7 +52,8 @@ impl State {
         end: LogEnd,
         facts: &Facts,
     ) -> Judged {
-        // A flush or a power cut can hide a campaign, whose term the model must then be able to guess.
+        // With a disk, a flush or a power cut can hide a campaign. The model must be able to guess that campaign's
+        // term, so a term may only grow by one.
         let is_new = if facts.uses_disk { term == self.term + 1 } else { term > self.term };
         if is_new && self.may_campaign(0, facts) {
             self.campaign(term, facts);

@@ -372,7 +372,7 @@ impl Raft {
     fn promise_entry(&mut self, term: u64, index: usize) {
         self.durability.promise_entry(index);
         let is_new = match (self.facts.log_promise, self.states.first()) {
-            // After a restart, only a promise of the whole log shows that it was loaded.
+            // After a restart, only a promise that covers the whole log proves that the node has loaded its log.
             (Some((_, promise)), Some(state)) if self.facts.precedes_restart(promise) => {
                 index >= state.log.first_end().index
             }

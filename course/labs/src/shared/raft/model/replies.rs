@@ -108,7 +108,7 @@ impl State {
         };
         indexes.retain(|index| *index <= self.commit);
         if let Err(violation) = self.check_entry(op, first, &indexes, reply, facts) {
-            // A node that has fallen back on the log may still finish ReadIndex first.
+            // A node that has fallen back to appending the read to its log may still complete ReadIndex first.
             let floor = indexes.first().copied().unwrap_or(0);
             let result = read.map(|read| self.check_read_index(client, read, floor, reply, facts));
             return result.and_then(Result::ok).ok_or(violation);

@@ -1,4 +1,4 @@
-//! [`State`]: one state in which the node may be, and what the rules make of the messages that it receives.
+//! [`State`]: one state in which the node may be, and how the rules change it for each received message.
 
 use std::collections::BTreeSet;
 
@@ -129,11 +129,11 @@ pub(super) struct Timer {
     pub latest_ns: u64,
     /// A node may restart its timer only after a flush. Until this time the previous timeout may still end.
     pub previous_until_ns: u64,
-    /// The rule and the event that have set the earliest time.
+    /// The rule and the event that set the earliest time at which the timer may fire.
     pub cause: Option<(Rule, usize)>,
     /// True if the node's last campaign has ended with an `append` of the same term.
     pub follows_lost_election: bool,
-    /// The event that has set the latest time.
+    /// The event that set the latest time at which the timer may fire.
     pub event: usize,
 }
 
@@ -246,7 +246,7 @@ impl State {
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
 
-    /// The rules leave open whether the timer restarts now.
+    /// Allows the timer to restart now without requiring it, for cases that the rules leave open.
     fn allow_timer_restart(&mut self, facts: &Facts) {
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
@@ -271,7 +271,7 @@ impl State {
         self.excused = None;
     }
 
-    /// `step-down`.
+    /// Implements the rule `step-down`.
     pub(super) fn adopt(&mut self, term: u64, facts: &Facts) {
         if term > self.term {
             self.change_role(Role::Follower(None), facts);
@@ -287,7 +287,7 @@ impl State {
         self.role != Role::Leader && (has_timed_out || !facts.is_scene)
     }
 
-    /// `campaign`.
+    /// Implements the rule `campaign`.
     pub(super) fn campaign(&mut self, term: u64, facts: &Facts) {
         self.adopt(term, facts);
         self.set_ballot(self.term, Some(facts.own));
@@ -366,7 +366,7 @@ impl State {
         states.into_iter().chain(ignoring).collect()
     }
 
-    /// `win`.
+    /// Implements the rule `win`.
     pub(super) fn on_vote(&mut self, voter: usize, term: u64, is_granted: bool, facts: &Facts) {
         self.adopt(term, facts);
         let Role::Candidate(votes) = &mut self.role else { return };
@@ -446,7 +446,7 @@ impl State {
         self
     }
 
-    /// `commit-majority` and `commit-own-term`.
+    /// Implements the rules `commit-majority` and `commit-own-term`.
     pub(super) fn on_appended(&mut self, term: u64, facts: &Facts) {
         self.adopt(term, facts);
         if self.role != Role::Leader {
@@ -469,7 +469,7 @@ impl State {
         }
     }
 
-    /// `serve`: the node named in an `op` replies when it applies that entry.
+    /// Implements the rule `serve`: the node named in an `op` replies when it applies that entry.
     fn commit_through(&mut self, commit: usize, facts: &Facts) {
         if facts.is_scene {
             for index in self.commit + 1..=commit {

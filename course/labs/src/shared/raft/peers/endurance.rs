@@ -128,7 +128,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         Ok(())
     }
 
-    /// Returns the seconds that have passed.
+    /// Waits out an outage, and returns the seconds that have passed.
     fn sit_out(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<u64, Stop> {
         let began_ns = play.stage.now_ns();
         let turns_max = play.stage.turn_count() + OUTAGE_TURNS_MAX;

@@ -314,7 +314,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     fn deliver(&mut self, play: &mut Play<'_, '_>, from: usize, body: Value) {
-        // In the labs before `raft-leaders`, a leader may count answers of any term.
+        // In the labs before `raft-leaders`, a leader may count answers of any term, so stale answers are not
+        // delivered.
         let is_stale =
             body["type"] == "appended" && body["term"].as_u64() < Some(self.campaign_term);
         if is_stale && self.level < Level::Leaders {
@@ -354,7 +355,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         term: u64,
         end: LogEnd,
     ) {
-        // The voter may have had its own timeout at the same moment.
+        // Sometimes the voter has timed out at the same moment, and voted for itself.
         let member = &mut self.members[voter];
         if member.peer.term < term
             && play.stage.link(NAMES[voter]) == Link::Slow

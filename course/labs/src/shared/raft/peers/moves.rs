@@ -37,7 +37,7 @@ fn scatter_links(play: &mut Play<'_, '_>, links: &[Link]) {
     }
 }
 
-/// Moves usually let a leader keep its role, or it would never make much progress.
+/// Usually true if the node leads. Moves mostly let a leader keep its role, or it would never make much progress.
 fn spares_leader(play: &mut Play<'_, '_>) -> bool {
     view(play).is_leader && play.rng.ratio(5, 6)
 }
@@ -294,7 +294,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.tell_and_wait(play, ms)
     }
 
-    /// The sentence names no duration, because the scene may end before it is over.
+    /// Adds a wait to the story, and waits. The sentence names no duration, because the scene may end during the wait.
     fn tell_and_wait(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Moved {
         tell!(play, "Some time passed.", "Un moment s'est écoulé.");
         self.wait(play, milliseconds)
@@ -401,7 +401,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
 /// Fault-free periods, in which the node must make progress.
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
-    /// The node can win only with a log that is up to date, so a leader may give it one first.
+    /// Lets the node win an election. It needs an up-to-date log for that, so a leader may first send it the missing
+    /// entries.
     pub(super) fn elect(&mut self, play: &mut Play<'_, '_>) -> Moved {
         if view(play).is_leader {
             return Ok(());

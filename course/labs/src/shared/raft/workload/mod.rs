@@ -88,7 +88,8 @@ impl Raft {
         Violation { rule: rule.name, guarantee, summary, ..Violation::default() }
     }
 
-    /// A single node sends no message from which its role could be seen.
+    /// Checks that a leader was elected after the faults. A single node is exempt, because it sends no message that
+    /// reveals its role.
     fn check_election(&self) -> Option<Violation> {
         if self.node_count <= 1 {
             return None;
