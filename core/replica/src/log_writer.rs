@@ -16,7 +16,7 @@ use core::mem;
 use kernel::{Entry, GroupId, Index, PersistNumber, Record};
 use log::{DiskOperation, Limits, Located, Log, record_bytes};
 
-/// A record that waits for the next batch. It fits into one batch.
+/// A record that is queued for writing. No record is larger than a batch.
 #[derive(Clone, Debug)]
 struct QueuedRecord {
     /// The number of the write that this record completes.

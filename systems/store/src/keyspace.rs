@@ -24,7 +24,7 @@ use crate::{
 pub(crate) const COUNTS_REMOVED_KEYS: FormatVersion = FormatVersion(7);
 
 /// The bytes before the key in the name of its row.
-const ROW_PREFIX_BYTES: usize = 9;
+pub(crate) const ROW_PREFIX_BYTES: usize = 9;
 
 /// The current time by both clocks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -16,13 +16,13 @@ use bytes::Bytes;
 use kernel::{DecodeError, FatalError, FormatVersion, Reader, Wire, Writer};
 
 use crate::{
-    keyspace::{Keyspace, decode_row, position_of, row_key},
+    keyspace::{Keyspace, ROW_PREFIX_BYTES, decode_row, position_of, row_key},
     metadata::DATABASES,
     tables::{KEYS, StoreTables},
     timers,
 };
 
-/// Since this format a database can get another namespace.
+/// The first format version in which a database can change its namespace.
 const REPLACES_NAMESPACES: FormatVersion = FormatVersion(8);
 
 /// Up to this many keys are changed one by one, in about a millisecond.
@@ -160,7 +160,7 @@ impl StoreTables<'_> {
         );
         let stored = decode_row(row)?;
         self.mark_value_garbage(&stored.value)?;
-        timers::remove_all(self, name[0], &name[9..], &stored)?;
+        timers::remove_all(self, name[0], &name[ROW_PREFIX_BYTES..], &stored)?;
         self.delete(KEYS, name).map(drop)
     }
 }

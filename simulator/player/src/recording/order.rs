@@ -65,8 +65,9 @@ pub(super) fn order(recordings: &[NodeRecording], messages: &[Messages]) -> Vec<
         .unwrap_or_default();
     loop {
         let remaining = (0..recordings.len()).filter(|node| next[*node] < messages[*node].inputs);
-        // `false` sorts before `true`, so nodes that are not waiting go first. If every node waits for a message, one
-        // of those messages was sent before its sender's recording begins, and has the same content as a later message.
+        // `false` sorts before `true`, so nodes that are not waiting go first. If every node waits for a message, the
+        // earliest input goes first anyway. That happens when a message was sent before its sender's recording begins,
+        // and was matched with a later message that has the same content.
         let choice = remaining.min_by_key(|node| {
             let cause = causes[*node].get(&next[*node]);
             let is_waiting = cause.is_some_and(|(sender, position)| next[*sender] <= *position);
@@ -111,6 +112,7 @@ fn correct_clocks(
         for received in &messages.received {
             let key = (received.from, recording.me.node, received.fingerprint);
             let sender = recordings.iter().position(|sender| sender.me == received.from);
+            // Only a message that was sent exactly once can be matched with its send time.
             if let (Some(sender), Some([sent])) = (sender, sendings.get(&key).map(Vec::as_slice)) {
                 let duration = wall_ns(recording, received.position)
                     .saturating_sub(wall_ns(&recordings[sender], *sent));
@@ -130,6 +132,8 @@ fn correct_clocks(
             for (other, known) in corrections.iter_mut().enumerate() {
                 let there = fastest.get(&(node, other));
                 let back = fastest.get(&(other, node));
+                // `offset` is how far the clock of `other` is ahead. With messages in only one direction, it is the
+                // smallest shift after which no message arrives before it was sent.
                 let offset = match (there, back) {
                     (Some(there), Some(back)) => (there - back) / 2,
                     (Some(there), None) => (*there).min(0),

@@ -89,7 +89,8 @@ pub(super) fn report(
             PresenceChange::LeftWithReason(reason) if was_present => {
                 publish_reason(room, user, &name, reason, tables)?;
             }
-            // The user has left before the node reported them. Their nickname would stay reserved for a while.
+            // The user left before the node reported them as present. Treat that like any other departure, or their
+            // nickname would keep the reservation of `NICK_RESERVED_MS` that it got when it was claimed.
             PresenceChange::LeftWithReason(_) if *room == LOBBY => {
                 nicks::reserve_after_leaving(&name, cluster_time, tables)?;
             }

@@ -442,9 +442,10 @@ pub(super) fn lpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
             None if !context.follows_redis_7() => return refuse(NOT_AN_INTEGER),
             None if !is_option => return refuse(SYNTAX),
             None if is(option, "rank") => return refuse(NOT_AN_INTEGER),
+            // A `COUNT` or `MAXLEN` that is not a number gets the same error below as a negative number.
             None => -1,
         };
-        let positive = |string| u64::try_from(number).map_or_else(|_| refuse(string), Ok);
+        let unsigned = |error| u64::try_from(number).map_or_else(|_| refuse(error), Ok);
         match () {
             () if is(option, "rank") && number == 0 => {
                 return refuse(
@@ -458,8 +459,8 @@ pub(super) fn lpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
                 );
             }
             () if is(option, "rank") => rank = number,
-            () if is(option, "count") => count = Some(positive("ERR COUNT can't be negative")?),
-            () if is(option, "maxlen") => length_max = positive("ERR MAXLEN can't be negative")?,
+            () if is(option, "count") => count = Some(unsigned("ERR COUNT can't be negative")?),
+            () if is(option, "maxlen") => length_max = unsigned("ERR MAXLEN can't be negative")?,
             () => return refuse(SYNTAX),
         }
     }
