@@ -77,7 +77,7 @@ fn an_upgrade_does_not_split_members_that_disagree_about_a_third_node() {
 }
 
 #[test]
-fn an_upgraded_node_stays_apart_from_a_later_bootstrap() {
+fn an_upgraded_node_does_not_connect_to_a_cluster_that_was_bootstrapped_later() {
     let conflict = Conflict::TwoClusters { founder: id(2), earlier: id(3), later: id(1) };
     assert_eq!(connect(&mut new_cluster(), &mut upgraded(3, 30, &[(2, 20)])), Err(conflict));
 }
@@ -163,7 +163,7 @@ fn a_majority_of_new_founders_admits_a_late_founder_without_the_old_founder() {
 }
 
 #[test]
-fn strays_fence_a_serving_single_node_only_if_they_have_reached_half_of_their_voters() {
+fn earlier_members_fence_a_serving_single_node_only_if_they_have_reached_half_of_their_voters() {
     let current = Hello::default();
     let outdated = Hello { may_be_outdated: true, ..Hello::default() };
     for (hello, serves) in [(None, true), (Some(&outdated), true), (Some(&current), false)] {
@@ -179,7 +179,7 @@ fn strays_fence_a_serving_single_node_only_if_they_have_reached_half_of_their_vo
 }
 
 #[test]
-fn earlier_members_count_only_while_they_run() {
+fn members_of_an_earlier_cluster_count_towards_fencing_only_while_they_run() {
     let mut one = new_cluster();
     let hello = Hello::default();
     for stray in 1..=3 {

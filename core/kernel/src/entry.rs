@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fingerprint_takes_eight_bytes_and_no_space_if_absent() {
+    fn a_fingerprint_adds_eight_bytes_to_a_frame_only_if_it_is_present() {
         let plain = full();
         let session = plain.session().map(|session| Session { fingerprint: Some(11), ..session });
         let entry = Entry::new(EntryHead { session, ..*plain.head() }, plain.data());

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sector_is_new_only_at_its_own_position() {
+    fn a_sector_is_garbage_unless_its_salt_batch_and_position_match() {
         let sectors = write_sectors(&[3; 1000], SALT, 9);
         let second = &sectors[SECTOR_BYTES..];
         assert_eq!(
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sector_of_zeros_is_zero_even_if_its_payload_is_zeros() {
+    fn a_written_payload_of_zeros_is_not_mistaken_for_a_zeroed_sector() {
         let expected = SectorPosition { salt: SALT, batch: 9, position: 0 };
         assert_eq!(classify(&[0; SECTOR_BYTES], &expected), Sector::Zero);
         assert_eq!(classify(&write_sectors(&[0; 10], SALT, 9), &expected), Sector::New);

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn an_overtaken_write_does_not_count_for_what_replaced_it() {
+    fn a_finished_write_does_not_make_the_entries_that_replaced_it_durable() {
         let mut durability = PersistProgress::new(Index(4));
         durability.issue(append(6), NOW);
         durability.issue(replace(5, 5), NOW);

@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn the_order_of_names_counts() {
+    fn reordering_field_names_changes_the_layout() {
         assert_ne!(layout("a b"), layout("b a"));
     }
 }

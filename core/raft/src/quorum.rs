@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn sorting_agrees_with_trying() {
+    fn the_commit_index_found_by_sorting_matches_brute_force() {
         let mut rng = Rng::new(1);
         for _ in 0..20_000 {
             let mut node_ids = |least: u64| -> Vec<u64> {

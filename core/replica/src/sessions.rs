@@ -519,7 +519,7 @@ mod tests {
 
     /// Lines may be added here, but never changed.
     #[test]
-    fn rows_keep_their_bytes() {
+    fn the_encoding_of_rows_is_stable() {
         let response = Some(Bytes::from_static(b"ok"));
         let session = Session::new(ClientId(1), 258);
         let golden = b"\x01\x05\0\0\0\0\0\0\0\x02\x01\0\0\0\0\0\0\x01ok";

@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_third_segment_takes_no_room() {
+    fn allocating_the_third_segment_does_not_reduce_the_reported_room() {
         let mut gauge = SpaceGauge::new(160, 320);
         gauge.update(DiskUse { segments: 2, ..disk(660, 0) });
         let before = gauge.room_bytes();
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_ends_with_a_deletion_or_with_much_new_space() {
+    fn low_space_ends_only_after_a_deletion_or_a_large_gain_in_free_space() {
         let mut gauge = SpaceGauge::new(160, 320);
         assert_eq!(gauge.update(disk(400, 3200)), Some(Low));
         assert_eq!(gauge.update(disk(480, 3200)), None);

@@ -555,7 +555,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_failure_is_played_first_but_the_story_follows_the_order_of_the_lab() {
+    fn the_scene_that_failed_last_is_played_first_but_failures_are_reported_in_lab_order() {
         let earliest = plan().scenes[0].name;
         let written = plan().scenes[2].name;
         for name in [written, "random-2:3.9"] {

@@ -216,7 +216,7 @@ def vote():
     }
 
     #[test]
-    fn a_solution_has_nothing_of_later_labs() {
+    fn a_solution_contains_no_code_of_later_labs() {
         let first = text(Region::Solved, Region::Later, Language::English);
         assert_eq!(first, "def vote():\n    # Once in a term.\n    reply()\n");
         let second = text(Region::Solved, Region::Solved, Language::English);

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_in_a_request_is_named_with_its_line() {
+    fn a_mistake_in_a_request_is_reported_with_its_line() {
         for (request, expected) in [
             ("{ type = 'pay', fields = '[1]' }", "must be a JSON object"),
             ("{ type = 'pay', node = 'n3' }", "no node `n3`"),

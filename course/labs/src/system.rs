@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_in_a_system_is_named_with_its_line() {
+    fn a_mistake_in_a_system_is_reported_with_its_line() {
         for (line, expected) in [
             ("system.nodes = 10", "from 1 to 9"),
             ("system.page = 'lines'", "no page `lines`"),

@@ -82,7 +82,7 @@ mod tests {
     use kernel::Instant;
 
     #[test]
-    fn a_deadline_is_met_at_the_first_moment_that_is_not_before_it() {
+    fn a_local_deadline_maps_to_the_first_simulation_time_at_which_the_clock_reaches_it() {
         for fast in [0, 33_333, Clock::EXACT, 2 * Clock::EXACT] {
             let mut clock = Clock::new(1_000, fast, 0);
             clock.jump(fast * 7);

@@ -98,7 +98,7 @@ mod tests {
     use super::EventQueue;
 
     #[test]
-    fn a_removed_event_does_not_happen_and_plan_first_comes_first() {
+    fn events_can_be_removed_or_planned_ahead_of_others_at_the_same_time() {
         let mut queue = EventQueue::new();
         for (at_ns, event) in [(5, 'a'), (3, 'b'), (5, 'c'), (4, 'b')] {
             queue.plan(at_ns, event);

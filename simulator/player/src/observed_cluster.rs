@@ -432,7 +432,7 @@ mod tests {
     /// The runs contain faults of all kinds.
     #[test]
     #[ignore = "long: `cargo xtask ci --only models` runs it"]
-    fn a_node_decides_for_the_reasons_that_readers_are_given() {
+    fn the_reasons_shown_to_readers_match_the_decisions_of_the_nodes() {
         let mut decisions = 0;
         for seed in 0..60 {
             let scenario = Scenario::from_seed(seed);

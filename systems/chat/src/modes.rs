@@ -515,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_name_a_user_in_different_ways() {
+    fn the_user_is_extracted_from_each_form_of_mask_that_clients_send() {
         for mask in ["vic", "vic!*@*", "*!*vic@*", "*!~vic@host", "*!*@user-vic", "*!x@user-vic"] {
             assert_eq!(user_of_mask(mask.as_bytes()).as_deref(), Some(&b"vic"[..]), "{mask}");
         }

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_point_of_a_bucket_shares_exactly_its_bits() {
+    fn an_id_generated_for_a_bucket_shares_exactly_that_many_bits_with_the_own_id() {
         let own = Id::hash(&[b"own"]);
         for bits in 0..160 {
             assert_eq!(Id::hash(&[b"any"]).in_bucket(own, bits).shared_bits(own), bits);

@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byzantine_node_spoils_one_path_and_fills_no_memory() {
+    fn a_byzantine_node_spoils_only_one_path_and_cannot_exhaust_memory() {
         let target = Id([0; 20]);
         let mut lookup = Lookup::new(target, &[1, 2].map(Contact::numbered), 2);
         let [byzantine, honest] = lookup.next_contacts()[..] else {

@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn first_members_may_have_another_address_for_each_node() {
+    fn nodes_may_disagree_about_the_addresses_of_the_initial_members() {
         let mut one = state(0, MemberState::Active, "a");
         let other = state(0, MemberState::Active, "b");
         assert!(!one.join(other.clone()));

@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_checkpoint_deletes_a_refusal_and_the_parts_that_a_crash_has_left() {
+    fn the_next_checkpoint_deletes_stored_refusals_and_leftover_parts_of_commands() {
         let checkpoint = Command::SetClusterState(Bytes::new());
         let part = Command::Part(Part { offset: 0, is_last: false, bytes: Bytes::from("part") });
         for leftover in [part, refused_change(1)] {

@@ -391,7 +391,7 @@ mod tests {
     use super::{HyperLogLog, Run};
 
     #[test]
-    fn runs_survive_encoding() {
+    fn run_length_encoding_round_trips() {
         for (value, lengths) in [(0, 1..=16_384), (1, 1..=4), (32, 1..=4)] {
             for length in lengths {
                 let mut bytes = alloc::vec::Vec::new();

@@ -54,7 +54,7 @@ fn the_last_line_reports_a_missing_failover_unless_the_file_expects_none() {
 }
 
 #[test]
-fn a_time_that_ends_the_wait_for_a_takeover_is_no_pass() {
+fn a_run_does_not_pass_if_time_runs_out_while_it_waits_for_a_takeover() {
     let result =
         Setup::new(CLUSTER).run(&["--scenario", "leader-cut-off,restart-all", "--time", "8s"]);
     assert_says(&result, 4, "Time ran out");

@@ -107,7 +107,7 @@ fn a_mistake_in_the_cluster_file_is_not_reported_as_a_violation() {
 }
 
 #[test]
-fn a_cluster_that_serves_nothing_does_not_pass_and_no_redirect_leads_out_of_it() {
+fn a_cluster_that_serves_nothing_does_not_pass_and_redirects_out_of_it_are_not_followed() {
     let outside = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("env.ELSEWHERE = 'http://{}/'\n", outside.local_addr().unwrap());
     let result = Setup::new(&(address + &TOY.replace("PUT /", "PUT /elsewhere/")))

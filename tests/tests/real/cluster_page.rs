@@ -53,7 +53,7 @@ fn any_node_reports_which_others_do_not_respond() {
 }
 
 #[test]
-fn a_cut_link_is_in_the_report_of_a_node_that_still_reaches_both_ends() {
+fn a_cut_link_is_reported_by_a_node_that_still_reaches_both_ends() {
     let cluster = Cluster::start_with_network("report-links", 3, &[]);
     cluster.network().cut_off(&[2]);
     let leader = cluster.wait_for_leader_among(&[0, 1]);

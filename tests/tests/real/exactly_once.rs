@@ -48,7 +48,7 @@ fn same(first: &Response, repeated: &Response) {
 }
 
 #[test]
-fn a_serial_far_behind_the_latest_is_forgotten_and_does_nothing() {
+fn a_request_whose_serial_is_far_behind_the_latest_is_refused_as_forgotten() {
     let cluster = Cluster::start_steady("forgotten", 1, &[]);
     let mut client = cluster.client(0);
     let pair = |value: u64| json!({ "key": "a", "value": value.to_string() });

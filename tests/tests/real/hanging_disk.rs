@@ -53,7 +53,7 @@ fn write_beside_hanging_disk(cluster: &Cluster) -> Duration {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_leader_whose_disk_hangs_steps_down_and_a_follower_disturbs_nobody() {
+fn a_hanging_disk_makes_a_leader_step_down_but_is_harmless_on_a_follower() {
     hang_disk_of_first_node(|cluster| cluster.start_all_steady(&SHORT_REQUEST_TIMEOUT));
 }
 

@@ -321,7 +321,7 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
 }
 
 #[test]
-fn every_port_has_a_row() {
+fn the_table_of_ports_covers_every_system_and_every_address_option() {
     let help = archipel(&["node", "-h"]).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, of_system) = help.split_once("--system").expect("there is such an option");
     let (_, systems) = of_system.split_once("possible values: ").expect("they are listed");

@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_is_read_is_accepted() {
+    fn a_history_in_which_a_read_sees_the_write_is_accepted() {
         judge_read(&Folder::new("recorder"), Some("1"));
     }
 

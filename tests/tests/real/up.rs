@@ -102,7 +102,7 @@ fn nodes_do_not_outlive_a_killed_supervisor_and_nothing_is_lost() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn up_replaces_a_node_with_damaged_data_by_a_new_member() {
+fn up_replaces_a_damaged_node_with_a_new_member() {
     let setup = TestSetup::new("up-repair");
     let port = setup.port.to_string();
     let mut up = setup.up(&["--port", &port, "--", "--segment-mib", "8"]);

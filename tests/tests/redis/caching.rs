@@ -47,7 +47,7 @@ fn a_client_that_changes_its_tracking_forgets_what_it_has_read() {
 }
 
 #[test]
-fn keys_are_tracked_that_a_script_reads_without_naming_them() {
+fn keys_that_a_script_reads_without_declaring_them_are_tracked() {
     let server = Server::archipel(1);
     let mut client = open_tracking(&server);
     let mut writer = open(&server);

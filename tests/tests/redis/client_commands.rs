@@ -242,7 +242,7 @@ fn programs_that_monitor_redis_find_their_fields() {
 }
 
 #[test]
-fn users_can_be_seen_and_are_changed_elsewhere() {
+fn acl_lists_users_but_refers_to_archipel_user_for_changes() {
     let server = Server::archipel(1);
     let mut client = open(&server);
     assert_eq!(client.execute(&["acl", "whoami"]).unwrap(), text("default"));

@@ -25,7 +25,7 @@ fn run_script(libraries: &str, script: &str) {
 
 #[test]
 #[ignore = "needs redis-py: `cargo xtask ci --only foreign` runs it"]
-fn the_python_package_redis() {
+fn the_python_package_redis_works() {
     run_script("python-redis", "redis_calls.py");
 }
 
@@ -43,7 +43,7 @@ fn taskiq_does_all_tasks_although_a_worker_dies() {
 
 #[test]
 #[ignore = "needs redis-cli: `cargo xtask ci --only foreign` runs it"]
-fn redis_cli_and_redis_benchmark() {
+fn redis_cli_and_redis_benchmark_work() {
     require_program("redis-cli");
     require_program("redis-benchmark");
     let server = Server::archipel(3);

@@ -275,7 +275,7 @@ fn streams_and_functions_arrive_with_all_that_a_client_can_read() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_scan_of_the_present_state_ends_while_a_key_is_busy() {
+fn a_one_time_import_by_scan_ends_even_if_a_key_keeps_changing() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     execute_all(&mut source, &["mset quiet 1 busy 1"]);

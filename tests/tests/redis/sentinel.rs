@@ -42,7 +42,7 @@ fn wait_until_master_is_noticed(client: &mut Connection) {
 }
 
 #[test]
-fn clients_are_told_when_the_master_changes() {
+fn clients_are_notified_when_the_master_changes() {
     let mut server = Server::archipel(3);
     let mut clients = [0, 1, 2].map(|node| server.open(node));
     let mut subscribers = [0, 1, 2].map(|node| server.open(node));

@@ -78,7 +78,7 @@ fn an_abandoned_request_is_not_executed() {
 }
 
 #[test]
-fn a_restarted_node_treats_new_commands_like_all_others() {
+fn a_loading_node_does_not_refuse_newer_commands_as_unsupported() {
     let mut server = Server::archipel_with(3, &["--request-timeout-ms", "500"]);
     server.cluster().wait_for_latest_format();
     server.cluster().kill_all();

@@ -66,7 +66,7 @@ fn assert_unknown(server: &Server, next: &[usize]) {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only upgrade` runs it"]
-fn a_new_version_has_commands_that_wait_until_all_nodes_know_them() {
+fn a_new_version_enables_its_new_commands_only_once_all_nodes_run_it() {
     let next = next_program();
     let mut server = Server::archipel_programs(&[&next, program(), program()], &[]);
     assert_unknown(&server, &[0]);

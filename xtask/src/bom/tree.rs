@@ -82,7 +82,7 @@ mod tests {
     use super::{BTreeSet, of_lines};
 
     #[test]
-    fn dependencies_follow_from_the_depths() {
+    fn dependencies_are_derived_from_the_depths_in_cargo_tree_output() {
         let text = "0\tarchipel v0.1.0 (/here/cli)\tMIT\t\n\
                     1\tbytes v1.12.1\tMIT\thttps://example.org/bytes\n\
                     1\thttp v1.5.0\tMIT OR Apache-2.0\t\n\

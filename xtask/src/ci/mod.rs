@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_step_is_answered_with_those_there_are() {
+    fn the_error_for_an_unknown_step_lists_the_valid_steps() {
         for names in ["formt", "tidy,formt"] {
             let error = error(&["--only", names]);
             assert!(error.contains("`formt`") && error.contains("format, tidy"), "{error}");
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_tests_follow_one_separator() {
+    fn the_names_of_tests_are_appended_after_a_single_double_dash() {
         let line = |args: &[&str], tests: &[&str]| {
             let mut command = Command::new("cargo");
             let args = only(command.args(args), tests).get_args();

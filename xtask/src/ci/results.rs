@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_of_no_test_or_of_an_ignored_one_has_not_run() {
+    fn an_unknown_or_ignored_test_counts_as_not_run() {
         let output = "test a::one ... ok\ntest b - should panic ... ok\ntest c ... ignored, long\n\
                       \x20       PASS [   1.000s] (1/4) archipel::program real::passes\n";
         let names = ["a::one", "one", "b", "c", "real::passes", "real::pass"];
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn the_failures_of_nextest_are_found_once_and_through_colours() {
+    fn each_nextest_failure_is_found_once_even_in_coloured_output() {
         let failed = "\x1b[31;1m        FAIL\x1b[0m [   0.012s] (2/4) \x1b[35;1marchipel::program\x1b[0m \
                       \x1b[36mreal::up\x1b[0m\x1b[36m::\x1b[0m\x1b[34;1mstarts\x1b[0m\n";
         let others = "        PASS [   1.000s] (1/4) archipel::program real::passes\n\

@@ -63,10 +63,10 @@ pub(super) const INTEROP: &[&str] = &[
     // etcdctl
     "keys_can_be_put_read_and_deleted",
     "a_watch_delivers_history_before_new_events",
-    "a_lock_is_held_by_one_and_goes_to_the_next",
+    "a_lock_has_one_holder_and_passes_to_the_next_waiter",
     // Redis, beanstalkd, IRC and BitTorrent
-    "the_python_package_redis",
-    "the_python_package_greenstalk",
+    "the_python_package_redis_works",
+    "the_python_package_greenstalk_works",
     "the_program_ii_works_unchanged",
     "aria2_contacts_the_announced_peer_and_its_announcement_is_found",
     // HTTP and WebSockets, from Python and Node
@@ -104,8 +104,8 @@ pub(super) const SIMULATIONS: &[&str] = &[
     "clients_of_the_chat_post_and_read_messages",
     "clients_of_the_shop_fill_baskets_and_pay",
     "a_message_is_received_after_it_was_sent",
-    "a_node_decides_for_the_reasons_that_readers_are_given",
-    "a_finding_without_conditions_shrinks_to_a_minimal_scenario",
+    "the_reasons_shown_to_readers_match_the_decisions_of_the_nodes",
+    "a_finding_that_occurs_in_every_run_shrinks_to_a_minimal_scenario",
     "a_measured_cluster_does_fifty_operations_a_second",
     "executing_a_retry_again_is_found",
     "an_overwritten_page_is_reported_as_corrupt_or_has_no_effect",

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn every_step_runs_once_after_those_that_it_names_and_within_its_lane() {
+    fn every_step_runs_once_in_its_lane_after_its_prerequisites() {
         for steps in [Level::Quick.steps(), Level::Full.steps()] {
             let names = sorted(steps.iter().map(|step| step.name).collect());
             assert_eq!(sorted(run(&steps, "")), names);
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn linters_come_first_and_a_finding_of_theirs_ends_the_run() {
+    fn linters_run_first_and_a_lint_failure_ends_the_run() {
         let first = ["format", "lints", "tidy", "tools"];
         for steps in [Level::Quick.steps(), Level::Full.steps()] {
             assert_eq!(sorted(run(&steps, "")[..first.len()].to_vec()), first);

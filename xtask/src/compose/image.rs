@@ -102,7 +102,7 @@ mod tests {
     use super::{DOCKERFILE, EXAMPLES, PROGRAM, read, stage_alone};
 
     #[test]
-    fn the_stage_of_an_image_builds_alone() {
+    fn the_dockerfile_stage_of_each_image_can_be_built_without_the_other_stages() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let dockerfile = read(&root.join(DOCKERFILE)).expect("there is a Dockerfile");
         for (image, copies) in

@@ -99,7 +99,7 @@ mod tests {
     use super::interrupted_attempt;
 
     #[test]
-    fn only_an_attempt_that_the_worker_has_not_ended_is_interrupted() {
+    fn an_attempt_counts_as_interrupted_only_if_its_worker_never_finished_it() {
         let failed = json!({ "end": "failed", "error": "a random error of worker-1" });
         let timed_out = json!({ "end": "timed out", "error": "" });
         let tasks = [json!({ "id": "7", "attempts": [failed, { "end": "released" }, timed_out] })];

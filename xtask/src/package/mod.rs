@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_target_brings_the_program_for_its_containers() {
+    fn selecting_a_target_also_selects_the_linux_target_for_its_containers() {
         let targets = |args: &[&str]| parse::<Plan>(args).map(|plan| plan.targets());
         assert_eq!(targets(&[]), Ok(vec![Target::linux_of_this_machine()]));
         let mac = ["--target", "aarch64-apple-darwin", "--test"];

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_manifest_gets_other_members_and_keeps_the_rest() {
+    fn replacing_the_members_of_a_manifest_keeps_the_rest() {
         let text =
             "[workspace]\nmembers = [\n    \"a\",\n    \"b\",\n]\ndefault-members = [\"a\"]\n[x]\n";
         let folders = BTreeSet::from(["a".to_owned()]);

@@ -44,7 +44,7 @@ mod tests {
     use super::{ROW_OVERHEAD_BYTES, ResultSize, UNTRACKED_BYTES};
 
     #[test]
-    fn a_row_counts_once_and_not_after_its_deletion() {
+    fn an_overwritten_row_counts_once_and_a_deleted_row_does_not_count() {
         let mut size = ResultSize::default();
         let row_bytes = 1002 + ROW_OVERHEAD_BYTES;
         for _ in 0..10 {

@@ -114,7 +114,7 @@ mod tests {
     use super::{PairTotals, Write};
 
     #[test]
-    fn a_write_has_the_value_and_the_totals_of_its_pair() {
+    fn a_write_returns_the_key_value_and_totals_that_it_was_created_with() {
         let bytes: Vec<u8> = (0..251).cycle().take(2100).collect();
         for length in 0..bytes.len() {
             let (key, value) = bytes[..length].split_at(length / 5);

@@ -277,7 +277,7 @@ fn acknowledged_data_survives_any_crash_of_a_healthy_disk() {
 }
 
 #[test]
-fn garbage_is_never_taken_for_data_and_never_ignored() {
+fn garbage_is_never_mistaken_for_data_and_never_ignored() {
     let mut replaced = 0;
     let mut uncertain = 0;
     for seed in 1000..1500 {

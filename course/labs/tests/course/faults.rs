@@ -16,7 +16,7 @@ fn a_basket_without_tombstones_must_drop_old_dots_of_an_item_present_on_both_sid
 }
 
 #[test]
-fn a_variant_that_changes_the_runs_gets_no_further_faults() {
+fn a_variant_that_changes_the_runs_gets_no_swarm_faults() {
     let files =
         vec![("manifest.toml".to_owned(), b"variant-of = 'cache'\n[all-runs]\nrate = 9".to_vec())];
     let folder = LabFolder { name: "variant".to_owned(), path: "variant".to_owned(), files };

@@ -64,7 +64,7 @@ fn a_variant_inherits_unchanged_settings_from_its_original() {
 }
 
 #[test]
-fn a_slip_in_a_manifest_is_named_with_its_line() {
+fn a_mistake_in_a_manifest_is_reported_with_its_line() {
     let run = "[[runs]]\nworkload = 'echo'\n";
     for (lines, expected) in [
         ("sedes = 3", "line 3: There is no key `sedes` here. The keys are title, "),
@@ -124,7 +124,7 @@ fn a_slip_in_a_manifest_is_named_with_its_line() {
 }
 
 #[test]
-fn a_slip_in_the_marks_is_named_with_its_line() {
+fn a_mistake_in_the_marks_is_reported_with_its_line() {
     for (solution, expected) in [
         ("a\n# <mine>\nb\n", "line 2: This region does not end. Add `# </mine>`"),
         ("# <mine>\n# </mime>\n", "line 2: Write </mine> here"),

@@ -30,7 +30,7 @@ fn models(lab: &Lab) -> [String; 3] {
 }
 
 #[test]
-fn a_lab_its_folder_and_a_plain_variant_have_the_same_check() {
+fn a_lab_gets_the_same_check_by_name_by_folder_and_as_an_unchanged_variant() {
     let names = |lab: &Lab| lab.scenes.iter().map(|scene| scene.name).collect::<Vec<_>>();
     for lab in labs() {
         let name = &*lab.name;

@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_login_that_was_made_first_must_lose_even_without_an_acknowledgement() {
+    fn an_earlier_login_must_lose_to_a_later_logout_even_if_it_was_not_acknowledged() {
         let rules = Rules { is_last_write_wins: true, is_format_10: true };
         assert!(is_accepted(None, [LOGIN, LOGOUT], rules));
         // Before format 10, a deletion stores no timestamp.

@@ -54,14 +54,14 @@ mod tests {
     }
 
     #[test]
-    fn views_without_progress_are_a_loop() {
+    fn repeated_views_without_progress_are_reported_as_a_busy_loop() {
         assert_eq!(first_reported(|_| None), Some(101));
         assert_eq!(first_reported(|_| Some(5)), Some(101));
         assert_eq!(first_reported(|view| (view % 2 == 0).then_some(5)), Some(101));
     }
 
     #[test]
-    fn progress_does_not_hide_other_views() {
+    fn a_busy_loop_is_reported_even_if_other_views_make_progress() {
         let beside_a_loop = |view| Some(view / 2);
         assert!(first_reported(beside_a_loop).is_some());
         let same_pages_again = |view| Some(view % 3);

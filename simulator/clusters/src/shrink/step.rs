@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn single_faults_are_skipped_after_ranges_of_them() {
+    fn shrinking_tries_to_skip_ranges_of_faults_before_single_faults() {
         let steps = Step::all(&finished_run().1);
         let position =
             |step: Step| steps.iter().position(|other| *other == step).expect("it is tried");

@@ -71,7 +71,7 @@ fn a_measured_cluster_does_fifty_operations_a_second() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
-fn a_finding_without_conditions_shrinks_to_a_minimal_scenario() {
+fn a_finding_that_occurs_in_every_run_shrinks_to_a_minimal_scenario() {
     // No client gets a response within a millisecond, so each run finds a cluster without progress.
     let scenario: Scenario =
         "--seed 8 --nodes 5 --recovery-timeout 1ms".parse().expect("a scenario");

@@ -321,7 +321,7 @@ fn a_read_after_a_delete_leaves_causality_undecided_unless_a_sequential_order_ex
 }
 
 #[test]
-fn of_a_chain_of_compare_and_sets_only_the_end_is_named() {
+fn a_report_cites_only_the_end_of_a_chain_of_compare_and_sets() {
     assert_report(
         "1 c x - 1
          1 c x 1 2

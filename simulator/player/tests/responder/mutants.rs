@@ -32,7 +32,7 @@ fn a_broken_guarantee_ends_the_run_as_soon_as_a_client_sees_it() {
 }
 
 #[test]
-fn a_full_run_tells_where_it_first_differs_from_the_correct_one() {
+fn a_full_run_reports_where_it_first_differs_from_the_correct_run() {
     let mut responder = PlayResponder::default();
     let mut differs = |scenario: &str, language: &str| {
         request(&mut responder, &json!({ "ask": "open", "scenario": scenario }));
@@ -101,7 +101,7 @@ fn a_stale_read_is_the_last_result_of_its_client() {
 
 /// Clients of the chat do what the action says, even if nobody has opened a room.
 #[test]
-fn an_idle_client_of_the_chat_writes_and_reads_when_it_is_told_to() {
+fn an_idle_chat_client_writes_and_reads_on_request() {
     let mut responder = PlayResponder::default();
     let scenario = "--system chat --seed 7 --no-faults --nodes 3 --spares 0 --clients 2 --scripted-clients \
                     --actions 1000:write:0@2,1200:write:0@1,1400:read:1@3";

@@ -138,7 +138,7 @@ impl Chat {
 }
 
 #[test]
-fn a_visit_with_the_key_keeps_the_history() {
+fn a_user_who_returns_with_the_room_key_can_still_read_the_history() {
     let mut chat = Chat::with_history(&[KEY]);
     for client in 10..14 {
         chat.abandon();
@@ -231,7 +231,7 @@ fn visitors_who_close_a_room_again_and_again_hide_only_their_own_messages() {
 }
 
 #[test]
-fn an_account_that_could_come_back_keeps_the_messages_and_the_topic() {
+fn a_registered_user_who_may_rejoin_keeps_access_to_the_messages_and_the_topic() {
     let invited = mask(MaskList::Invited, "c*!*@*");
     for modes in [&[KEY][..], &[SECRET], &[INVITE_ONLY, invited]] {
         let mut chat = Chat::of_format(FormatVersion::LATEST);

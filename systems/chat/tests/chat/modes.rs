@@ -305,7 +305,7 @@ fn a_room_without_users_and_operators_opens_again_after_some_time() {
 }
 
 #[test]
-fn a_limit_holds_for_those_who_come_later() {
+fn a_room_at_its_user_limit_refuses_newcomers() {
     let mut chat = Chat::with_room();
     chat.mode("anna", Mode::UserLimit(2)).unwrap();
     chat.say("vic").unwrap();

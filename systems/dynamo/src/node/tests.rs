@@ -218,7 +218,7 @@ fn a_change_is_only_forwarded_to_a_replica_that_responds() {
 }
 
 #[test]
-fn each_node_is_asked_once_for_a_tombstone_that_all_decline() {
+fn each_node_is_asked_only_once_to_store_a_tombstone_that_all_nodes_decline() {
     let mut single = SingleNode::start_among_others();
     let ring = single.node.status().ring;
     let names = (0..100).map(|name| Bytes::from(format!("{name}")));

@@ -53,7 +53,7 @@ fn the_encoding_of_commands_is_stable() {
 }
 
 #[test]
-fn queries_keep_their_bytes() {
+fn the_encoding_of_queries_is_stable() {
     assert_encoding(&Query::Get { key: KEY }, "01010000006b");
     let list = |after| Query::List { prefix: VALUE, after, limit: 7 };
     assert_encoding(&list(None), "020200000076770007000000");

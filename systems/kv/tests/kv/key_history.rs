@@ -13,7 +13,7 @@ const STEPS: u64 = 600;
 /// Random commands write, delete and compact. Whatever the page size, the history of a key lists its events in reverse
 /// order.
 #[test]
-fn the_history_of_a_key_is_its_events_backwards() {
+fn the_history_of_a_key_lists_its_events_newest_first() {
     let mut pages = 0;
     for seed in 0..SEEDS {
         let mut generator = Generator::new(seed);

@@ -46,7 +46,7 @@ fn a_renewal_in_the_grace_period_earns_another_grace_period() {
 }
 
 #[test]
-fn an_earlier_format_and_a_restore_restart_a_lease() {
+fn a_lease_gets_its_full_ttl_again_in_a_new_term_of_format_14_and_after_a_restore() {
     let mut store = with_lease(FormatVersion(14));
     assert_eq!(left_in_next_term(&mut store, 7000), 8);
     store.upgrade(FormatVersion::LATEST);

@@ -57,7 +57,7 @@ fn state_machine_and_model_always_agree() {
 
 /// A user's requests are limited by the permissions of the user's role, which change now and then.
 #[test]
-fn a_user_may_do_what_the_roles_allow_and_root_everything() {
+fn users_are_limited_by_their_roles_but_root_is_not() {
     for seed in 0..100 {
         let mut generator = Generator::new(seed);
         let mut store = Store::new();

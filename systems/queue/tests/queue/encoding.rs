@@ -229,7 +229,7 @@ fn the_encoding_of_other_commands_is_stable() {
 }
 
 #[test]
-fn queries_keep_their_bytes() {
+fn the_encoding_of_queries_is_stable() {
     assert_encoding(&Query::Get { task: TASK }, "010201000000000000");
     let first = |state| Query::Peek { queue: QUEUE, state };
     assert_encoding(&first(WaitingState::Ready), "02010000007101");
@@ -414,7 +414,7 @@ fn the_encoding_of_query_responses_is_stable() {
 /// One digest for the rows of all tables, as they are stored in existing data folders. If it changes, the layout of
 /// some row has changed, and existing data cannot be read any more.
 #[test]
-fn rows_keep_their_bytes() {
+fn the_encoding_of_rows_is_stable() {
     let mut store = Store::new();
     let put = |schedule| {
         let attributes = TaskAttributes { kind: KIND, ..TaskAttributes::default() };

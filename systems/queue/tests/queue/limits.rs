@@ -139,7 +139,7 @@ fn a_command_over_a_limit_changes_nothing() {
 }
 
 #[test]
-fn a_nearly_spent_reserve_lets_workers_finish_but_takes_no_long_result_and_grants_no_lease() {
+fn a_nearly_spent_reserve_lets_workers_finish_but_refuses_long_results_and_new_leases() {
     let claim = LeaseOwner::Token(1);
     let task = queue::TaskId(1);
     let ends = |bytes: usize| {

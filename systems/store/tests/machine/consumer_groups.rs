@@ -221,7 +221,7 @@ fn a_consumer_can_claim_the_idle_pending_entries_of_another_consumer() {
 }
 
 #[test]
-fn consumer_groups_are_unavailable_while_the_cluster_has_older_members() {
+fn consumer_groups_are_unavailable_while_some_members_run_an_older_version() {
     let mut replica = Replica::new(FormatVersion(6));
     replica.run("xadd s 1-1 a b");
     for args in ["xgroup create s g 0", "xreadgroup group g c streams s >", "xack s g 1-1"] {

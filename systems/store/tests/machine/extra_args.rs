@@ -53,7 +53,7 @@ fn a_command_with_extra_arguments_removes_nothing() {
 }
 
 #[test]
-fn a_group_with_older_members_ignores_extra_arguments() {
+fn extra_arguments_are_ignored_while_some_members_run_an_older_version() {
     let mut replica = filled(FormatVersion(5));
     assert_eq!(replica.run("lpop list 1 2"), "*1\r\n$1\r\na\r\n");
     assert_eq!(replica.run("xtrim stream maxlen 1 limit 1"), ":1\r\n");

@@ -152,7 +152,7 @@ fn an_entry_deletes_only_a_few_expired_fields_but_watch_detects_the_rest() {
 }
 
 #[test]
-fn subscribers_and_caches_learn_of_expired_fields_once_no_import_keeps_them() {
+fn subscribers_and_caches_are_notified_of_expired_fields_only_after_an_import_ends() {
     let replica = &mut start();
     replica.run("hsetex h px 5 fields 1 a v");
     let messages = replica.subscribe();

@@ -22,7 +22,7 @@ fn script(replica: &mut Replica, text: &str) -> String {
 }
 
 #[test]
-fn a_transaction_that_needs_memory_does_nothing() {
+fn a_transaction_that_needs_memory_has_no_effect_when_memory_is_full() {
     let mut replica = full_replica();
     let reply = replica.exec(&[], &["sadd done job1", "srem todo job1"]);
     assert_eq!(reply, format!("-EXECABORT Transaction discarded because of: {OOM}\r\n"));
@@ -52,7 +52,7 @@ fn memory_is_checked_again_for_the_next_batch_of_an_entry() {
 }
 
 #[test]
-fn a_script_is_stopped_before_its_first_write() {
+fn full_memory_stops_a_script_before_its_first_write() {
     let mut replica = full_replica();
     let moves = "redis.call('sadd', KEYS[2], 'job1') return redis.call('srem', KEYS[1], 'job1')";
     let reply = script(&mut replica, moves);
@@ -65,14 +65,14 @@ fn a_script_is_stopped_before_its_first_write() {
 }
 
 #[test]
-fn a_script_that_may_use_more_memory_does() {
+fn a_script_with_the_allow_oom_flag_can_write_when_memory_is_full() {
     let mut replica = full_replica();
     let adds = "#!lua flags=allow-oom\nreturn redis.call('sadd', KEYS[2], 'job1')";
     assert_eq!(script(&mut replica, adds), ":1\r\n");
 }
 
 #[test]
-fn a_script_in_a_transaction_goes_by_the_memory_before_the_transaction() {
+fn a_script_in_a_transaction_is_checked_against_the_memory_used_before_the_transaction() {
     let mut replica = full_replica();
     let add = "eval return(redis.call('sadd','done','job1')) 0";
     let reply = replica.exec(&[], &["srem todo job1", add]);
@@ -93,7 +93,7 @@ fn keys_are_evicted_to_make_room_for_a_transaction() {
 }
 
 #[test]
-fn a_group_with_older_members_refuses_each_command_separately() {
+fn in_format_5_full_memory_refuses_single_commands_instead_of_the_whole_transaction() {
     let mut replica = full_replica();
     replica.upgrade(FormatVersion(5));
     let reply = replica.exec(&[], &["sadd done job1", "srem todo job1"]);
@@ -122,7 +122,7 @@ fn commands_that_add_no_data_run_with_full_memory_once_all_members_are_upgraded(
 }
 
 #[test]
-fn a_script_that_has_only_published_is_still_stopped() {
+fn publishing_first_does_not_exempt_a_script_from_the_memory_limit() {
     let adds = "redis.call('publish', 'news', 'x') return redis.call('sadd', KEYS[2], 'job1')";
     assert!(script(&mut full_replica(), adds).starts_with(&format!("-{OOM}")));
 }

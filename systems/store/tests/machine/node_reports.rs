@@ -77,7 +77,7 @@ fn subscribers_of_a_node_that_has_restarted_or_is_gone_do_not_count() {
 }
 
 #[test]
-fn a_group_with_older_members_counts_no_subscribers() {
+fn subscribers_are_not_counted_while_some_members_run_an_older_version() {
     let mut replica = Replica::new(FormatVersion(6));
     assert_eq!(replica.run("publish news x"), ":0\r\n");
 }

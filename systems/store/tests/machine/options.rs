@@ -100,7 +100,7 @@ fn compared_keywords(line: &str) -> Vec<&str> {
 }
 
 #[test]
-fn options_added_later_have_a_row() {
+fn no_command_compares_an_option_keyword_that_earlier_builds_do_not_know() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/commands");
     let mut found = BTreeSet::new();
     for entry in folder_listing::read_dir(folder).unwrap() {

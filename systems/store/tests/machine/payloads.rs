@@ -198,7 +198,7 @@ fn an_import_keeps_the_times_of_a_source_whose_clock_is_ahead() {
 }
 
 #[test]
-fn dump_and_restore_are_unavailable_while_the_cluster_has_older_members() {
+fn dump_and_restore_are_unavailable_while_some_members_run_an_older_version() {
     let mut replica = Replica::new(FormatVersion(6));
     replica.run("set key 1");
     for command in ["dump key", "restore other 0 x", "importing", "function list", "fcall f 0"] {

@@ -202,7 +202,7 @@ fn a_watch_continues_from_a_list_and_reports_progress() {
 }
 
 #[test]
-fn one_of_many_api_servers_compacts() {
+fn only_one_of_several_api_servers_compacts() {
     run(async |mut store| {
         let key = "compact_rev_key";
         let txn = |version, value: &str| TxnRequest {

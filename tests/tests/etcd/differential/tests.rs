@@ -29,7 +29,7 @@ const REFUSALS: &[&str] = &[
 ];
 
 #[test]
-fn the_same_seed_draws_the_same_operations() {
+fn the_same_seed_generates_the_same_operations() {
     assert_eq!(draw::operations(7, HISTORY), draw::operations(7, HISTORY));
     assert_ne!(draw::operations(7, HISTORY), draw::operations(8, HISTORY));
 }

@@ -55,7 +55,7 @@ fn calls_and_streams_may_use_gzip() {
 }
 
 #[test]
-fn a_message_may_be_longer_than_its_last_gzip_member() {
+fn a_message_of_several_gzip_members_is_decompressed_completely() {
     let cluster = Cluster::start(Program::Archipel, 1);
     block_on(async {
         let client = Client::connect(&cluster).await;

@@ -151,7 +151,7 @@ async fn an_operator_without_a_password_who_reconnects_deletes_nothing() {
 
 #[tokio::test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-async fn a_visitor_cannot_take_a_public_history_away_and_root_deletes_hidden_messages() {
+async fn a_visitor_cannot_hide_a_public_history_and_root_can_delete_hidden_messages() {
     let node = Node::start("chat-lapse-visitor").await;
     node.create_public_room().await;
     let mut vic = node.take_over("vic");
@@ -252,7 +252,7 @@ async fn a_ban_of_all_addresses_lapses_although_strangers_keep_reading() {
 
 #[tokio::test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-async fn the_users_of_a_silenced_channel_are_told_when_its_modes_lapse() {
+async fn the_users_of_a_silenced_channel_are_notified_when_its_modes_lapse() {
     let node = Node::start("chat-lapse-silenced").await;
     node.create_public_room().await;
     let mut vic = node.take_over("vic");

@@ -92,6 +92,6 @@ impl Workload for Chat {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn deleting_ends_a_full_disk() {
+fn deleting_recovers_from_a_full_disk() {
     check::<Chat>();
 }

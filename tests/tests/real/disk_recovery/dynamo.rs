@@ -56,6 +56,6 @@ fn value_body(bytes: u64) -> String {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn deleting_ends_a_full_disk() {
+fn deleting_recovers_from_a_full_disk() {
     check::<Dynamo>();
 }

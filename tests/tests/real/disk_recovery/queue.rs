@@ -67,6 +67,6 @@ impl Workload for Queue {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn deleting_ends_a_full_disk() {
+fn deleting_recovers_from_a_full_disk() {
     check::<Queue>();
 }

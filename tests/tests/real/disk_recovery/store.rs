@@ -79,7 +79,7 @@ impl Workload for Store {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn deleting_ends_a_full_disk() {
+fn deleting_recovers_from_a_full_disk() {
     check::<Store>();
 }
 

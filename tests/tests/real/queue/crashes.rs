@@ -106,7 +106,7 @@ fn accepted_tasks_survive_a_kill_of_all_nodes() {
 /// Cluster time stands still while no node runs, but the wall clock does not.
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn delays_pass_while_no_node_runs_and_leases_do_not() {
+fn downtime_of_all_nodes_counts_towards_delays_but_not_towards_leases() {
     let mut cluster = start("queue-rest");
     cluster.wait_for_latest_format();
     let lease = Duration::from_secs(7);

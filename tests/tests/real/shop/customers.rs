@@ -38,7 +38,7 @@ fn pay(services: &ShopAndBank, path: &str, token: &str, order: &Value) -> Value 
 }
 
 #[test]
-fn an_order_ends_without_its_customer() {
+fn an_order_is_paid_even_if_its_customer_never_retries() {
     let services = ShopAndBank::start("left", "calls");
     let mut order = open_card(&services);
     order["patienceMs"] = json!(5000);

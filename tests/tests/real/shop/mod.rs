@@ -41,22 +41,22 @@ fn play(services: ShopAndBank) {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_scripts_pass_if_the_customer_calls_the_bank() {
+fn golden_scripts_pass_when_the_bank_is_called_directly() {
     play(ShopAndBank::start("calls", "calls"));
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_scripts_pass_if_messages_are_lost_delayed_and_duplicated() {
+fn golden_scripts_pass_when_messages_are_lost_delayed_and_duplicated() {
     play(ShopAndBank::start("letters", "letters"));
 }
 
 #[test]
-fn the_scripts_pass_if_shop_and_bank_use_raft() {
+fn golden_scripts_pass_when_the_shop_and_the_bank_use_raft() {
     play(ShopAndBank::start("raft", "raft"));
 }
 
 #[test]
-fn the_scripts_pass_with_one_shared_log() {
+fn golden_scripts_pass_when_the_shop_and_the_bank_share_one_log() {
     play(ShopAndBank::start("one-log", "one-log"));
 }

@@ -36,13 +36,13 @@ fn compare(seeds: u64, requests: impl Fn(u64) -> Vec<Request>) {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn drawn_requests_get_the_replies_of_redis() {
+fn random_requests_get_the_same_replies_as_from_redis() {
     compare(30, |seed| draw::requests(seed, REQUESTS));
 }
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn large_collections_get_the_replies_of_redis() {
+fn large_collections_get_the_same_replies_as_from_redis() {
     compare(12, |seed| large::requests(seed, REQUESTS));
 }
 

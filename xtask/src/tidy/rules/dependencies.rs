@@ -311,7 +311,7 @@ core < systems < services < host < client < servers < simulator < black-box < co
     }
 
     #[test]
-    fn only_serve_ties_the_course_to_the_host() {
+    fn serve_is_the_only_course_crate_that_may_depend_on_host_io() {
         let found = |user, used| {
             let player = member("simulator/player", &[(used, true, false)]);
             messages(
@@ -342,7 +342,7 @@ core < systems < services < host < client < servers < simulator < black-box < co
     }
 
     #[test]
-    fn a_package_is_explained_exactly_while_it_is_used() {
+    fn a_package_is_documented_if_and_only_if_it_is_used() {
         let found = messages(&MAP.replace("`bytes`", "`other`"), vec![kernel(), raft()]);
         assert!(found[0].contains("nothing uses `other`"), "{found:?}");
         assert!(found[1].contains("`bytes` has no row"), "{found:?}");
@@ -351,7 +351,7 @@ core < systems < services < host < client < servers < simulator < black-box < co
     }
 
     #[test]
-    fn every_crate_asks_for_the_house_lints() {
+    fn every_crate_enables_the_workspace_lints() {
         let files = vec![
             File::new("core/kernel/Cargo.toml", b"[package]\n".to_vec()),
             File::new("ARCHITECTURE.md", MAP.as_bytes().to_vec()),

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_named_source_exists() {
+    fn a_source_path_mentioned_in_a_document_must_exist() {
         assert!(lines("start at `core/raft/src/a.rs`, then `lib.rs`\n").is_empty());
         assert_eq!(lines("start at `core/raft/src/b.rs`\n"), [1]);
     }

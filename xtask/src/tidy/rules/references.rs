@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_number_of_a_mistake_is_left_alone() {
+    fn text_that_only_resembles_a_mistake_number_is_ignored() {
         assert!(
             lines("core/raft/src/a.rs", "let B9 = \"B9\"; // B123, SUB-9, AB9, 0xB9, E-x\n")
                 .is_empty()

@@ -28,7 +28,7 @@ mod tests {
     use crate::tidy::repository::File;
 
     #[test]
-    fn a_sample_of_a_renamed_test_is_found() {
+    fn a_sample_that_names_a_test_which_no_longer_exists_is_reported() {
         let files = [
             ("tests/a.rs", "#[ignore]\nfn it_works() {}\nfn it_holds_now() {}\n"),
             (SAMPLES, "\"it_works\",\n\"it_holds\",\n"),

@@ -500,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn long_numbers_are_told_apart_by_their_heads() {
+    fn long_numeric_keys_get_distinct_heads_within_a_node() {
         fn assert_distinct(node: &Node) {
             let first = usize::from(matches!(node.slots, Slots::Nodes(_)));
             assert!(node.heads[first..node.count].is_sorted_by(|head, next| head < next));
@@ -517,7 +517,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_in_order_leave_full_nodes_behind() {
+    fn inserting_keys_in_order_fills_the_nodes() {
         let mut tree = Tree::default();
         for key in 0..10_000_u32 {
             let key = key.to_be_bytes();

@@ -275,7 +275,7 @@ fn a_retried_command_takes_effect_once_even_after_a_restart_and_a_snapshot() {
 }
 
 #[test]
-fn a_snapshot_discards_the_flush_of_the_previous_generation() {
+fn installing_a_snapshot_cancels_any_pending_flush_of_the_old_tables() {
     let mut source = applier(peer(2), &MapStorage::default());
     let entries = [Entry::new(head(1), &[7, 5]), Entry::new(head(2), &[7, 5])];
     apply(&mut source, &entries);

@@ -116,7 +116,7 @@ fn large_results_are_refused_once_together_they_exceed_the_limit() {
 }
 
 #[test]
-fn a_retry_of_a_command_without_room_succeeds_once_there_is_some() {
+fn a_command_refused_for_lack_of_space_succeeds_when_retried_with_enough_space() {
     let mut replica = Replica::new(DISK_LIMITS_SINCE, room(0));
     assert_eq!(replica.send([1, 100, 0], Some((1, 1))), refused(&Refusal::DiskFull));
     replica.tick(&room(101).to_bytes());
@@ -132,7 +132,7 @@ fn earlier_formats_ignore_the_limits() {
 }
 
 #[test]
-fn at_their_limit_sessions_do_not_grow_and_still_detect_retries() {
+fn a_full_session_table_stops_growing_but_still_detects_retries() {
     // With one limit, the size of the sessions is recounted at startup; with the other, it is stored.
     for session_bytes_max in [4 * KIB, 1100 * KIB] {
         let limits = DiskLimits { session_bytes_max, ..DiskLimits::NONE };
@@ -179,7 +179,7 @@ fn with_full_sessions(format: FormatVersion) -> Replica {
 }
 
 #[test]
-fn known_clients_and_then_deletions_have_headroom_in_which_retries_are_detected() {
+fn full_sessions_keep_headroom_to_detect_retries_of_known_clients_and_of_deletions() {
     let replica = &mut with_full_sessions(HEADROOM_SINCE);
     let long = [(); 2].map(|()| replica.send([1, 0, 200], Some((0, 3))));
     assert_eq!(long, [DONE, "forgotten"]);

@@ -192,13 +192,13 @@ fn a_task_left_over_is_a_violation_only_if_it_cannot_be_explained() {
 
 /// A lease has certainly expired only if the start times of the terms are known.
 #[test]
-fn a_late_request_is_a_violation_only_if_terms_are_known() {
+fn using_an_expired_lease_is_a_violation_only_if_the_start_times_of_terms_are_known() {
     let script = "put a\n take 1 a.1@50\n done a.1 51";
     assert_eq!(find_violation(script, &Guarantees { term_starts_ns: None, ..drained() }), None);
 }
 
 #[test]
-fn a_history_is_well_formed() {
+fn a_history_refuses_events_that_would_make_it_malformed() {
     let mut history = QueueHistory::default();
     let take =
         || Event::Invoke(QueueInput::Take { queues: vec![b"q".to_vec()], count: 1, holder: None });

@@ -4,7 +4,7 @@ use super::{Etcdctl, background::BackgroundCommand};
 
 #[test]
 #[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
-fn a_lock_is_held_by_one_and_goes_to_the_next() {
+fn a_lock_has_one_holder_and_passes_to_the_next_waiter() {
     let etcdctl = Etcdctl::start();
     let first = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "3600"]);
     let lock_key = first.next();
