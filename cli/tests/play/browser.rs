@@ -20,12 +20,12 @@ const OPTIONS: &[&str] = &[
     "--remote-debugging-pipe",
     // Chromium has no sandbox when it runs as root. It only shows our own pages.
     "--no-sandbox",
-    // The last address is that of the first test host.
+    // No host name resolves except local ones. 192.0.2.1 is the address of the first test host.
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE 192.0.2.1",
     "--no-proxy-server",
     // A click by a script may open a tab, as that of a user does.
     "--disable-popup-blocking",
-    // Few processes.
+    // These flags reduce the number of processes.
     "--disable-gpu",
     "--disable-software-rasterizer",
     "--in-process-gpu",
@@ -54,7 +54,7 @@ const OPTIONS: &[&str] = &[
 /// A browser. Commands go to one of its tabs.
 #[derive(Debug)]
 pub(crate) struct Browser {
-    /// It is dropped before its folder.
+    /// Declared before the folder, so that the browser ends before its folder is removed.
     _process: Process,
     _folder: Folder,
     connection: BufReader<UnixStream>,

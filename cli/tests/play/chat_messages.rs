@@ -97,7 +97,7 @@ fn messages_that_were_written_during_an_outage_are_sent_once_and_in_order() {
     open(&mut browser, &node);
     wait_until_sent(&mut browser);
     browser.wait_for("shown.last >= 60");
-    // A page that is loaded gets the latest 50 messages, and then the later ones.
+    // A freshly loaded page gets the latest 50 messages, and then any newer ones.
     let texts = shown_texts(&mut browser);
     assert!(texts.len() >= 50 && expected.ends_with(&texts), "{texts:?}");
     assert_eq!(browser.evaluate("shown.last"), 60, "no message was sent twice");
@@ -187,7 +187,7 @@ fn messages_can_be_edited_deleted_and_found() {
     wait_until_sent(&mut browser);
     browser.evaluate("says({ type: 'message', room: 'general', content: 'what?', replyTo: 1 })");
     browser.wait_for("shown.last === 2");
-    // Edits by keyboard: the last message of the user, then its second button.
+    // Edit by keyboard: move to the user's last message, and press its second button.
     ["ArrowUp", "ArrowUp", "ArrowRight", "Enter"].iter().for_each(|key| browser.press(key));
     browser
         .wait_for("$('text').value === 'the first wrod' && document.activeElement === $('text')");
@@ -196,7 +196,7 @@ fn messages_can_be_edited_deleted_and_found() {
     assert_eq!(shown_texts(&mut browser), ["the first word", "what?"]);
     let quote = "shown.list.querySelector('q').textContent";
     assert!(browser.evaluate(quote).as_str().unwrap().ends_with("the first word"));
-    // Only the author can edit. The second click on the button deletes.
+    // Only the user's own message has an edit button. Deleting a message takes two clicks.
     assert_eq!(browser.evaluate("shown.list.querySelectorAll('.edit').length"), 1);
     browser.evaluate("shown.list.querySelector('.remove').click()");
     assert_eq!(browser.evaluate("shown.last"), 3);
@@ -261,7 +261,7 @@ fn operators_clear_a_room_and_remove_a_user_on_every_open_page() {
     assert_eq!(shown_texts(&mut browser), ["wait"]);
     browser.evaluate("says({ type: 'ban', room: 'den', user: me.user })");
     browser.wait_for("shown.isRemoved");
-    // The same browser cannot return under another name.
+    // A banned user cannot return from the same browser under another name.
     browser.evaluate("$('user').value = 'nobody-else'; $('name').requestSubmit()");
     browser.wait_for("me.user === 'nobody-else'");
     browser.evaluate("shown.list.querySelector('.note button').click()");

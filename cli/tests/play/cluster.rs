@@ -9,7 +9,7 @@ use crate::play::browser::Browser;
 /// The size of the picture in `docs/servers/cluster-page.md`; `xtask/src/picture.rs` has the same.
 const PICTURE: (u32, u32) = (1000, 640);
 
-/// The text of an element.
+/// Scripts that return the text of these elements.
 const SUMMARY: &str = "document.querySelector('#summary').textContent";
 const FINDINGS: &str = "document.querySelector('#findings').textContent";
 
@@ -27,7 +27,7 @@ const CONTENT: &str = "(() => { const body = document.body.cloneNode(true);
 
 /// A cluster that `archipel up` runs.
 pub(crate) struct Nodes {
-    /// It is dropped before its folder.
+    /// Declared before the folder, so that the cluster stops before its folder is removed.
     pub(crate) up: Up,
     folder: Folder,
 }
@@ -53,7 +53,7 @@ impl Nodes {
         browser.wait_for("!!document.querySelector('#stage .node')");
     }
 
-    /// The process of a node. `archipel up` leaves it alone while it is paused.
+    /// The process id of a node. `archipel up` does not restart a node that is paused.
     fn process_id(&self, index: u16) -> u32 {
         let file = self.folder.join(format!("node{}.pid", index + 1));
         fs::read_to_string(file).unwrap().trim().parse().unwrap()
@@ -63,7 +63,7 @@ impl Nodes {
 /// Lets the charts fill, if the pictures for `docs/servers/cluster-page.md` are taken.
 fn fill_charts(seconds: u64) {
     if env::var_os("ARCHIPEL_PICTURES").is_some() {
-        // The charts show the time that has passed.
+        // The charts plot real time, so the test has to let it pass.
         thread::sleep(Duration::from_secs(seconds));
     }
 }
@@ -90,7 +90,7 @@ fn the_page_distinguishes_another_nodes_silence_from_that_of_its_own_node() {
     nodes.open(&mut browser, 0);
     assert_eq!(browser.evaluate("location.pathname"), "/cluster/");
     browser.wait_for(&format!("{SUMMARY}.includes('kv: 3 nodes, node')"));
-    // The policy of the page allows its own styles.
+    // The page's content security policy does not block its own styles.
     browser.wait_for("document.querySelector('.log .applied').getBoundingClientRect().width > 50");
     browser.wait_for("document.querySelectorAll('figure path[d^=M]').length >= 6");
 
@@ -149,7 +149,7 @@ fn the_page_shows_how_another_node_takes_over() {
     browser.wait_for(
         "+(document.querySelector('figure:not([hidden]) b')?.textContent ?? '').replace(/\\D/g, '') > 0",
     );
-    // Only the pictures need more requests.
+    // The load keeps running only if pictures are taken.
     let _load = env::var_os("ARCHIPEL_PICTURES").map(|_| load);
     fill_charts(20);
     let mut moments = vec![browser.evaluate(STYLE), browser.evaluate(CONTENT)];

@@ -384,7 +384,7 @@ fn orders_and_accounts_are_listed() {
     let order = r#"{"cardNumber":"4242 4242 4242 4242","amount":12050}"#;
     request_as(&mut browser, "ann", "POST", "/orders/1", order);
     open(&mut browser, &cluster);
-    // The order and its payment, the animal that is still for sale, and the account.
+    // The panel shows the order and its payment, the animal that is still for sale, and the account.
     browser.wait_for(&format!("{PANEL}.innerText.split('120.50').length === 3"));
     wait_for_text(&mut browser, "<b>Tim</b>");
     wait_for_text(&mut browser, "… 4242");

@@ -79,7 +79,7 @@ fn find_election(browser: &mut Browser, killed: &str, elected: &str) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_of_a_cluster_shows_why_it_has_a_new_leader() {
-    // The page reports a silence only if it is long.
+    // The page reports only long silences, so the election timeouts are raised.
     let timeouts = ["--election-min-ms", "1000", "--election-max-ms", "1500"];
     let mut cluster = Cluster::start("recording", 3, &timeouts);
     let mut browser = Browser::start();
@@ -153,7 +153,8 @@ fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
     command.args(["up", "--system=queue", "--tls", "--port", &port.to_string(), "--dir"]);
     command.arg(folder.join("data")).args(["--", "--users", &write_users_file(&folder)]);
     let _up = Process::watch(&mut command);
-    // `archipel up` reports only nodes whose handshake and status take less than a second.
+    // Read the nodes' logs, because on a busy machine `archipel up` omits nodes whose TLS handshake and status are
+    // slow.
     for log in [1, 2, 3].map(|number| folder.join(format!("data/node{number}.log"))) {
         wait_until("the node has a leader", || {
             std::fs::read_to_string(&log).is_ok_and(|lines| lines.contains("is now the leader"))

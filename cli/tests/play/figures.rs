@@ -340,7 +340,7 @@ fn a_printed_figure_shows_the_end_of_its_story() {
     let mut browser = Browser::start();
     course.open(&mut browser, "en/distributed-systems/one-of-many.html");
     browser.evaluate("archipelPrepareFigures()");
-    // What the frames show is read while the browser prints.
+    // Record the text of each frame at the moment when the browser prints.
     browser.evaluate(
         "window.printed = []; for (const { contentWindow: it } of document.querySelectorAll('iframe'))
          it.addEventListener('beforeprint', () => printed.push(it.document.body.innerText))",

@@ -24,7 +24,7 @@ const SHIFT: char = '\u{e008}';
 const CONTROL: char = '\u{e009}';
 
 pub(super) struct Firefox {
-    /// It is dropped before its profile.
+    /// Declared before the profile, so that the browser ends before its profile is removed.
     _process: Process,
     _profile: Folder,
     connection: BufReader<TcpStream>,

@@ -59,7 +59,7 @@ fn solutions_answer_what_their_page_proposes(code_language: CodeLanguage) {
             assert_eq!(page.evaluate("document.querySelector('form, .tabs a')"), json!(null));
             continue;
         }
-        // The clients of the store and the shop propose values too.
+        // The forms of the store's and the shop's clients are prefilled too, and must be accepted.
         for form in ["#write", "#read", "#order"] {
             if page.evaluate(&format!("document.querySelector('{form}') !== null")) == true {
                 send_form(&mut page, form, form != "#order");
@@ -155,7 +155,7 @@ fn a_lesson_without_an_editor_runs_the_saved_program_or_says_what_is_missing() {
     assert!(text_of(&mut page, ".launcher").contains("room/main.py"));
     open(&mut page, &system);
 
-    // A web site cannot run anything.
+    // Without the secret, the page behaves like a static site and cannot run anything.
     let course = Course::start();
     course.open(&mut page, "en/sessions/07.html#demo");
     wait_for_text(&mut page, ".launcher:has(.run-system:disabled)", "download your program");

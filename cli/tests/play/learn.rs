@@ -131,7 +131,7 @@ fn the_search_opens_with_a_key_and_leads_to_the_marked_words_of_a_section() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "en/glossary.html");
-    // The second time, the result is in the page that is open.
+    // The second search runs on the page that contains the result.
     for shortcut in ["/", "s"] {
         browser.type_keys(&format!("{shortcut}second purchases retry"));
         assert_eq!(browser.evaluate("document.activeElement.value"), "second purchases retry");
@@ -169,14 +169,14 @@ fn the_book_remembers_the_programming_language_and_the_finished_pages() {
     assert_eq!(browser.evaluate(&format!("{shown}.dataset.language")), "Python");
     browser.evaluate("document.querySelectorAll('.languages button')[1].click()");
     browser.evaluate(scroll_to_end);
-    // Reading is enough for the glossary, but not for a lab.
+    // Reading to the end finishes the glossary, but not a lab.
     browser.wait_for("localStorage.getItem('archipel-solved')?.includes('echo.md') === true");
     course.open(&mut browser, "en/glossary.html");
     browser.evaluate(scroll_to_end);
     browser.wait_for("document.querySelector('.finished[aria-current]') !== null");
     course.open(&mut browser, "fr/queue/worker-slow.html");
     assert_eq!(browser.evaluate(&format!("{shown}.dataset.language")), "TypeScript");
-    // This page has an exercise, so reading it is not enough.
+    // This page has an exercise, so reading it does not mark it as finished.
     browser.evaluate(scroll_to_end);
     browser.wait_for("localStorage.getItem('archipel-solved').includes('worker-slow.md')");
     assert_eq!(browser.evaluate("document.querySelectorAll('.finished').length"), 1);
@@ -206,7 +206,7 @@ fn a_reader_breaks_a_cluster_with_a_bug() {
     let check = format!("{section}.querySelector('.check').click()");
     browser.evaluate(&check);
     browser.wait_for(&format!("{section}.querySelector('.feedback').className === 'feedback bad'"));
-    // A figure with the reader's actions in its address.
+    // Replace the figure with one whose URL already contains the reader's actions.
     browser.evaluate(&format!(
         "(() => {{ const figure = {frame}.cloneNode(); \
          figure.src = `${{figure.dataset.src}}&actions={solution}&lang=en`; \

@@ -147,7 +147,7 @@ fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_comput
 fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
     let learn = Learn::start(|_| {});
     let mut browser = Browser::start();
-    // The programs of a page get their buttons in any order.
+    // The programs on a page get their buttons in no fixed order, so wait for all of them.
     let all_started = "!document.querySelector('.program:not(.started)')";
     let helpers =
         format!("{LEARNER}; learner.area = () => document.querySelector('.sheet textarea')");
@@ -178,7 +178,8 @@ fn deleted_or_overwritten_code_is_kept_and_a_draft_can_be_downloaded_while_the_s
     let rest = lines("rest");
     open_lab(&mut browser, &page, Python);
     type_program(&mut browser, &format!("{first}{rest}"));
-    // Commenting out and indenting do not count as deletions, which would displace the real deletion.
+    // Commenting out and indenting must not count as deletions, or they would push the real deletion out of the saved
+    // versions.
     for prefix in ["", "# ", "", "  ", "    ", "  # ", ""] {
         type_program(&mut browser, &rest.replace("rest", &format!("{prefix}rest")));
     }

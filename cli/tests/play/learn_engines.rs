@@ -103,13 +103,13 @@ fn assert_same_as_in_node(title: &str, files: &BTreeMap<&str, &str>, result: &Va
 fn next_result(site: &Site) -> Value {
     let request = site.server.wait_for_line("?result=");
     let encoded = request.split_once("?result=").unwrap().1.split(' ').next().unwrap();
-    // `btoa` encodes Latin-1.
+    // `btoa` encodes the text as Latin-1, so each byte is one character.
     let text: String =
         BASE64_STANDARD.decode(encoded).unwrap().into_iter().map(char::from).collect();
     serde_json::from_str(&text).unwrap()
 }
 
-/// `open` shows an address in a browser, which runs until its result is dropped.
+/// `open` opens a URL in a browser, which keeps running until the returned value is dropped.
 fn assert_typescript_works<T>(open: impl FnOnce(&str, &Folder) -> T) {
     let site = serve_editor();
     let profile = Folder::new("profile");
@@ -118,7 +118,7 @@ fn assert_typescript_works<T>(open: impl FnOnce(&str, &Folder) -> T) {
     let folders = programs.iter().map(|program| json!({ "main.ts": program }));
     let folders: Value =
         folders.chain(with_modules.iter().map(|(_, files)| json!(files))).collect();
-    // The page reports to the log of the file server.
+    // The page reports its result by requesting a URL, which then appears in the file server's log.
     let page = format!(
         "<meta charset=utf-8><body><script type=module>
         import {{ openSandbox }} from './play/editor/sandbox.js';

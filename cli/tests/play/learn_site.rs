@@ -286,7 +286,7 @@ fn on_the_site_work_is_kept_carried_over_downloaded_and_loaded() {
     let mut browser = Browser::start();
     let lab = named("work-queue");
     let next = named("durable-queue");
-    // The first editor stored JavaScript, which imported `node.js`.
+    // A program saved by the first version of the editor is JavaScript that imports `node.js`. It must still work.
     let mine = format!("// My own é.\n{}", code(lab, TypeScript, Version::Solution));
     browser.open(&site.page(named("echo")));
     let old = json!(mine.replace("./node.ts", "./node.js"));
@@ -464,7 +464,7 @@ fn firefox_runs_a_lab_in_each_language() {
         ("typescript", "TypeScript", format!("{typescript}const word = 'await'; // a new Promise")),
         ("async", "TypeScript", format!("{typescript}await 1;")),
     ];
-    // The page reports to the log of the file server.
+    // The page reports each result by requesting a URL, which then appears in the file server's log.
     let script = format!(
         "{LEARNER}
         for (const [name, language, solution] of {}) {{
@@ -486,7 +486,8 @@ fn firefox_runs_a_lab_in_each_language() {
     firefox.open(&site.page(lab));
     for (name, ..) in checks {
         let line = site.server.wait_for_line(&format!("?{name}="));
-        // Only recent versions have JavaScript Promise Integration.
+        // Only recent browser versions support JavaScript Promise Integration, so a refusal of the async program is
+        // accepted.
         let is_refused = name == "async" && line.contains("=This%20browser%20cannot%20check");
         assert!(line.contains("=You%20have%20solved") || is_refused, "{line}");
     }

@@ -96,7 +96,7 @@ fn only_the_user_can_read_the_secret_and_the_challenge_permits_nothing_else() {
     assert!(status == 200 && !body.contains(&learn.secret), "{body}");
     assert_eq!(send(&learn.host, "POST /learn/progress", &headers, "{}").0, 401);
 
-    // Another user has another folder for state.
+    // Another user has a different state folder, and so cannot find the running server.
     let mut stranger = second_start(&learn);
     let refused = run(stranger.arg("--no-open").env("XDG_STATE_HOME", learn.folder.join("other")));
     refused.expect(2, "set by --port");
@@ -146,7 +146,7 @@ fn work_from_the_page_and_from_the_terminal_is_found_from_another_folder() {
     }
     assert_eq!(learn.ask("read", &lab("pay-once"))["text"], Value::Null, "nothing is used unasked");
 
-    // The offer does not overwrite what has been written in the new folder.
+    // Accepting the offered earlier program does not overwrite the program in the new folder.
     learn.ask("write", &program("pay-once", "# new", &Value::Null));
     learn.ask("use-earlier", &lab("pay-once"));
     assert_eq!(learn.ask("read", &lab("pay-once"))["text"], "# mine");

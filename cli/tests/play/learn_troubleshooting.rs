@@ -12,7 +12,7 @@ const REPLY: &str = "print(json.dumps(message), flush=True)";
 /// Faulty replacements for the `REPLY` line in the solution of `echo`.
 const MISTAKES: [&str; 4] =
     ["nothing()", "pass", "print(json.dumps(message))", "print('note', flush=True)"];
-/// The checker needs seconds to tell this from a slow program.
+/// Another faulty replacement. The checker needs seconds to distinguish it from a slow program.
 const ENDLESS_LOOP: &str = "while True: pass";
 
 /// Makes the mistakes that the page describes, and returns all that the commands print.

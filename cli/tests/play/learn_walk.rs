@@ -152,7 +152,7 @@ impl<B: Driver> Walk<B> {
     fn press_control(&mut self, letter: char) -> [String; 2] {
         self.browser.evaluate("learner.watchKey()");
         self.browser.press_control(letter);
-        // The list shows a text only once, under its latest reason.
+        // The list of versions shows each text only once, under the latest reason for which it was saved.
         self.forget_lines_in_versions("details:not(.unsaved)");
         serde_json::from_value(self.browser.evaluate("learner.aroundKey")).unwrap()
     }

@@ -92,7 +92,7 @@ fn click(browser: &mut Browser, selector: &str) {
     browser.evaluate(&format!("document.querySelector({selector:?}).click()"));
 }
 
-/// The output of `archipel sim` for a command line that the page shows.
+/// The event hash that `archipel sim` prints for a command line that the page shows.
 fn hash_of(command: &str) -> String {
     let arguments = command.strip_prefix("archipel ").expect("it is a command of ours").split(' ');
     let printed = harness::run(archipel().args(arguments).arg("--no-shrink")).stdout;

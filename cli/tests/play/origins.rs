@@ -43,7 +43,7 @@ fn a_page_of_another_origin_needs_permission_to_read_or_write() {
     }
     browser.open(&origin);
     browser.wait_for("document.querySelector('p') !== null");
-    // A member at which nothing listens would stay a learner.
+    // Nothing listens at these ports, so if the member were added, it would stay a learner.
     let [peer, client] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
     let member =
         serde_json::json!({ "name": "evil", "peerAddress": peer, "clientAddress": client });

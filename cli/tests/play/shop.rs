@@ -8,7 +8,7 @@ use crate::play::browser::Browser;
 
 /// A running demo.
 struct Shop {
-    /// It is dropped before its folder.
+    /// Declared first, so that the process ends before its folder is removed.
     process: Process,
     folder: Folder,
     port: u16,
@@ -103,7 +103,7 @@ fn messages_are_visible_and_disappear_when_their_cause_is_gone() {
     let mut shop = Shop::start("raft");
     let mut browser = Browser::start();
     shop.open(&mut browser);
-    // Before the login.
+    // Error messages are visible even before the login.
     let message = "document.querySelector('#message')";
     submit(&mut browser, "sell", &[("species", "cat"), ("name", "Tom"), ("price", "-3")]);
     wait_for_text(&mut browser, "#message", "The price must be at least 0.01.");
@@ -130,7 +130,7 @@ fn messages_are_visible_and_disappear_when_their_cause_is_gone() {
     wait_for_text(&mut browser, "#message", "Tom is for sale.");
     browser.wait_for("document.querySelector('#animals img')?.naturalWidth === 256");
     log_in(&mut browser, "ann");
-    // The message of an order changes with the order.
+    // The message about an order is updated when the order's state changes.
     browser.evaluate("document.querySelector('#cut').click()");
     browser.wait_for("document.querySelector('#cut').ariaPressed === 'true'");
     order(&mut browser, "Minou");

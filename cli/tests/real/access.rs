@@ -103,7 +103,7 @@ fn a_task_is_completed_only_with_its_lease_and_permission() {
         for guess in ["1", "2", &format!("{lease}0"), &other] {
             assert_eq!(end(&bob, guess), 409, "{guess} is not the lease {lease}");
         }
-        // With the lease, any node accepts the request.
+        // With the right lease, the request succeeds, whichever node granted the lease.
         assert_eq!(end(&ann, &lease), 200);
     }
 }
@@ -226,7 +226,8 @@ fn unfinished_http2_requests_do_not_block_other_clients() {
 #[test]
 fn an_http2_connection_with_unfinished_requests_is_closed() {
     let (_node, port) = start_node("kv", &["--client-timeout-ms", "400"]);
-    // The node does not wait for the messages, and the client answers no pings.
+    // The node gives up waiting for the announced messages, and closes the connection because the client answers no
+    // pings.
     wait_until_closed(announce_messages(port));
 }
 
@@ -338,7 +339,7 @@ fn lease_renewals_on_one_stream_count_towards_the_rate_limit() {
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream.write_all(request.as_bytes()).unwrap();
         let mut lines = BufReader::new(&stream).lines().map(Result::unwrap);
-        // The request itself may be over the limit.
+        // The request itself may be refused by the limit. In that case, give up on this attempt.
         lines.next().filter(|line| line.contains(" 200 "))?;
         lines.filter(|line| line.contains("TTL")).nth(25).expect("the stream goes on");
         Some(stream)

@@ -85,7 +85,7 @@ fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
     cluster.start_all();
     assert_eq!(read_key(ports[0], "a"), "old");
 
-    // The others now know it by another id.
+    // Once the founder has replaced itself, the other members list it under a new id.
     let founder = &mut cluster.nodes[0];
     wait_until("it has replaced itself", || founder.lines().contains("is a voter now"));
     erase(founder);
@@ -96,7 +96,7 @@ fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
 
 #[test]
 fn an_erased_founder_that_started_alone_is_fenced_by_two_earlier_members_but_not_by_one() {
-    // The id of a single chat node's cluster is random.
+    // The chat is a special case, because a cluster that a single chat node founds gets a random id.
     for system in ["queue", "chat", "dynamo"] {
         let mut cluster = grown_cluster(system, 3);
         cluster.nodes.iter_mut().for_each(|node| _ = node.stop());
@@ -112,7 +112,8 @@ fn an_erased_founder_that_started_alone_is_fenced_by_two_earlier_members_but_not
     }
 }
 
-/// The id of a single chat node's cluster is random, so the earlier members belong to another cluster.
+/// A cluster that a single chat node founds gets a random id, so the erased founder's new cluster has a different id
+/// from that of the earlier members.
 #[test]
 fn a_serving_erased_founder_is_fenced_by_three_of_five_earlier_voters_but_not_by_two() {
     let mut cluster = grown_cluster("chat", 5);

@@ -89,8 +89,8 @@ pub(crate) fn start_cluster(system: &str, options: &[&str]) -> (Cluster, u16) {
     (cluster, port)
 }
 
-/// Starts `archipel up --tls`, and waits until each node has logged a leader. `archipel up` itself reports only nodes
-/// whose handshake and status take less than 400 ms.
+/// Starts `archipel up --tls`, and waits until each node has logged a leader. The output of `archipel up` is not
+/// enough, because it omits nodes that respond more than 400 ms after the fastest node.
 #[track_caller]
 pub(crate) fn start_up_with_tls(system: &str, folder: &Path, nodes: u16, options: &[&str]) -> Up {
     let mut command = archipel();

@@ -167,7 +167,8 @@ fn no_step_for_kubernetes_is_undone_by_applying_the_manifest_again() {
 fn each_compose_file_builds_an_image_once_and_has_services_of_its_own() {
     let mut all_services = BTreeSet::new();
     for (name, text) in files("deploy", "compose-") {
-        // Volumes are named after the project, and docker-compose 1 refuses this key.
+        // A top-level `name` is not allowed: it sets the project name, after which volumes are named, and
+        // docker-compose 1 refuses it.
         assert!(!text.contains("\nname:"), "{name}");
         let services = nested(&text, "services:");
         for service in services.iter().filter(|line| !line.starts_with("   ")) {

@@ -42,7 +42,8 @@ fn a_cut_link_stops_replication_until_it_is_restored() {
 
     let state = change(&folder, &["one-way", "node1", "node3"]);
     assert_eq!(state["cutLinks"], json!([{ "from": "node1", "to": "node3" }]));
-    // Either of the other two may be the leader. This is the old spelling.
+    // Either node1 or node2 may be the leader, so both links to node3 are cut. This command uses the old syntax of
+    // `one-way`.
     change(&folder, &["cut", "node2", "node3", "--one-way"]);
     put_key(port, "during", "x");
     holds_for(WHILE, "nothing passes a cut link", || !has(last, "during"));
@@ -207,7 +208,8 @@ fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
 fn check_steady_clients(system: &str, path: &str) {
     let folder = Folder::new(&format!("clients-{system}"));
     let port = free_ports(3);
-    // The keys stay if no node has a leader, so a busy machine must not cause elections.
+    // The clients cannot remove their keys without a leader, so long timeouts keep a busy machine from causing
+    // elections.
     let options: &[&str] = match system {
         "dynamo" => &[],
         _ => &["--election-min-ms=1000", "--election-max-ms=2000", "--request-timeout-ms=30000"],

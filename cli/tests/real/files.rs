@@ -210,7 +210,8 @@ fn fetch_does_not_overwrite_other_files() {
     let mut fetching = sharer.start_fetching(&output);
     wait_until("it goes on", || fs::read(&part).unwrap() != half);
     fs::write(&output, "mine").unwrap();
-    // A fetch gives up after some seconds without a peer, and a busy machine takes longer to start one.
+    // Pause the fetch while the sharer restarts. A fetch gives up after a few seconds without a peer, and a restart can
+    // take longer on a busy machine.
     fetching.pause();
     drop(sharer);
     let sharer = Sharer::start(&[&one], &["--port", &port]);

@@ -51,7 +51,7 @@ fn the_program_of_the_manual_is_valid_with_every_seed_and_in_real_time() {
 
 #[test]
 fn a_failure_is_explained_and_its_command_reproduces_it() {
-    // This is the typographic dash from the challenge's web page.
+    // `–-nemesis` begins with a typographic dash, as it does when copied from the challenge's web page.
     let mut test =
         lab_test("-w broadcast --node-count 3 --time-limit 4 –-nemesis partition --seed 1 --json");
     let result = run(test.args(["--bin", &example("broadcast_without_retries.py")]));

@@ -197,7 +197,7 @@ fn a_mistyped_folder_is_named() {
 #[test]
 fn a_missing_interpreter_is_named_with_what_to_install() {
     let learner = Learner::new();
-    // The harness starts every program with `env`.
+    // The harness starts every program with `env`, so that has to be on the otherwise empty path.
     std::os::unix::fs::symlink("/usr/bin/env", learner.0.join("env")).unwrap();
     for (flag, advice) in [("python", "Install Python 3.9"), ("typescript", "Install Node.js 22.6")]
     {

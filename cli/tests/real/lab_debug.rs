@@ -33,7 +33,7 @@ fn pdb_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed() {
             "{output}"
         );
 
-        // The story shows the log of the check, and the replay logs again.
+        // Each log line appears twice: in the story of the check, and again in the replay.
         let drawn: Vec<&str> =
             output.lines().map(str::trim).filter(|line| line.starts_with("drawn")).collect();
         assert!(drawn.len() == 4 && drawn[..2] == drawn[2..] && drawn[0] != drawn[1], "{output}");

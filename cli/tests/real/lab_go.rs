@@ -122,12 +122,12 @@ fn a_silent_node_shows_where_its_goroutines_are_blocked() {
     for part in ["--seeds 1", "--seed 1"] {
         check(&never_unlocks, part, &["was blocked", "in main.go, line 12 (sync.Mutex.Lock)"]);
     }
-    // With all goroutines blocked, Go ends the program itself, and begins its report with the one in `main`.
+    // When all goroutines are blocked, Go ends the program itself, and its report begins with the goroutine of `main`.
     let never_replies = [("node.Reply(message,", "<-make(chan int); node.Reply(message,")];
     let in_handler = [never_replies[0], ("go func() {", "func() {")];
     check(&never_replies, "--scene lost-reply", &["in main.go, line 23 (chan receive)"]);
     check(&in_handler, "--scene lost-reply", &["asleep", "in main.go, line 23 (sync.Mutex.Lock)"]);
-    // An idle goroutine does not explain a wrong reply.
+    // An idle goroutine is not the cause of a wrong reply, so the report does not mention it.
     let idle = [
         ("node.Run()", "go func() { <-make(chan int) }(); node.Run()"),
         ("!isKnown", "!isKnown || true"),
@@ -302,7 +302,7 @@ fn the_files_of_a_package_are_one_submission() {
 
 /// Runs a command on a machine that has neither Go nor an interpreter.
 fn run_without_tools(learner: &Learner, folder: &str, line: &str) -> harness::CommandResult {
-    // The harness starts every program with `env`.
+    // The harness starts every program with `env`, so that has to be on the path.
     if !learner.0.join("env").exists() {
         symlink("/usr/bin/env", learner.0.join("env")).unwrap();
     }

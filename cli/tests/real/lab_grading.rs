@@ -156,7 +156,7 @@ fn a_score_counts_the_scenes_that_the_starter_fails_including_those_after_a_cras
     teacher.run("lab new pay-once --python --dir class/idle").success();
     let starter = teacher.read("class/idle/main.py");
     teacher.write("class/busy.py", &format!("import sys\n{starter}"));
-    // It crashes in the third scene, and passes the three that follow.
+    // This program crashes in the third scene, and passes the three that follow.
     let solution = teacher.run("lab solution pay-once --python").success();
     teacher.write(
         "class/typo.py",
@@ -202,7 +202,7 @@ fn a_program_that_writes_for_ever_is_ended_and_harms_no_other() {
     };
     teacher.write("class/a.py", &endless("f'{tempfile.gettempdir()}/{n}.log'"));
     teacher.write("class/b.py", &endless(&outside.to_string()));
-    // It finds the disk full once, as if another program had filled it.
+    // This program fails once with a full disk, as if another program had filled it.
     let mark = json!(teacher.0.join("was-full"));
     let full = format!(
         "import os\nif not os.path.exists({mark}):\n    os.mkdir({mark})\n    raise OSError(28, os.strerror(28))"
@@ -222,7 +222,7 @@ fn a_grader_that_is_killed_leaves_nothing_running() {
     let note =
         format!("import os\nprint(os.getpid(), os.getppid(), file=open({ids}, 'a'), flush=True)");
     teacher.write("class/ann.py", &format!("{note}\nwhile True: pass"));
-    // Left alone, the check would wait for this program in each of its many scenes.
+    // Unless it is stopped, the check waits for this endless loop in each of the lab's many scenes.
     let mut grader = Process::watch(&mut teacher.command("lab grade --lab raft-clients class"));
     let ids = wait_for("the program runs", || {
         let text = fs::read_to_string(teacher.0.join("ids")).ok()?;

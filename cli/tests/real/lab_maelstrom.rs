@@ -248,7 +248,7 @@ fn a_file_that_is_not_a_wasi_program_is_refused_with_the_reason() {
         assert_eq!(result.code, Some(code), "{result:?}");
         assert!((result.stdout + &result.stderr).contains(reason), "{reason}");
     }
-    // The harness starts every program with `env`.
+    // The harness starts every program with `env`, so that has to be on the path.
     symlink("/usr/bin/env", folder.join("env")).unwrap();
     run(lab_test("-w echo", &module).env("PATH", folder.path()))
         .expect(2, "needs Node.js 16 or later");

@@ -132,7 +132,7 @@ impl LabFolder {
         let response = post(port, "/pay", body);
         assert_eq!((response.status, server.wait().code()), (504, Some(70)));
         let output = server.wait_for_output();
-        // The name of a client is random.
+        // The client's name is random, so it is replaced by `c1`.
         let (before, after) =
             output[output.find("archipel: ").unwrap()..].split_once(r#""src":"c"#).unwrap();
         let ending = format!("{before}\"src\":\"c1{}", &after[after.find('"').unwrap()..]);

@@ -42,7 +42,7 @@ fn exports_of_two_platforms_give_one_weighted_row_for_each_student_and_partner()
         &format!("# Authors: Zoe Lee, Bob Ray\n{echo}"),
     );
     teacher.write("term/CS1-Echo-77/Cy Fox_2_assignsubmission_file/report.pdf", "");
-    // Naming somebody who has handed in their own program changes nothing for them.
+    // Naming a co-author who has handed in their own program does not affect that student's grade.
     let starter = format!("# Authors: Di Wu, Zoë Lee\n{}", teacher.read("begun/main.py"));
     teacher.write("term/CS1-Echo-77/Di Wu_3_assignsubmission_file/main.py", &starter);
     teacher.write("export/raybob_11_91_main.py", &pay_once);

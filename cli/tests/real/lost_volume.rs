@@ -73,7 +73,8 @@ impl Deployment {
         processes[0] = self.pods.spawn(set, &name, port);
         wait_until("the node is fenced", || status(port)["isolation"] == "fenced");
 
-        // An attempt with an unknown outcome may have removed the member.
+        // An attempt with an unknown outcome may have removed the member, so the member list decides, not the exit
+        // code.
         wait_until("the member is removed", || {
             self.exec("member remove");
             !self.exec("member list").success().contains(&name)

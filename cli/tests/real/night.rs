@@ -32,7 +32,7 @@ fn run_commands_past_a_hanging_node() -> Duration {
             run(&[args, &["--timeout", "3600", "--cluster", &cluster]].concat()).success();
             start.elapsed()
         });
-    // `archipel up` lets paused nodes continue when it stops, or it would have to kill them.
+    // When `archipel up` stops, it resumes paused nodes. Otherwise it would have to kill them.
     assert_eq!(up.process.stop().code(), Some(0));
     let log = fs::read_to_string(folder.join("node1.log")).unwrap();
     assert!(log.contains("Stopped; the data is on disk."), "{log}");
@@ -203,7 +203,7 @@ fn a_node_that_was_started_with_nohup_outlives_the_terminal() {
     assert_eq!(nohup.exit_status(), None);
 }
 
-/// The system discards the signals that the first process of a container does not handle.
+/// The kernel discards signals that PID 1 of a container does not handle.
 #[test]
 #[ignore = "needs unshare and the right to create namespaces: `cargo xtask ci --only real` runs it"]
 fn every_command_can_be_stopped_in_a_container() {
@@ -215,7 +215,8 @@ fn every_command_can_be_stopped_in_a_container() {
         container.wait_for_line("The cluster is at");
         let id = container.id();
         let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-        // A separate thread installs the signal handlers, possibly after that line was printed.
+        // A separate thread installs the signal handlers, possibly after that line was printed, so the signal is
+        // repeated.
         let status = wait_for("the command ends", || {
             signal(children.trim().parse().unwrap(), number);
             container.exit_status()
@@ -275,7 +276,7 @@ fn flushes_of_the_log_are_measured_in_seconds() {
     let seconds = value("log_flush_seconds_sum");
     assert!(seconds > 0.0 && seconds <= start.elapsed().as_secs_f64(), "{seconds}");
     assert!(value("log_flush_seconds_count") >= 1.0);
-    // The earlier name still works, and is a complete summary.
+    // The metric's old name still works, and has both a sum and quantiles.
     assert!(value("log_flush_microseconds_sum") >= seconds * 1e6 - 1.0);
     assert!(metrics.contains("archipel_log_flush_microseconds{quantile=\"0.99\"}"));
 }
@@ -298,7 +299,7 @@ fn find<'a>(findings: &'a [(String, String)], code: &str) -> Option<&'a str> {
 
 #[test]
 fn the_doctor_names_a_replaced_disk_and_a_removed_node() {
-    // Nothing repairs nodes that `archipel up` has not started.
+    // The nodes run without `archipel up`, which would repair them.
     let mut cluster = Cluster::start("doctor-night", 3, &[]);
     let port = cluster.nodes[0].address();
     // The others recognise a disk only after they have been in contact with its node.
@@ -319,7 +320,7 @@ fn the_doctor_names_a_replaced_disk_and_a_removed_node() {
     );
     replaced.kill();
 
-    // An attempt with an unknown outcome may have removed it.
+    // An attempt with an unknown outcome may have removed the node, so the member list decides, not the exit code.
     wait_until("the other two go on", || {
         run(&["member", "remove", "node2", "--cluster", &port]);
         !run_until_ok(&["member", "list", "--cluster", &port]).contains("node2")
@@ -348,7 +349,8 @@ fn the_doctor_checks_the_cluster_that_a_data_folder_belongs_to() {
     let findings = doctor(&args[1..]);
     let text = find(&findings, "no-answer").expect("the node is stopped");
     assert!(text.contains(&format!("127.0.0.1:{port}")), "{text}");
-    // The folder of the whole cluster, and one that has lost its data.
+    // Neither the whole cluster's folder nor a folder that has lost its data contains a node, and each gets its own
+    // advice.
     let findings = doctor(&["--dir", folder.join("data").to_str().unwrap()]);
     assert!(find(&findings, "no-node").unwrap().contains("data/node1"), "{findings:?}");
     fs::remove_dir_all(&dir).unwrap();

@@ -39,14 +39,15 @@ fn overload(limit: Limit, line: &str, ready: &str, port: u16, usual: u16) {
 
     let mut idle = Vec::new();
     for number in 0..open_files + 44 {
-        // A response shows that the earlier connections have left the listen backlog, which holds 128.
+        // The listen backlog holds only 128 connections. Waiting for a response ensures that the earlier ones have been
+        // accepted.
         if number % 100 == 0 {
             next_status(port);
         }
         idle.push(TcpStream::connect(("127.0.0.1", port)).unwrap());
     }
     assert_eq!(next_status(port), overloaded, "{line}, {limit:?}");
-    // The server has not just waited for the idle connections to time out.
+    // The oldest connection still works, so the server did not simply wait for the idle connections to time out.
     let mut oldest = idle.swap_remove(0);
     oldest.set_read_timeout(Some(harness::TIMEOUT)).unwrap();
     oldest.write_all(request(port).as_bytes()).unwrap();
@@ -63,7 +64,8 @@ fn overload(limit: Limit, line: &str, ready: &str, port: u16, usual: u16) {
 #[ignore = "needs 2,000 open files: `cargo xtask ci --only real` runs it"]
 fn learn_and_play_survive_idle_connections() {
     for (name, ready) in [("learn --lang en", "The course is at"), ("play", "The cluster is at")] {
-        // With 64, the clients that are being refused take the last descriptors, so that accepting fails.
+        // With a limit of 64, the connections that are being refused use up the last descriptors, so that `accept`
+        // fails.
         for limit in [Limit::Soft(256), Limit::Hard(256), Limit::Hard(64)] {
             let port = free_port();
             overload(limit, &format!("{name} --no-open --port {port}"), ready, port, 200);
@@ -77,7 +79,7 @@ fn the_controls_of_up_survive_idle_connections() {
     for limit in [Limit::Soft(256), Limit::Hard(256)] {
         let port = free_port();
         let line = format!("up --nodes 1 --port {} --controls 127.0.0.1:{port}", free_ports(1));
-        // The requests have no token.
+        // The requests carry no token, so the usual status is 401.
         overload(limit, &line, "All nodes are up", port, 401);
     }
 }

@@ -81,7 +81,7 @@ fn cross_origin_pages_cannot_use_any_system() {
                 "{path}"
             );
         }
-        // No page can send this request.
+        // A page cannot set `sec-program`, so a request with that header may use any host name.
         let headers = format!("{BROWSER}sec-program: test\r\n");
         let program = request(port, "db.example.org", "GET", "/status", &headers);
         assert_eq!(program.status, 200, "{program:?}");
@@ -148,7 +148,7 @@ fn authentication_replaces_the_host_check_but_not_the_origin_check() {
         request(port, "db.example.org", "GET", "/kv", &format!("{root}{BROWSER}")).status,
         200
     );
-    // The browser adds the password that it has saved.
+    // A browser adds a saved password by itself, so a valid login does not exempt a request from the origin check.
     let response =
         request(port, "localhost", "POST", "/v3/auth/user/add", &format!("{root}{EVIL}"));
     assert_eq!((response.status, response.code()), (403, "origin"));
@@ -172,7 +172,7 @@ fn no_server_serves_cross_origin_pages() {
             );
             continue;
         }
-        // The body of a page's request may contain commands.
+        // A page could put commands of another protocol into the body of an HTTP request. They must not be executed.
         for begin in ["POST / HTTP/1.1", "GET / HTTP/1.1\r\nHost: localhost"] {
             let text = format!("{begin}\r\ncontent-length: 99\r\n\r\n{}", entry.request(""));
             assert!(!is_heard(text), "{}: {begin}", entry.server);

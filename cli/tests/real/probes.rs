@@ -24,7 +24,7 @@ fn a_node_survives_a_closed_standard_error() {
     assert!(lines.any(|line| line.unwrap().contains("is ready for clients")));
     drop(lines);
     put_key(port, "a", "1");
-    // The node logs its shutdown, although nobody reads the log.
+    // The node logs its shutdown to a closed pipe, and must still exit cleanly.
     assert_eq!(node.stop().code(), Some(0));
 }
 

@@ -265,7 +265,7 @@ fn http_2_gets_the_same_responses_as_http_1() {
 #[test]
 fn a_body_that_is_too_long_gets_no_100_continue() {
     let (_node, port) = start_node("kv", &[]);
-    // A node that waited for the body would wait for an hour.
+    // The body is never sent, so a node that waited for it would hang until the one-hour timeout.
     let head =
         "POST /kv HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\ncontent-length: 99000000\r\n\r\n";
     let response = raw(port, head.as_bytes()).unwrap();
@@ -280,7 +280,7 @@ fn small_chunked_bodies_reserve_no_extra_memory() {
     let head =
         "POST /kv HTTP/1.1\r\nhost: x\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n";
     let body = r#"{"key":"a","value":"1"}"#;
-    // All requests begin before one of them ends.
+    // All requests begin before any of them ends.
     let mut uploads: Vec<TcpStream> = (0..40)
         .map(|_| {
             let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();

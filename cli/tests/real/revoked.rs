@@ -235,7 +235,7 @@ fn chat_clients_must_log_in_again_after_a_password_change() {
     let mut frame = vec![0x81, 0x80 | u8::try_from(login.len()).unwrap(), 0, 0, 0, 0];
     frame.extend_from_slice(login);
     socket.0.get_mut().write_all(&frame).unwrap();
-    // Frames are not lines.
+    // WebSocket frames do not end with a newline, so they are read byte by byte.
     let mut received = Vec::new();
     let mut byte = [0];
     while !received.ends_with(br#""account":true"#) {

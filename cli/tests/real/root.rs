@@ -141,7 +141,7 @@ fn the_log_and_the_doctor_warn_until_a_chat_on_a_network_has_a_root() {
     wait_until("the log warns", || cluster.nodes[0].lines().contains(WARNING));
     let report = doctor();
     assert!(report.contains(WARNING) && !report.contains("No problems"), "{report}");
-    // A visitor who occupies the nickname does not keep it.
+    // A visitor who has already taken the nickname root loses it to the operator.
     let _visitor = IrcClient::connect_as(port, "root", "reserves it for a day");
 
     cluster.kill_all();

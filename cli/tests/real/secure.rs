@@ -163,7 +163,7 @@ fn plain_text_and_untrusted_certificates_get_a_clear_error() {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn clients_without_a_certificate_are_refused_if_one_is_required() {
     let secure = Secure::start("tls-required", 1, &["--require-client-certs"]);
-    // A read, because the outcome of a write is unknown if a busy node refuses it too late.
+    // This uses a read, because a write would have an unknown outcome if a busy node refused it too late.
     let args = ["kv", "get", "a", "--timeout", "1", "--cluster", &secure.cluster];
     run_refused(
         &[&args[..], &["--cacert", &secure.cacert]].concat(),

@@ -128,7 +128,8 @@ fn the_data_of_another_cluster_is_refused() {
     Up::start(two.path(), port, 1, &[]).process.stop();
     fs::remove_dir_all(one.path().join("node1")).unwrap();
     fs::rename(two.path().join("node1"), one.path().join("node1")).unwrap();
-    // If the cluster file does not record that the node had data, the node's own error ends the start.
+    // Make the cluster file say that the node never had data. Then `archipel up` starts the node, and fails with the
+    // node's own error.
     let file = one.path().join("cluster.toml");
     let text = fs::read_to_string(&file).unwrap().replace(r#"founded = ["node1"]"#, "founded = []");
     fs::write(&file, text).unwrap();

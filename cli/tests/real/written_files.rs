@@ -123,7 +123,7 @@ fn a_users_file_with_comments_permits_only_what_it_names() {
     }
     assert!(may_read("read:mail# https://wiki/x", "mail"));
     assert!(may_read("\"read:a#1\" read:b # two", "a#1") && may_read("\"read:a#1\" read:b", "b"));
-    // Commands that read all keys ask for the empty name.
+    // Commands that read all keys check the permission for the empty name.
     assert!(may_read("read:*", "") && !may_read("read:", "") && !may_read("read:*#public", ""));
 }
 

@@ -19,7 +19,7 @@ fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
     run_ok(&["backup", &file, "--dir", old.nodes[0].folder.to_str().unwrap()]);
     wait_until("the date passes", || host_io::wall_ms() > date_ms);
 
-    // The first node cannot be elected alone, so the reads wait for the first moment with a leader.
+    // The first node cannot be elected alone, so the reads below wait and are served as soon as there is a leader.
     let mut new = Cluster::new("expired", 2);
     let redis_port = free_port();
     new.add_options(&["--system", "store", "--restore", &file]);

@@ -132,7 +132,7 @@ fn a_backup_of_a_read_only_folder_has_its_data_and_changes_nothing() {
         let file = cluster.folder.join("backup");
         let args = ["backup", file.to_str().unwrap(), "--dir", dir.to_str().unwrap()];
         assert_eq!(run(&args).code, Some(2), "the node is running");
-        // After a kill, the tables need a repair when they are opened.
+        // The node is killed, not stopped, so that its tables need a repair when the backup opens them.
         cluster.kill_all();
         let before = set_mode(&dir, 0o500);
         let result = run(&args);

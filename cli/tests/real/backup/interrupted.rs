@@ -50,7 +50,7 @@ fn a_node_does_not_start_after_an_interrupted_restore_until_the_restore_is_rerun
         assert!(!restore.wait().success());
         assert_eq!(fs::read_dir(&temporary).unwrap().count(), 0, "no copy of the backup is left");
 
-        // A file that is refused does not make the folder usable.
+        // A second restore that is refused does not make the unfinished folder usable.
         harness::run(&mut command_for(&node, ["restore", "missing"])).expect(2, "cannot be read");
         harness::run(node.command().arg("--check")).expect(2, "is unfinished");
         harness::run(&mut node.command()).expect(2, "repeat that command");
@@ -217,7 +217,8 @@ fn an_import_of_redis_is_whole_or_unfinished_after_an_interruption_at_any_moment
                 let (_, errors) = interrupter.interrupt(&mut import(), fault);
                 assert!(!errors.contains("is not copied"), "keys are skipped: {errors}");
             }
-            // A random moment may be before the first key or after the last one.
+            // A random moment may fall before the first key or after the last one, so this case kills the import as
+            // soon as keys arrive.
             None => {
                 let mut process = Process::start(&mut import());
                 wait_until("keys arrive", || redis(port, &["dbsize"]) != ":0\r\n");

@@ -156,7 +156,7 @@ fn start_restored(folder: &Path, file: &str) -> ([Process; 3], u16) {
         let token = token.split(',').next().expect("a comma follows");
         let mut command = archipel();
         command.arg("node").args(options).args(["--cluster-token", token]);
-        // Without the token, the request is for the old cluster, which does not exist any more.
+        // Without the new token, the options describe the old cluster, so the restored folder is refused.
         let (code, message) = run_refused(&[&["node", "--check"], &options[..]].concat());
         assert_eq!((code, message.contains("belongs to another cluster")), (2, true), "{message}");
         Process::watch(&mut command)

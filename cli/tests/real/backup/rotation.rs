@@ -121,7 +121,7 @@ fn leftovers_of_a_killed_run_are_deleted_before_the_next_run_needs_the_space() {
     fs::write(&killed, "").unwrap();
     let writer = File::create(&running).unwrap();
     writer.lock().unwrap();
-    // This run fails after it has begun.
+    // The missing tables make this run fail after it has deleted the leftovers.
     cluster.kill_all();
     let dir = &cluster.nodes[0].folder;
     fs::remove_dir_all(dir.join("tables")).unwrap();
@@ -138,7 +138,7 @@ fn a_backup_comes_from_the_cluster_with_the_most_addresses_and_is_recorded_only_
     let has_backup = |port| metric(port, "archipel_last_backup_timestamp_seconds").unwrap() > 1.0;
     let addresses = format!("127.0.0.1:{other},127.0.0.1:{real},localhost:{real}");
     let mut has_used_other = false;
-    // A node that responds slowly comes last.
+    // A node that responds slowly is tried last, so on a busy machine the backup may need several attempts.
     wait_until("the backup is of the real cluster", || {
         let is_other = rotate(&folder, "1", ["--cluster", &addresses]).1["from"]
             == format!("127.0.0.1:{other}");

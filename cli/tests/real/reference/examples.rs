@@ -62,7 +62,8 @@ impl Examples {
         } else {
             format!("authorization: Basic {}\r\n", STANDARD.encode(user))
         };
-        // An order has the status 202 until the bank has responded, and a listing ends early if its node is slow.
+        // Retry while the response is provisional: an order has the status 202 until the bank has responded, and a
+        // listing ends early if its node is slow.
         let response = wait_for(line, || {
             let response = retry(port, method, &self.fill(target), &headers, &self.fill(body));
             let is_partial = path == "/keys" && response.body["cursor"].is_string();

@@ -95,7 +95,7 @@ fn check_page(name: &str, generated: &str) {
 fn the_pages_of_the_apis_and_the_metrics_are_current() {
     let shared = api::shared_routes();
     let mut metrics = Vec::new();
-    // The market has the routes of the shop and of the bank.
+    // The market is skipped, because its routes are just those of the shop and of the bank.
     for &(system, _) in SYSTEMS.iter().filter(|(system, _)| *system != "market") {
         let (cluster, port) = start_node(system, &[]);
         cluster.wait_for_latest_format();

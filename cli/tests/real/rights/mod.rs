@@ -141,7 +141,8 @@ impl EntryPoint {
         let mut piece = [0; 4096];
         while response.matches(self.expected).count() < times {
             let left = wait.saturating_sub(started.elapsed()).max(Duration::from_millis(1));
-            // macOS refuses this for a connection that was reset. The read does not wait then.
+            // macOS refuses to set a timeout on a connection that was reset. That is harmless, because the read then
+            // returns at once.
             let _ = stream.set_read_timeout(Some(left));
             match stream.read(&mut piece) {
                 Ok(count) if count > 0 => {
@@ -170,7 +171,7 @@ fn the_rate_limit_holds_at_each_entry_point() {
         let is_right = if entry.is_rate_limited { served <= allowed } else { served == REQUESTS };
         assert!(is_right, "{}: {served} requests are served", entry.server);
     };
-    // The checks only wait, so they run together.
+    // The checks spend their time waiting, so they run in parallel.
     thread::scope(|scope| {
         for entry in ENTRY_POINTS {
             scope.spawn(move || check(entry));

@@ -77,7 +77,7 @@ fn outcome_of(port: u16, name: &str, password: &str, command: &str) -> char {
         }
     }
     let response = reply.lines().nth(lines - 1).unwrap_or_default();
-    // `EXEC` has a code of its own, followed by the reason.
+    // A refused `EXEC` returns the code `EXECABORT`, followed by the actual reason.
     match response.strip_prefix("-EXECABORT Transaction discarded because of: ") {
         Some(reason) if reason.starts_with("NOAUTH") => 'w',
         _ if response.starts_with("-NOAUTH ") => 'w',

@@ -164,7 +164,7 @@ fn a_secret_room_is_visible_only_from_inside() {
         format!("{replies:?} {errors:?}").replace(room, "")
     };
     assert_eq!([look("layoffs"), look("closed")], [look("missing"), look("missing")]);
-    // The error must not depend on whether the user is there.
+    // The error must not reveal whether the user is in the room.
     assert!(outsider.send("MODE #layoffs +v guest").contains(" 441 "));
     assert!(guest.send("CHATHISTORY LATEST #layoffs * 9").contains(SAID));
     let login = auth_header("ann", PASSWORD);
