@@ -115,7 +115,7 @@ impl Failure {
         }
     }
 
-    /// True if a node accepted the request.
+    /// True if the request reached a node, whether or not that node responded.
     const fn is_reached(&self) -> bool {
         matches!(self, Self::Silent(_) | Self::Refused(_))
     }
@@ -185,7 +185,8 @@ impl<'a> Attempts<'a> {
             && !self.has_lost_copy.load(Ordering::Relaxed)
     }
 
-    /// True if an attempt has no definite response.
+    /// True if the request may have taken effect or may still do so: an attempt is running, or has ended with an
+    /// unknown outcome.
     const fn may_take_effect(&self) -> bool {
         self.may_have_happened || !self.running.is_empty()
     }
@@ -210,7 +211,7 @@ impl<'a> Attempts<'a> {
 
     fn start(&mut self, node: usize) {
         let remaining = self.remaining();
-        // A request without enough time for its response would only add an unknown outcome.
+        // Start no attempt that has too little time for a response: it could only make the outcome unknown.
         if remaining.is_zero() || self.count > 0 && remaining < LAST_ATTEMPT_MIN {
             self.may_start = false;
             return;
@@ -240,7 +241,8 @@ impl<'a> Attempts<'a> {
     fn accept(&mut self, node: usize, response: Response) -> Option<(Reply, Vec<u8>)> {
         let address = &self.cluster.addresses()[node];
         let failure = match response {
-            // The cluster has executed the request, and the response is on its way from another node.
+            // The cluster has executed the request, but could not store its response. Keep waiting, because an attempt
+            // that is still running may deliver that response.
             Ok((reply, _)) if reply.code() == FORGOTTEN && !self.running.is_empty() => {
                 self.may_have_happened = true;
                 Failure::Refused(format!("{address} responded: {}", reply.error()))
@@ -489,7 +491,7 @@ mod tests {
         assert!(matches!(error, Error::Unavailable(_)) && !error.is_unreachable(), "{error}");
     }
 
-    /// The first node does not use TLS, and then it hangs. The second one hangs from the start.
+    /// The first node responds once without TLS, and then hangs. The second one hangs from the start.
     #[tokio::test]
     #[expect(deprecated, reason = "nodes use the same provider")]
     async fn a_tls_error_is_reported_although_later_attempts_time_out() {

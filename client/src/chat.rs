@@ -157,7 +157,8 @@ impl Chat {
         while Instant::now() < deadline {
             if self.socket.is_none() {
                 match self.connect().await {
-                    // A node may have posted it.
+                    // A node may already have posted the message, so the outcome is unknown rather than a definite
+                    // failure.
                     Err(Error::Unavailable(_)) if was_sent => break,
                     result => result?,
                 }
@@ -376,7 +377,8 @@ impl Chat {
                     let RoomState { epoch, recovered, .. } = api::read(&frame.data);
                     self.has_gap |= self.last_sequence.is_some() && recovered == Some(false);
                     if self.epoch.as_ref() != Some(&epoch) || recovered == Some(false) {
-                        // All messages that follow are new. In another room of the same name, the numbers start again.
+                        // Treat all following messages as new, because a recreated room of the same name restarts its
+                        // numbering.
                         self.last_sequence = None;
                     }
                     self.epoch = Some(epoch);

@@ -9,8 +9,8 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// A cluster stores one response per serial modulo this number. With this step, each response replaces the previous
-/// response.
+/// The increment between a session's serial numbers. A cluster keeps this many response slots per client, indexed by
+/// the serial modulo this number. So a session always uses the same slot, and each response replaces the previous one.
 const SERIAL_STEP: u64 = 32;
 
 /// The idempotency key of one request.

@@ -34,7 +34,7 @@ impl NewTask {
     #[must_use]
     pub fn priority(self, priority: impl Into<Value>) -> Self {
         let value = priority.into();
-        // The node refuses any other value, and says which ones are valid.
+        // Any other value is passed on as a name, so that the node refuses it and lists the valid priorities.
         let other = Priority::Name(value.to_string());
         self.with(|body| body.priority = serde_json::from_value(value).unwrap_or(Some(other)))
     }

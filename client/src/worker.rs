@@ -124,8 +124,8 @@ impl Worker {
             let mut take = std::pin::pin!(self.queue.take(&self.options));
             let result = tokio::select! {
                 result = &mut take => result,
-                // A task may already be in flight. After the timeout, the node notices that the client is no longer
-                // waiting.
+                // A task may already be in flight, so wait briefly for it. After the timeout the request is cancelled,
+                // which the node notices.
                 () = wait_until_true(&mut stopped) => match timeout(LAST_TASK_TIMEOUT, take).await {
                     Ok(result) => result,
                     Err(_) => return Ok(()),

@@ -37,7 +37,7 @@ pub(super) fn convert(reply: Reply) -> io::Result<StoreReply> {
     Ok(match reply {
         Reply::Nothing => StoreReply::Nothing,
         Reply::Status(text) => StoreReply::Status(text),
-        // Inside an array this is the error of one of several commands.
+        // An error inside an array belongs to just one of several commands, so it is returned as a value.
         Reply::Error(text) => StoreReply::Status(format!("-{text}")),
         Reply::Integer(number) => StoreReply::Integer(number),
         Reply::Float(text) => StoreReply::Float(text.parse().map_err(|_| protocol_error())?),
