@@ -92,7 +92,8 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
         ]);
         eprintln!("{effect} {}", error.explain(language));
     }
-    // Many terminals are in English whatever their user speaks, so the browser's language is the better guess.
+    // Many terminals are set to English whatever their user speaks, so in that case the page uses the browser's
+    // language.
     let query = if options.lang.is_none() && language == Language::English {
         String::new()
     } else {

@@ -192,7 +192,7 @@ mod tests {
             for line in text.lines() {
                 let is_comment = line.trim_start().starts_with("//");
                 assert!(is_comment || !line.contains("docs/"), "{}: {line}", path.display());
-                // Comments become the texts of `--help`.
+                // Comments are checked here too, because they become the texts of `--help`.
                 for rest in line.split("`archipel docs ").skip(1) {
                     let name = rest.split('`').next().unwrap();
                     assert!(find_page(name).is_some(), "there is no page {name}");

@@ -61,7 +61,8 @@ pub(crate) struct ExportOptions {
 
 pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
     let nodes = Server::nodes(&options.from, "--from", &options.entry)?;
-    // A write to a stream can block, and there is no file to delete, so the signal itself ends the process.
+    // For a stream, no signal handler is installed, so a signal ends the process directly. A write to a stream can
+    // block, and there is no partial file to delete.
     let is_stream = OutputFile::is_stream(&options.rdb);
     let mut signals = (!is_stream).then(StopSignals::listen).transpose()?;
     let mut output = OutputFile::create(&options.rdb)

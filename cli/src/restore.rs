@@ -89,7 +89,8 @@ pub(crate) fn run(
     node.keep_auth |= options.keep_auth;
     let restore = Restore::of_backup(&node, &options.file)?;
     let given_bump = options.bump.or(node.restore_bump);
-    // Scripts rely on this command to keep the revisions and the history of an etcd snapshot.
+    // An etcd snapshot gets no revision bump by default, because scripts rely on this command to keep its revisions and
+    // history.
     let lacks_bump = given_bump.is_none() && matches!(restore.input, Input::Etcd(..));
     let bump = if lacks_bump { 0 } else { given_bump.unwrap_or_else(|| bump_of(&node)) };
     let mut start_options = String::from("the same options");

@@ -26,7 +26,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How often `--watch` refreshes.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
-/// Columns that are left out on a narrow terminal, the first one first.
+/// The columns that are dropped on a narrow terminal, in the order in which they are dropped.
 const OPTIONAL_COLUMNS: [&str; 4] = ["applied", "log", "commit", "term"];
 const NO_LEADER: &str = "There is no leader. Check that a majority of the nodes is running, and try `archipel \
  doctor`.";
@@ -179,7 +179,7 @@ async fn ready(cluster: &Cluster, json: bool) -> CommandResult {
 fn table(nodes: &[NodeReport]) -> Table {
     let mut table =
         Table::new(&["node", "role", "term", "commit", "applied", "log", "address", "process"]);
-    // The others know the name of a node that does not respond.
+    // The name of an unresponsive node is taken from the other nodes' member lists.
     let members = nodes.iter().flat_map(NodeReport::members);
     let names = BTreeMap::from_iter(members.map(|member| (&*member.client_address, &*member.name)));
     for NodeReport { address, json, status, .. } in nodes {

@@ -47,7 +47,7 @@ mod system {
     /// Enables escape codes in the terminal. They are always enabled on this platform.
     pub const fn prepare_console() {}
 
-    /// Terminals set the locale variables, even on macOS.
+    /// Always `None`: on these systems, including macOS, the terminal's locale variables already give the language.
     pub(super) const fn language_tag() -> Option<String> {
         None
     }
@@ -59,7 +59,7 @@ mod system {
 
     /// Opens an address in the default browser, if there is one.
     pub fn open_in_browser(address: &str) {
-        // The call can wait for a dialog, and the page's server has to start meanwhile.
+        // The call can block on a dialog while the page's server has to start, so it runs on another thread.
         let address = address.to_owned();
         std::thread::spawn(|| open::that_detached(address));
     }

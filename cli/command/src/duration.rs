@@ -70,8 +70,9 @@ pub fn format(duration: Duration) -> String {
     }
 }
 
-/// Requires a unit if an option is given under its current name and its old name included the unit. Otherwise
-/// `--ttl 10` would be ten seconds in `kv put`, but ten milliseconds in `queue put`, where it used to be `--ttl-ms`.
+/// Rejects a number without a unit for an option whose old name included the unit, if the option is given under its
+/// current name. Otherwise `--ttl 10` would be ten seconds in `kv put`, but ten milliseconds in `queue put`, whose old
+/// name for the option is `--ttl-ms`.
 pub fn check_unit(option: &Arg, value: &str) -> Result<(), String> {
     let was_renamed = option.get_aliases().is_some_and(|aliases| !aliases.is_empty());
     let is_duration = option.get_value_parser().type_id() == TypeId::of::<Duration>();

@@ -70,7 +70,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// A program has broken a rule in a scene or a run of the lab. Scripts get the code of [`Self::Missing`].
+    /// A program has broken a rule in a scene or a run of the lab. The exit code is the same as for [`Self::Missing`].
     pub const CHECK_FAILED: Self = Self::Missing;
 }
 
@@ -88,7 +88,7 @@ const CLOSED_PIPE_ERRORS: &[i32] = if cfg!(windows) { &[109, 232] } else { &[32]
 pub fn handle_closed_stdout() {
     let default_hook = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
-        // While the host reads damaged files, it catches panics and turns them into errors.
+        // While the host reads damaged files, it catches panics and turns them into errors, so nothing is printed here.
         if host_io::catches_panics() {
             return;
         }

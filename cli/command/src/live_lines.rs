@@ -38,7 +38,7 @@ impl LiveLines {
 fn escape_codes(lines: &[String], old_count: usize, is_same_size: bool) -> String {
     let mut codes = match old_count {
         0 => String::new(),
-        // After a resize the terminal has wrapped the old lines in another way, so it is unknown where they begin.
+        // A resize has rewrapped the old lines, so it is unknown where they begin. Clear the whole screen instead.
         _ if !is_same_size => "\u{1b}[H\u{1b}[2J".to_owned(),
         old_count => format!("\u{1b}[{old_count}A"),
     };

@@ -40,7 +40,7 @@ fn parse_mib(text: &str) -> Option<u64> {
     if unit_mib <= 1 {
         return None;
     }
-    // In many countries, 1.024 is a thousand and twenty-four.
+    // At most two decimals are accepted, because in many countries 1.024 means one thousand and twenty-four.
     let scale = [10, 100].into_iter().nth(fraction.len().checked_sub(1)?)?;
     Some(format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit_mib)? / scale)
 }

@@ -30,14 +30,15 @@ pub async fn request_all(cluster: &Cluster) -> Vec<NodeReport> {
         to_visit.extend(report.members().iter().map(|member| member.client_address.clone()));
         nodes.push(NodeReport { address, ..report });
     }
-    // An unresponsive address that belongs to no member is just one of the default addresses.
+    // Unresponsive addresses that belong to no member are dropped below: they are usually just unused default
+    // addresses.
     let members = nodes.iter().flat_map(NodeReport::members);
     let members = BTreeMap::from_iter(
         members.map(|member| (member.client_address.clone(), member.id.clone())),
     );
     let responding = BTreeSet::from_iter(nodes.iter().map(|node| node.status.node.id.clone()));
-    // A member may respond at a local address and not at the one it advertises, which is reachable only from elsewhere.
-    // It is not listed a second time as missing.
+    // A member may respond at a local address while its advertised address is reachable only from elsewhere. Such a
+    // member is not listed a second time as missing.
     nodes.retain(|node| {
         node.responded()
             || members.is_empty()

@@ -49,7 +49,7 @@ pub struct NodeView {
     pub is_confirmed: bool,
 }
 
-/// The weight of a cluster among the responses. The fields are compared in this order.
+/// The sort key that ranks the clusters found in the responses. The fields are compared in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct ClusterRank {
     has_quorum_of_several: bool,
@@ -222,7 +222,8 @@ impl Survey {
         let same_cluster = self.views.iter().filter(|view| view.agrees_with(self.best()));
         let mut addresses: Vec<String> = same_cluster.map(|view| view.address.clone()).collect();
         if addresses.is_empty() {
-            // All nodes that respond are fenced or starting, and say so themselves.
+            // All responding nodes are fenced or starting. Keep the given addresses, so that the user gets those nodes'
+            // own errors.
             return cluster;
         }
         if !self.best().is_confirmed {
@@ -238,14 +239,14 @@ async fn request_view(cluster: Cluster, address: String) -> Option<NodeView> {
     let reply = cluster.send_to(&address, &Request::get("/members"), wait).await.ok()?;
     let json = if reply.status == 200 { reply.body } else { Value::Null };
     let view = NodeView::new(address, json, false);
-    // Without a leader, the node would only let the read time out.
+    // Without a leader, the read behind `/ready` would only time out, so it is skipped.
     let may_be_ready = view.members.leader.is_some() || view.members.system == "dynamo";
     if !view.is_serving() || !may_be_ready {
         return Some(view);
     }
     let ready = cluster.send_to(&view.address, &Request::get("/ready"), wait).await;
     let is_ready = ready.is_ok_and(|reply| reply.status == 200);
-    // Only a list that is requested after the read contains all earlier changes.
+    // Request the members again: only a list fetched after the confirmed read includes all earlier changes.
     match cluster.send_to(&view.address, &Request::get("/members"), wait).await {
         Ok(reply) if reply.status == 200 => Some(NodeView::new(view.address, reply.body, is_ready)),
         _ => Some(view),

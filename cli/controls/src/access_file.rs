@@ -33,7 +33,7 @@ impl AccessFile {
 
 impl Drop for AccessFile {
     fn drop(&mut self) {
-        // If the file is left behind, commands report that the controls do not respond.
+        // An error is ignored: if the file is left behind, commands just report that the controls do not respond.
         let _ = fs::remove_file(&self.0);
     }
 }

@@ -140,7 +140,8 @@ impl Lines {
         }
     }
 
-    /// All invocations have a key, or none has. Otherwise a misspelt field would count as another key.
+    /// Parses the key, and requires that either all invocations have a key or none does. Otherwise an invocation with a
+    /// misspelt field name would count as an operation on another key.
     fn parse_key(&mut self, fields: &Map<String, Value>) -> Result<Vec<u8>, String> {
         check_spelling(fields, "key")?;
         let key = fields.get("key");

@@ -178,8 +178,8 @@ pub(super) async fn respond(
     Some(response.map_or_else(no_response, ServiceResponse::from))
 }
 
-/// True if a new customer asks for the name root. Only that customer could then sell animals, see all orders and set
-/// the bank's address, and both the page and the demo's next start need those rights.
+/// True if a new customer asks for the name root, which is reserved. Otherwise only that customer could sell animals,
+/// see all orders and set the bank's address, but both the page and the demo's next start need those rights.
 fn is_named_root(new_customer: &str) -> bool {
     serde_json::from_str(new_customer).is_ok_and(|customer: Value| customer["name"] == "root")
 }

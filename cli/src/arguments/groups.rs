@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use clap::Command;
 
-/// All that a beginner needs, in the order of use.
+/// The commands that a beginner needs, in the order of use.
 const FIRST_COMMANDS: &str = "\
 Start here:
   archipel learn                   Open the course in your browser

@@ -36,7 +36,7 @@ fn words(line: &str) -> Vec<OsString> {
     ["archipel"].into_iter().chain(line.split(' ')).map(Into::into).collect()
 }
 
-/// clap breaks longer lines at the width of the terminal. A broken example cannot be copied.
+/// clap wraps longer lines at the width of the terminal, and a wrapped example cannot be copied.
 #[test]
 fn examples_and_tables_fit_into_a_terminal() {
     const COLUMNS: usize = 80;

@@ -77,7 +77,7 @@ fn with_token<T>(token: &Option<Token>, message: T) -> Request<T> {
     request
 }
 
-/// A small linearizable read. After it, the node has applied every write that was acknowledged before.
+/// A small linearizable read. Once it returns, the node has applied every write that was acknowledged before the read.
 fn cheap_read() -> RangeRequest {
     RangeRequest { key: vec![0].into(), count_only: true, ..RangeRequest::default() }
 }

@@ -151,7 +151,7 @@ impl Node<'_> {
                 self.end(&path, watchdog).await;
                 Ok(begun.disks)
             }
-            // An earlier version has no such route.
+            // A node of an earlier version lacks this route, so its disk ids are unknown.
             Err(error) if error.exit == Exit::Usage => Ok(BTreeMap::new()),
             Err(error) => Err(error),
         }
@@ -172,7 +172,7 @@ impl Node<'_> {
         let leased = format!("{plain}&leaseSeconds={seconds}");
         let put = |path| Request { method: "PUT", path, body: "" };
         let (mut reply, _) = self.send(&put(&leased)).await?;
-        // An earlier version has no leases.
+        // A node of an earlier version rejects `leaseSeconds`, so retry without a lease.
         if reply.code() == "bad_query" {
             (reply, _) = self.send(&put(&plain)).await?;
         }
@@ -183,7 +183,7 @@ impl Node<'_> {
 
     async fn end(self, path: &str, watchdog: &Watchdog) {
         let end = Request { method: "DELETE", path, body: "" };
-        // Without this request, the node ends the backup when its lease expires.
+        // An error is ignored: the node also ends the backup when its lease expires.
         let _ = self.cluster.send_idempotent_to(self.address, &end, PROBE_TIMEOUT).await;
         watchdog.forget_lease();
     }

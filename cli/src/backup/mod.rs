@@ -141,7 +141,8 @@ pub(crate) async fn run(options: &BackupOptions) -> CommandResult {
     let backup = if options.dir.is_empty() {
         live::back_up(&options.cluster.cluster()?, options, watchdog).await?
     } else {
-        // Writing a snapshot of etcd waits for a channel, which the thread of an event loop must not do.
+        // Writing an etcd snapshot blocks on a channel, which is not allowed on the event loop's thread. So the backup
+        // runs on another thread.
         let result =
             std::thread::scope(|scope| scope.spawn(|| folders::back_up(options, watchdog)).join());
         result.expect("reading folders does not panic")?

@@ -64,7 +64,7 @@ pub(super) fn next_file(folder: &Path, system: System) -> PathBuf {
 
 /// Names sort by time. They have no colons, which some file systems refuse.
 fn file_name(system: System, time_ms: u64) -> String {
-    // After the year 9999, all backups would have the same name.
+    // The formatter stops at the year 9999. Wrap around, or all backups after that would get the same name.
     let time_ms = time_ms % irc::server_time::MS_MAX;
     format!("{system}-{}.backup", irc::server_time::format(time_ms).replace([':', '-'], ""))
 }
@@ -134,7 +134,8 @@ fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io:
             rotation.foreign.push(path.display().to_string());
             continue;
         };
-        // An older backup may list only nodes that have since been replaced.
+        // Also remember this backup's nodes, so that an even older backup is still recognised if all of its nodes have
+        // since been replaced.
         own.origin.disks.extend(record.origin.disks);
         if kept < keep {
             kept += 1;

@@ -106,7 +106,8 @@ fn lock(held: &Mutex<Held>) -> MutexGuard<'_, Held> {
     held.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A connection only works while the event loop that opened it is running.
+/// Returns a client with an empty connection pool, for use on another event loop. A connection only works while the
+/// event loop that opened it is running.
 fn with_new_connections(cluster: &Cluster) -> Cluster {
     cluster.clone().with_connect_options(cluster.connect_options().clone())
 }
@@ -116,7 +117,8 @@ async fn renew_leases(held: &Mutex<Held>) -> Infallible {
         sleep(RENEWAL_INTERVAL).await;
         let lease = lock(held).lease.clone();
         if let Some(Lease { cluster, address, path }) = lease {
-            // If the lease has expired, the request for the next part says so.
+            // An error is ignored: if the lease has expired, the backup's request for its next part fails and reports
+            // that.
             let renewal = Request::post(&path, "");
             let _ = cluster.send_idempotent_to(&address, &renewal, cluster.timeout()).await;
         }
@@ -133,7 +135,7 @@ fn stop(held: &Held, signal: StopSignal) -> ! {
             let end = Request { method: "DELETE", path, body: "" };
             let _ = with_new_connections(cluster).send_to(address, &end, STOP_TIMEOUT).await;
         }
-        // Standard error may be a full pipe, too.
+        // Standard error may also be a full pipe, so the write gets a timeout.
         let print = spawn_blocking(move || stderr().write_all(message.as_bytes()));
         let _ = timeout(STOP_TIMEOUT, print).await;
         process::exit(signal.exit_code())

@@ -38,7 +38,7 @@ impl Client {
     pub(super) async fn run(mut self) {
         while self.load.next_request().is_some() {
             if self.send_requests().await.is_err() && self.load.next_request().is_some() {
-                // A broken connection counts during the warm-up too.
+                // A broken connection counts as an error even during the warm-up.
                 self.load.record(self.load.measure_from, false);
                 sleep(RECONNECT_PAUSE).await;
             }

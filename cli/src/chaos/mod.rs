@@ -71,7 +71,7 @@ pub(crate) struct ChaosOptions {
         value_parser = scenario_parser()
     )]
     scenario: Vec<Scenario>,
-    // It comes first, because clap takes `time` out of the matches when it fills that field.
+    // This field must come before `time`, because clap removes that option from the matches when it fills its field.
     #[command(flatten)]
     is_time_given: IsTimeGiven,
     /// The time limit for all scenarios together. `power-cut` and `random` use the time that the other scenarios leave.
@@ -233,7 +233,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     write_junit(options, &[TestCase::of_run("The run has not finished. Its output says why.")])?;
     let config = read_config(&options.file)?;
     let warnings = warn(&options.file, &config);
-    // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
+    // Each connection has threads that allocate only a few bytes. Huge pages would multiply their memory use, so they
+    // are disabled.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     let is_chosen = |candidate: &Scenario| {
@@ -278,7 +279,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     printer.test_cases.extend(ran.as_ref().err().map(|error| TestCase::of_run(error)));
     write_junit(options, &printer.test_cases)?;
     match ran {
-        // A server that has failed in one scenario may not even start in the next.
+        // A server that has failed one scenario may not even start in the next. Report that error as a detail, so that
+        // the failed check still decides the exit code.
         Err(error) if exit == Exit::CHECK_FAILED => printer.details.push(error),
         ran => ran.map_err(CommandError::usage)?,
     }

@@ -76,7 +76,8 @@ fn read_from(
             return Err(error_at_line("the line is longer than 16 MiB, the limit for an event"));
         }
         if number == 1 && !text.ends_with(b"\n") && text.contains(&b'\r') {
-            // The file uses only carriage returns as line endings, so this first line is the whole file.
+            // The file uses only carriage returns as line endings, so this first line is the whole file. Convert the
+            // line endings and start over.
             let lines = text.iter().map(|byte| if *byte == b'\r' { b'\n' } else { *byte });
             source = Box::new(io::Cursor::new(lines.collect::<Vec<u8>>()));
             number = 0;
@@ -92,7 +93,7 @@ fn read_from(
         if matches!(text, "" | "[" | "]") {
             continue;
         }
-        // The event and its operation each have a copy.
+        // The text counts twice, because the event and its operation each store a copy.
         memory_bytes += 2 * text.len() as u64 + EVENT_BYTES;
         if memory_bytes > memory_bytes_max {
             return Err(too_large_error(name, recorded.lines.len(), memory_bytes_max));

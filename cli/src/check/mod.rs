@@ -176,7 +176,7 @@ fn write_page(
         Ok(()) => Ok(Some(format!("{} shows the violation on a timeline.", path.display()))),
         Err(error) => {
             let sentence = format!("The page cannot be written to {}: {error}.", path.display());
-            // Without `--html`, a page that cannot be written is no reason to fail.
+            // A page that cannot be written is an error only if the user requested it with `--html`.
             if options.html.is_some() {
                 Err(CommandError::usage(sentence))
             } else {

@@ -37,7 +37,7 @@ pub(super) fn check(
             findings.extend(is_unknown.then(|| unknown_cluster(dir)));
             findings.extend(other_cluster(&path, &identity, reports));
             findings.extend(removed_node(&path, &identity, reports));
-            // A running node reports by itself that its folder is an old copy.
+            // A running node reports an old copy of its folder itself, so this check is only for a stopped node.
             let id = identity.node.to_string();
             let is_running = reports.iter().any(|report| report.status.node.id == id);
             if !is_running && host_io::is_old_copy(dir)? {
@@ -68,11 +68,13 @@ pub(super) fn check(
             &format!("{REPLACE_NODE_ADVICE} `archipel docs replace-disk` lists the commands."),
         ));
     }
-    // A node that reads a damaged page also stops at an entry, but that entry is not the cause.
+    // A node that reads a damaged page also stops at an entry. That entry is not the cause, so it is reported only if
+    // nothing is damaged.
     if findings.iter().all(|finding| finding.severity != Severity::Damaged) {
         findings.extend(entry::check(dir));
     }
-    // A node also saves its last inputs when it stops on an old copy of its folder, which is not a bug.
+    // A node also saves its last inputs when it stops because its folder is an old copy. That is not a bug, so it is
+    // not reported as one.
     let is_old_copy = matches!(host_io::is_old_copy(dir), Ok(true));
     if !leftovers.last_inputs.is_empty() && !is_old_copy {
         let files = join_paths(&leftovers.last_inputs);
@@ -149,7 +151,7 @@ fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Op
     let own_cluster = format!("{:032x}", own.cluster.0);
     let reference = reference(reports)?;
     let is_own = |report: &NodeReport| report.status.node.id == own.node.to_string();
-    // A node that is fenced or has joined the wrong cluster has a finding that names the cause.
+    // A node that is fenced or has joined the wrong cluster already gets a finding that names the cause.
     if reports.iter().any(|report| is_own(report) && report.is_outsider(reference)) {
         return None;
     }

@@ -79,7 +79,8 @@ pub(crate) async fn run(options: &DoctorOptions, matches: &ArgMatches) -> Comman
             if options.others_refused { vec![] } else { node_report::request_all(&cluster).await };
         return entry::refuse(dir, index, &running);
     }
-    // The cluster at the default addresses may not be the folder's cluster.
+    // The cluster at the default addresses may not be the folder's cluster, so it is not checked if the folder's
+    // addresses are unknown.
     let (reports, mut findings) =
         if is_unknown { Default::default() } else { check_until_stable(&cluster).await };
     if let Some(dir) = &options.dir {

@@ -154,7 +154,7 @@ async fn wait_for_handoff(nodes: &OwnNodes) -> CommandResult<()> {
 async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
     let mut hashes = Vec::new();
     for node in 0..NODES {
-        // A node does not ask the replicas that it suspects.
+        // A node does not read from replicas that it suspects to be down, so wait until no node is suspected.
         let ring: RingState = api::read(&repair::get(nodes, node, "/ring").await?);
         if ring.members.iter().any(|member| member.suspected) {
             return Some(false);

@@ -85,7 +85,8 @@ fn query(parameter: &str, count: Option<u8>, is_strict: bool) -> String {
 
 /// Prints the result of a write: the whole reply with `--json`, otherwise the nodes that stored it.
 pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
-    // Elsewhere this status means that nothing was done. Here some nodes may have made the change.
+    // For other requests this status means that nothing was done. Here some nodes may have stored the write, so the
+    // outcome is unknown.
     if reply.code() == "too_few_nodes" {
         return Err(CommandError::new(Exit::Unknown, escape_line(reply.error())));
     }

@@ -49,7 +49,7 @@ pub(super) async fn run(options: &PutOptions) -> CommandResult {
         if reply.code() == "too_few_nodes" && options.quorum.write_quorum == Some(1) {
             reply = send(&cluster, &Request::get(&format!("{path}?r=1"))).await?;
         }
-        // A deleted key still has a context.
+        // A 404 is not an error here: the reply for a deleted key still contains a context.
         let reply = if reply.status == 404 { reply } else { reply.error_for_status()? };
         context = api::read::<RegisterReply>(&reply.body).context;
     }

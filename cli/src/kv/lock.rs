@@ -161,7 +161,8 @@ impl HeldLease<'_> {
         }
     }
 
-    /// The lease had `ttl_s` seconds left at `sent_at` or later.
+    /// Records that the lease had `ttl_s` seconds left when the node replied. The time is counted from `sent_at`, when
+    /// the request was sent, which errs on the safe side.
     fn extend(&self, sent_at: Instant, ttl_s: u64) {
         self.valid_until.set(sent_at + Duration::from_secs(ttl_s.min(TTL_S)) - SAFETY_MARGIN);
     }

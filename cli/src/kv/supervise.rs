@@ -81,7 +81,7 @@ impl Supervised {
                 status = self.supervisor.wait() => {
                     let status = status?;
                     if status.code().is_none() {
-                        // Somebody has killed the supervisor, so its children are ours now.
+                        // Somebody has killed the supervisor, so this process has to kill the orphaned descendants.
                         self.descendants.kill(None);
                     }
                     return Ok(exit_code(status));
@@ -139,7 +139,7 @@ async fn supervise(options: &SuperviseOptions) -> io::Result<Infallible> {
         loop {
             tokio::select! {
                 status = child.wait() => {
-                    // A shell may end at once, and its children a moment later.
+                    // After SIGTERM a shell may exit before its children do, so wait for them too.
                     if is_terminating {
                         descendants.wait().await;
                     }

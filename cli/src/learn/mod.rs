@@ -177,7 +177,7 @@ fn adapt_page(page: &str, mut invocation: Invocation) -> String {
     const KINDS: [&str; 6] = ["sh", "bash", "shell", "console", "powershell", "text"];
     invocation.words = notation::html::escape(&invocation.words);
     if cfg!(windows) {
-        // On Windows, all other commands are typed inside the course's container.
+        // On Windows, only these commands are rewritten. All others are typed inside the course's container.
         invocation.subcommands.retain(|name| book::WINDOWS_COMMANDS.contains(&name.as_str()));
     }
     let adapt = |part: &str| {

@@ -71,7 +71,8 @@ pub(super) fn local_address(listen: SocketAddr) -> SocketAddr {
 pub(super) fn register(listen: SocketAddr, secret: &str, identity: &Identity) -> io::Result<()> {
     let path = file_of(listen).ok_or(io::ErrorKind::NotFound)?;
     fs::create_dir_all(path.with_file_name(""))?;
-    // Only a new file is certain to get private permissions. If the old one remains, creating it fails.
+    // Remove any old file, because only a new file is certain to get private permissions. If the removal fails,
+    // `create_new` fails too.
     let _ = fs::remove_file(&path);
     let mut file = host_io::private_options().write(true).create_new(true).open(path)?;
     let fields = json!({
@@ -89,7 +90,8 @@ pub(super) fn find(listen: SocketAddr) -> Option<RunningCourse> {
     if fields["listen"] != listen.to_string() {
         return None;
     }
-    // Usually the server has ended. Windows needs seconds to refuse a connection, but binds a free port at once.
+    // Usually the server has exited. Binding its port detects that at once, whereas Windows takes seconds to refuse a
+    // connection.
     if TcpListener::bind(listen).is_ok() {
         return None;
     }

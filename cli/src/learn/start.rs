@@ -117,7 +117,7 @@ fn listen(options: &LearnOptions) -> CommandResult<TcpListener> {
     for port in ports(options) {
         match TcpListener::bind((options.listen, port)) {
             Ok(listener) => return Ok(listener),
-            // Windows denies the ports that it has reserved for WSL and Docker.
+            // Windows denies permission for ports that it has reserved for WSL and Docker, so these are skipped too.
             Err(error)
                 if matches!(error.kind(), ErrorKind::AddrInUse | ErrorKind::PermissionDenied) => {}
             Err(_) => break,

@@ -122,7 +122,7 @@ async fn remove_leaderless_from(cluster: &Cluster, options: &RemoveOptions) -> C
     let path = format!("/members/{}{query}", client::encode(&options.member));
     let request = Request { method: "DELETE", path: &path, body: "" };
     let reply = send_once::send(cluster, &request).await?;
-    // The node's own message refers to an HTTP parameter.
+    // The node's own message refers to an HTTP parameter, so it is replaced by one that names the command's option.
     if reply.code() == "does_not_respond" {
         let message = format!(
             "{} does not respond, so it cannot hand over the data that no other node stores. Start it again. If it \

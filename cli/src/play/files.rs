@@ -22,7 +22,7 @@ const MODULES: ModuleNames<'static> = ModuleNames {
 
 /// The page with the modules, for any web server.
 static WITH_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
-    // The page unpacks them itself, so the server need not know about compression.
+    // The page decompresses the modules itself, so the server needs no support for compression.
     let content_type = "application/gzip";
     let modules = [(MODULES.cluster, CLUSTER), (MODULES.store, STORE), (MODULES.course, COURSE)];
     let modules = modules.map(|(name, bytes)| PageFile { name, content_type, bytes });

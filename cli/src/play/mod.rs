@@ -169,7 +169,7 @@ fn address(options: &ScenarioOptions) -> CommandResult<String> {
     }
     let mut scenario = options.scenario()?;
     if !options.has("seed") {
-        // Without a seed, the reader causes all faults.
+        // Without a seed, no random faults are injected: the reader causes all faults.
         scenario.seed = 7;
         scenario.is_fault_free = true;
         scenario

@@ -149,7 +149,7 @@ async fn use_machine(
 
 impl Site {
     async fn respond(&self, path: &str, request: Request<Incoming>) -> Response<Full<Bytes>> {
-        // The figures of the course are in a folder of their own.
+        // The course's figures are served under `play/`, so their requests have that extra prefix.
         let tab = path.strip_prefix("play/").unwrap_or(path).strip_prefix("run/");
         let tab = tab.zip(self.runs.as_ref());
         match (request.method(), tab) {

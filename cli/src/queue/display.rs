@@ -56,7 +56,7 @@ pub(super) fn print(task: &Value, text: &str) {
     for (name, value) in fields {
         match value {
             Value::Null => {}
-            // The status is a coarser name for the state.
+            // The status is only a coarser version of the state, so it is left out.
             _ if name == "status" && fields.contains_key("state") => {}
             _ if name == "state" && value == "buried" => println!("state: dead"),
             _ if name == "maxRetries" => println!("maxAttempts: {}", one_line(value)),

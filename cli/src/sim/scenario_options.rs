@@ -55,7 +55,8 @@ impl ScenarioOptions {
             })?;
         }
         scenario.check().map_err(|malformed| mismatch(&malformed))?;
-        // In the other cases, the number of nodes varies from seed to seed, so the targets cannot be checked.
+        // The targets can be checked only with a fixed seed or without faults. Otherwise the number of nodes varies
+        // from seed to seed.
         if self.has("seed") || scenario.is_fault_free {
             scenario.check_action_targets().map_err(|malformed| mismatch(&malformed))?;
         }

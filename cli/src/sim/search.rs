@@ -132,8 +132,8 @@ impl<'a> Failures<'a> {
         }
     }
 
-    /// True if there are as many failures as requested. With a limit of one, the search itself stops after all lower
-    /// seeds have ended.
+    /// True if as many failures were found as requested. Always false for a limit of one, because the search then stops
+    /// by itself once all lower seeds have finished.
     const fn is_enough(&self) -> bool {
         let max_failures = self.options.max_failures;
         max_failures > 1 && self.found.len() as u64 >= max_failures

@@ -93,7 +93,7 @@ impl ClusterFolder {
             Err(error) => return Err(folder_error(error)),
         };
         folder.check_options(options)?;
-        // Earlier versions created logs and data that everybody could read.
+        // A folder from an earlier version may be readable by everybody, so its permissions are tightened.
         host_io::make_private(&path).map_err(folder_error)?;
         Ok(folder)
     }
@@ -148,7 +148,7 @@ impl ClusterFolder {
             let names = table.get(name).and_then(Value::as_array).ok_or_else(invalid_file)?;
             Ok(names.iter().filter_map(Value::as_str).map(str::to_owned).collect())
         };
-        // In earlier versions, these ports were not configurable.
+        // These keys are optional, because files from earlier versions lack them.
         let optional = |name: &str| table.contains_key(name).then(|| number(name)).transpose();
         let peer_port = optional("peer-port")?;
         let native_port = optional("native-port")?;

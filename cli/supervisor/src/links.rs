@@ -18,8 +18,8 @@ use std::{
 
 use fault_proxy::{Direction, Link};
 
-/// A node closes a connection whose data is not acknowledged for this long. So a connection that was cut for longer is
-/// closed when its link is restored. Otherwise its old messages would arrive.
+/// A node closes a connection whose data is not acknowledged for this long. The proxy imitates that: when a link is
+/// restored after a longer cut, it closes the link's connections instead of delivering their old messages.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 
 /// The state of all links, which the controls change.

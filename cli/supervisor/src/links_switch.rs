@@ -84,7 +84,7 @@ impl Supervisor {
             self.links_switch = Some(switch);
             return;
         }
-        // A stopped node gets the right ports when it is started.
+        // Stopped nodes are skipped: they get the right ports when they are next started.
         let running = |node: &usize| self.processes[*node].process_id().is_some();
         while switch.left.front().is_some_and(|node| !running(node)) {
             switch.left.pop_front();

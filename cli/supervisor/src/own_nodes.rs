@@ -99,7 +99,7 @@ impl OwnNodes {
     /// Starts three nodes of the store, which delay each message between them.
     pub async fn start_distant_store(folder: &Path, delay: Duration) -> CommandResult<Self> {
         let delay_ms = delay.as_millis();
-        // A candidate receives the votes after twice the delay.
+        // A candidate receives the votes after twice the delay, so the election timeout must be well above that.
         let election_ms = 300 + 4 * delay_ms;
         let options = [
             format!("--simulated-latency={delay_ms}ms"),
@@ -107,7 +107,7 @@ impl OwnNodes {
             format!("--max-election-timeout={}ms", 2 * election_ms),
         ];
         let own = Self::spawn("store", 3, &options, folder, |_, _| false)?;
-        // With a long delay, `/ready` gives up before the leader has responded.
+        // With a long delay, `/ready` times out before the leader has responded, so the probe reads the keys instead.
         let cluster = own.cluster().with_timeout(START_TIMEOUT);
         let probe = async || cluster.send(&Request::get("/keys")).await.ok();
         wait_for_success(probe, "The nodes did not elect a leader.").await?;

@@ -50,7 +50,7 @@ fn wait_for_notice(parent: u32) {
     };
 
     let process = getppid().and_then(|id| pidfd_open(id, PidfdFlags::empty()).ok());
-    // If the parent has exited in the meantime, `process` refers to a different process.
+    // Check the parent's id again: if the parent has exited in the meantime, `process` refers to a different process.
     if let Some(process) = process
         && parent_id() == parent
     {

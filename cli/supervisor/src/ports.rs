@@ -21,7 +21,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The ephemeral port range on a system that does not report it: the range of RFC 6335, which macOS uses.
 const DYNAMIC_PORTS: RangeInclusive<u16> = 49_152..=65_535;
 
-/// The warning about outgoing ports is printed once. `archipel shop` starts several clusters with neighbouring ports.
+/// Ensures that the warning about outgoing ports is printed only once, although `archipel shop` starts several clusters
+/// with neighbouring ports.
 static WARNING: Once = Once::new();
 
 /// Waits until the port is free. A killed process keeps its ports until the system has freed its memory, which takes a

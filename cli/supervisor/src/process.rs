@@ -104,7 +104,7 @@ impl Process {
 
     /// True if the process is paused, by the controls or by somebody's `kill -STOP`.
     pub(crate) fn is_paused(&self) -> bool {
-        // NOWAIT leaves the state for the next call.
+        // `NOWAIT` does not consume the child's stopped status, so the next call sees it too.
         let options = WaitIdOptions::STOPPED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
         let is_stopped =
             |child| matches!(waitid(WaitId::Pid(Pid::from_child(child)), options), Ok(Some(_)));

@@ -39,7 +39,7 @@ const CONTROLS_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)
 
 /// Runs the nodes of one cluster.
 pub(crate) struct Supervisor {
-    /// The controls are dropped before the folder, whose lock protects their access file.
+    /// Declared before `folder`, so that the controls remove their access file while the folder is still locked.
     controls: Controls,
     folder: ClusterFolder,
     pub(crate) certificates: Option<Certificates>,
@@ -134,9 +134,11 @@ impl Supervisor {
             for index in 0..self.processes.len() {
                 self.check_process(index)?;
             }
-            // A paused node does not respond, so the loop does not wait for the responses.
+            // A paused node does not respond, so the health check runs in the background and is only collected once it
+            // has finished.
             if let Some(finished) = health_check.take_if(|check| check.is_finished()) {
-                // A status may come from a process that has since exited.
+                // A status may come from a process that has since exited, so it is kept only if the process id still
+                // matches.
                 let healths = finished.await.unwrap_or_else(|_| vec![None; self.processes.len()]);
                 let current =
                     self.processes.iter().map(|process| process.process_id().map(u64::from));
@@ -288,7 +290,8 @@ impl Supervisor {
 
     /// The arguments with which a node connects to the others through this process.
     fn route_args(&self, index: usize) -> CommandResult<Vec<String>> {
-        // Routes apply to the address that a node advertises, which `--host` would change.
+        // Routes apply to the address that a node advertises. That address is set explicitly, because `--host` would
+        // change it.
         let mut args = vec![format!("--peer-advertised=127.0.0.1:{}", self.ports(index).peer)];
         for peer in (0..self.processes.len()).filter(|peer| *peer != index) {
             let port = self.ports(peer).peer;
@@ -371,7 +374,7 @@ impl Supervisor {
                 continue;
             };
             let name = process.name.clone();
-            // All nodes are restored alike, so the warning of the first one is enough.
+            // All nodes are restored from the same backup, so only the first node's warning is shown.
             if index == 0 && !self.folder.is_initialized(&name) {
                 let log = fs::read_to_string(process.log_file()).unwrap_or_default();
                 if let Some(warning) = node::restore::warning_in_log(&log) {

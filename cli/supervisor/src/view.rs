@@ -157,7 +157,7 @@ impl View {
             None => "The nodes are starting.",
         };
         let mut lines = vec![self.page.clone(), state.to_owned(), String::new()];
-        // A leaderless system has neither terms nor a shared log.
+        // A leaderless system has neither terms nor a shared log, so a width of 0 drops those columns.
         let fitting = if self.system.has_leader() { width } else { 0 };
         let table = table.without_columns_to_fit(fitting, &["applied", "commit", "term"]);
         lines.extend(table.lines(width));

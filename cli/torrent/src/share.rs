@@ -63,7 +63,7 @@ impl Seeder {
         let files = paths.iter().map(|path| SharedFile::open(path));
         let files = files.collect::<CommandResult<Vec<SharedFile>>>()?;
         let ids: Vec<_> = files.iter().map(|file| file.shared.id()).collect();
-        // A block has 16 KiB.
+        // The pause between two 16 KiB blocks, at a rate of `kib` KiB per second.
         let pause = |kib| Duration::from_secs(16) / kib;
         let shared_files = Arc::new(SharedFiles {
             files: files.into_iter().map(|file| (file.shared.id().target(), file)).collect(),
@@ -194,8 +194,8 @@ struct LastAnnouncement {
 }
 
 impl LastAnnouncement {
-    /// True if it is time for the next announcement. With few copies, new nodes are a reason to announce at once, since
-    /// the network may have started after this node.
+    /// True if it is time for the next announcement. If too few nodes stored the last one and new nodes have appeared,
+    /// it is due at once, since the network may have started after this node.
     fn is_due(&self, nodes: usize) -> bool {
         let has_enough_copies = self.copies as usize >= K || nodes <= self.nodes;
         !has_enough_copies || self.at.elapsed() >= ANNOUNCE_INTERVAL

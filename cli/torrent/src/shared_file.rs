@@ -44,7 +44,8 @@ impl SharedFile {
             pieces.push(info.piece_hash(hashing::block_hashes(&file, &info, piece)?));
         }
         progress.clear();
-        // Some special files report a length of 0, and other files may be growing.
+        // Check that the file really ends here: some special files report a length of 0, and other files may be
+        // growing.
         if file.read_at(&mut [0], length)? > 0 {
             return Err(io::Error::other("it is longer than its reported length. Share a copy"));
         }

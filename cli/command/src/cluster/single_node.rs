@@ -14,7 +14,8 @@ use clap::{ArgMatches, Args, Command, FromArgMatches, parser::ValueSource};
 /// The timeout for connecting to a local port, and for the response.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Where the value of `--cluster` comes from. It must be flattened before that option, which consumes the value.
+/// Where the value of `--cluster` comes from. Flatten this struct before that option's field, because clap removes an
+/// option from the matches when it fills the field.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AddressSource {
     /// True if neither the command line nor the environment gives addresses.
@@ -48,8 +49,9 @@ impl Args for AddressSource {
     }
 }
 
-/// True if nothing listens at the `defaults` and an archipel node listens at `single`. Many other servers use that
-/// port, and must not receive data or a password. With TLS, the handshake identifies the server.
+/// True if nothing listens at the `defaults` and an archipel node listens at `single`. The node is identified first,
+/// because many other servers use that port and must not receive data or a password. With TLS, the handshake identifies
+/// the server.
 pub(super) fn replaces(defaults: &[String], single: SocketAddr, uses_tls: bool) -> bool {
     let connect = |address: SocketAddr| TcpStream::connect_timeout(&address, TIMEOUT);
     let is_closed = |address: &String| {

@@ -37,7 +37,7 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(120);
 /// The clients of the benchmark.
 pub(super) struct BenchClients {
     shared: Rc<Shared>,
-    /// Counts how often all idle clients were disconnected.
+    /// The number of times that all idle clients have been disconnected.
     disconnects: watch::Sender<u32>,
     names_used: u32,
 }

@@ -94,7 +94,8 @@ fn read_package(wheel: Option<&Path>, language: Language) -> CourseResult<LinuxP
         return Ok(LinuxPackage::Wheel { name, bytes: read(path)? });
     }
     match linux_program() {
-        // A package includes the Linux executable only for its own CPU architecture.
+        // The autograder needs an x86-64 executable, and a package includes the Linux executable only for its own CPU
+        // architecture.
         Some(path) if cfg!(target_arch = "x86_64") => Ok(LinuxPackage::Program(read(&path)?)),
         _ => Err(wheel_advice(language).into()),
     }

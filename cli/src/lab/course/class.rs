@@ -119,7 +119,7 @@ pub(in crate::lab) async fn leave(options: &LeaveOptions) -> CommandResult {
 pub(in crate::lab) async fn hand_in(options: &HandInOptions) -> CommandResult {
     let language = options.language.get();
     let folder = LearnerFolder::at(&options.folder);
-    // Any other folder may hold programs that have nothing to do with the course.
+    // Only a lab's folder is accepted: any other folder may hold programs that have nothing to do with the course.
     if !folder.has_lab_file() || !options.folder.exists() {
         return Err(command_error(translate!(
             language,

@@ -73,7 +73,8 @@ impl CheckOnce {
         let mut check = self.part.check(plan, &folder).map_err(command_error)?;
         check.notice.iter().for_each(|notice| warn(notice));
         let file = folder.main(language).map_err(command_error)?;
-        // What a grader reads must not depend on earlier checks.
+        // Start with the scene that failed last time, except when grading: a grader's result must not depend on earlier
+        // checks.
         if !self.json && !check.plan.plays_every_scene {
             check.plan.first_scene = progress_file().failed_scene(lab, &file);
         }

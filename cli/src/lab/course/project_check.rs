@@ -68,7 +68,7 @@ pub(super) fn run(
         ProjectCheck::new(project, once.folder(), stage.as_deref(), partner.as_deref(), language);
     let mut check = check.map_err(command_error)?;
     check.order = if *every_stage { StageOrder::Every } else { order };
-    // A grader must not change a submission.
+    // Graders use `--json`, and must not write logs into a submission's folder.
     check.keeps_logs = !once.json;
     if once.json {
         let ProjectOutcome { mut result, .. } = check.run(&progress_file(), &|_| {}, |_| {});
@@ -217,7 +217,7 @@ fn conclusion(
     let name = &project.name;
     let page = book::project_page(project).how_to_read();
     let Some((index, stop)) = &outcome.stop else {
-        // The book has no Dockerfile for Go.
+        // The book has no Dockerfile for Go, so learners who use Go are referred to the README in their folder.
         let readme = folder.file("README.md");
         let is_in_readme =
             folder.code_language().is_some_and(|code_language| !code_language.is_in_book())

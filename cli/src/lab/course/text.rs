@@ -97,7 +97,8 @@ pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
         "{notice}You have solved the lab {name}.\nCompare with our code:  {page}",
         "{notice}Vous avez réussi le TP {name}.\nComparer avec notre code :  {page}"
     );
-    // The last session also checks its program against a later lab.
+    // The next steps depend on the folder's own lab. That may differ from the checked lab, because the last session
+    // also checks its program against a later lab.
     let own = folder.lab(None, language).unwrap_or(lab);
     if folder.starter(own) == Version::ShortStarter {
         let all = language.choose([

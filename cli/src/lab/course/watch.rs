@@ -180,7 +180,8 @@ impl Watch {
         .then_some(arguments)
     }
 
-    /// There is no next lab after a short starter, because the learner continues with the course sessions.
+    /// The lab that follows the solved one. There is none after a short starter, because the learner continues with the
+    /// course sessions.
     fn next_lab(&self) -> Option<&'static Lab> {
         let (_, grade) = self.checked.as_ref().filter(|(_, grade)| grade.is_solved())?;
         if self.options.folder().starter(grade.plan.lab) != Version::Starter {
@@ -245,7 +246,7 @@ fn run_debugger(arguments: &[String]) -> std::io::Result<()> {
     });
     let status =
         env::current_exe().and_then(|program| Command::new(program).args(arguments).status());
-    // The signal that has ended the debugger may reach the listener a little later.
+    // The Ctrl-C that ended the debugger may reach this process a little later. Wait, so that it is still ignored.
     thread::sleep(INTERVAL);
     IS_DEBUGGING.store(false, Ordering::SeqCst);
     status.map(drop)

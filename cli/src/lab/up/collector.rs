@@ -53,7 +53,8 @@ impl Collector {
         let workers: BTreeMap<u16, usize> =
             workers.map(|worker| (cluster.network.port(worker, 0), worker)).collect();
         let is_lab = plan.is_served(0);
-        // A lab's nodes report their own messages, but only the proxies see the traffic to a queue that a cut blocks.
+        // A lab's nodes report their own messages. The proxies are still watched if the lab has workers, because only
+        // the proxies see a worker's traffic to the queue when a cut blocks it.
         let proxies =
             (!is_lab || !workers.is_empty()).then(|| LiveTraffic::watch(&cluster.network));
         let history = Arc::new(Mutex::new(History::new(wall_us(), plan.names.len(), workers)));

@@ -127,7 +127,7 @@ async fn serve(options: &UpOptions) -> CommandResult {
     let own_folder = LearnerFolder::at(&options.folder).file(OWN_FOLDER);
     let unwritable = |error| command_error(CourseError::of_file(&error, &own_folder));
     let deadline = Instant::now() + BUSY_TIMEOUT;
-    // Each attempt asks for the usual port again, which a system that is stopping is about to release.
+    // Each attempt tries the default port again, because a system that is stopping is about to release it.
     let (listener, access, plan, _lock) = loop {
         let usual = options.port.is_none().then(|| listen(&format!("127.0.0.1:{PAGE_PORT}")).ok());
         let listener =
@@ -209,7 +209,7 @@ fn lock(own_folder: &Path) -> io::Result<Option<File>> {
         .create(true)
         .truncate(false)
         .open(own_folder.join("up.lock"))?;
-    // Some network drives have no locks.
+    // Some network drives do not support locks, so only `WouldBlock` counts as another running system.
     Ok((!matches!(file.try_lock(), Err(TryLockError::WouldBlock))).then_some(file))
 }
 

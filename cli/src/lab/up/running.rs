@@ -134,7 +134,8 @@ impl RunningSystem {
         self.kill_on_excess_connections();
         let was_starting = self.states.contains(&State::Starting);
         for (process, state) in self.states.iter_mut().enumerate() {
-            // A WebSocket library would log a probe as a failed handshake, with a traceback.
+            // A WebSocket library would log a probe as a failed handshake, with a traceback, so such nodes are not
+            // probed.
             let is_probed = self.plan.is_node(process) && self.plan.system.page != SystemPage::File;
             if *state == State::Starting && (!is_probed || self.cluster.is_listening(process)) {
                 *state = State::Running;
@@ -386,7 +387,7 @@ impl RunningSystem {
     fn reload_and_kill(&mut self) -> Result<(), String> {
         let stamps = self.plan.folder.stamps();
         let (programs, configs) = self.plan.load(&self.trace)?;
-        // A backend keeps its data in memory.
+        // Backends keep running, because they hold their data only in memory.
         self.kill(&Vec::from_iter(
             (0..self.states.len()).filter(|process| !self.plan.is_backend(*process)),
         ));

@@ -185,7 +185,7 @@ impl Server {
     async fn state(&self, done: Option<String>) -> Value {
         let (mut state, view) =
             self.with_system(|system| (system.to_json(done), SystemView::of(system))).await;
-        // The last state of a stuck program says nothing about its present role.
+        // A stuck program is not queried, because its last reported state says nothing about its present role.
         let is_asked = |node: &usize| {
             let own = &state["nodes"][node];
             view.plan.system.page.has_status()

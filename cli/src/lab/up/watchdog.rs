@@ -88,7 +88,8 @@ impl WatchedNode {
     async fn stacks(&self) -> Option<Stacks> {
         let program = self.program.clone();
         let data_folder = self.data_folder.clone();
-        // The runtime would wait for a blocking task when it shuts down, and a killed node never answers.
+        // This uses a plain thread, not `spawn_blocking`: the runtime would wait for a blocking task when it shuts
+        // down, and a killed node never answers.
         let (sender, stacks) = oneshot::channel();
         thread::spawn(move || sender.send(program.stacks(&data_folder)));
         stacks.await.ok()?

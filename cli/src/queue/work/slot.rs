@@ -24,7 +24,7 @@ use super::{
 /// How long to wait before the next attempt if no node responds.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// How long after a command receives a signal the same signal may reach its worker.
+/// The maximum expected delay between a signal reaching a command and the same signal reaching its worker.
 const SIGNAL_DELAY: Duration = Duration::from_millis(200);
 
 /// The phase of the worker.
@@ -163,7 +163,8 @@ impl Slot {
         let _ = self.queue.release(task).await;
     }
 
-    /// True if this worker is asked to stop now. The signals of a command and of its worker arrive in any order.
+    /// True if this worker is asked to stop within a short delay. A signal may reach the command before it reaches the
+    /// worker.
     async fn stops_soon(&mut self) -> bool {
         timeout(SIGNAL_DELAY, wait_for_stage(&mut self.stage, Stage::Finish)).await.is_ok()
     }

@@ -56,12 +56,14 @@ impl RunningCommand {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            // Ctrl-C is for the worker, which waits for its commands to end.
+            // The command gets its own process group, so that Ctrl-C reaches only the worker, which lets its commands
+            // finish.
             .process_group(0)
             .spawn();
         match started {
             Ok(child) => Ok(Ok(Self { child, payload: task.payload_bytes() })),
-            // Environment variables cannot contain zero bytes, and their length is limited.
+            // The task's fields are passed in environment variables, which cannot contain zero bytes and have a length
+            // limit.
             Err(error)
                 if matches!(
                     error.kind(),
@@ -130,7 +132,7 @@ async fn read_output(pipe: Option<impl AsyncRead + Unpin>, bytes_max: usize) -> 
     };
     while let Ok(count @ 1..) = pipe.read(&mut buffer).await {
         output.extend_from_slice(&buffer[..count.min(bytes_max - output.len())]);
-        // The last lines of standard error usually say why the command failed.
+        // For standard error, keep the end: its last lines usually say why the command failed.
         if bytes_max == usize::MAX && output.len() > 2 * ERROR_BYTES_MAX {
             output.drain(..output.len() - ERROR_BYTES_MAX);
         }

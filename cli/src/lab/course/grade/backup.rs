@@ -36,7 +36,7 @@ pub(super) fn write_sheet(path: &Path, text: &str, language: Language) -> Comman
 
 /// Backs up the file and returns the backup's path; `None` if overwriting the file with `text` loses nothing.
 fn back_up(path: &Path, text: &str) -> io::Result<Option<PathBuf>> {
-    // Redirected output looks like a file, but is not an earlier sheet.
+    // `/dev/stdout` looks like a regular file when it is redirected, but holds no earlier sheet to back up.
     let is_stream =
         ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|name| path.starts_with(name));
     if is_stream || !path.is_file() {
@@ -46,7 +46,7 @@ fn back_up(path: &Path, text: &str) -> io::Result<Option<PathBuf>> {
     if previous.is_empty() || previous == text.as_bytes() {
         return Ok(None);
     }
-    // The sheet may be writable although its folder is not.
+    // The sheet may be writable although its folder is not. In that case the backup goes to the temporary folder.
     let elsewhere = env::temp_dir().join(path.file_name().unwrap_or_default());
     let (backup, mut file) = create_numbered(path).or_else(|_| create_numbered(&elsewhere))?;
     // A private sheet gets a private backup, on file systems that have permissions.

@@ -166,7 +166,7 @@ impl GradeOptions {
     fn resume(&self) -> (Journal, PartOptions) {
         let language = self.language.get();
         let mut part = self.part.clone();
-        // The gradebook may also go to a pipe.
+        // The journal is kept beside the gradebook, so there is none if the gradebook goes to a pipe.
         let Some(csv) = self.class.csv.as_ref().filter(|csv| csv.is_file() || !csv.exists()) else {
             interruption::explain_on_signal(false, language);
             return (Journal::default(), part);

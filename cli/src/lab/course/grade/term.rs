@@ -81,7 +81,7 @@ pub(super) fn grade(
     }
     let prepare = |assignment: Assignment, part: &PartOptions| match assignment {
         Assignment::Lab(_) => options.grading(assignment, part),
-        // The seeds are meant for the labs.
+        // Options such as the seeds apply only to labs, so a project gets the defaults.
         Assignment::Project(_) => options.grading(assignment, &PartOptions::default()),
     };
     // Validates the options up front, so that a mistake that affects the last lab does not surface after an hour.

@@ -25,7 +25,7 @@ use requests::{ClientRequest, Workload};
 
 /// The interval between two requests of a client. It waits longer if a request takes longer.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
-/// A node responds within 3 seconds, if it can.
+/// How long a client waits for a response. A working node responds within 3 seconds.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The clients stop when nobody has polled their state for this long. A browser lets a hidden page poll only once a
