@@ -2,7 +2,8 @@
 
 use super::docs::CommandDocs;
 
-/// Reads rows of the form `command|subcommand, since, summary, syntax`. The group is that of the command.
+/// Builds one row of the table. `name` has the form `command|subcommand`. The group is left empty, because it is that
+/// of the command.
 const fn docs(
     name: &'static str,
     since: &'static str,
@@ -41,12 +42,12 @@ pub(super) static SUBCOMMAND_DOCS: &[CommandDocs] = &[
         "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]"),
     docs("client|no-evict", "7.0.0", "Accepted: clients are never disconnected to free memory for keys.", "<ON | OFF>"),
     docs("client|no-touch", "7.2.0", "Accepted: reads are not recorded.", "<ON | OFF>"),
-    docs("client|pause", "2.9.50", "Lets all clients of this node wait.", "timeout [WRITE | ALL]"),
+    docs("client|pause", "2.9.50", "Pauses all clients of this node.", "timeout [WRITE | ALL]"),
     docs("client|reply", "3.2.0", "Chooses which replies are sent.", "<ON | OFF | SKIP>"),
     docs("client|setinfo", "7.2.0", "Sets the name or the version of the client library.",
         "<LIB-NAME libname | LIB-VER libver>"),
     docs("client|setname", "2.6.9", "Sets the name of the connection.", "connection-name"),
-    docs("client|tracking", "6.0.0", "Begins or ends invalidations for client-side caching.",
+    docs("client|tracking", "6.0.0", "Turns key tracking for client-side caching on or off.",
         "<ON | OFF> [REDIRECT client-id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]"),
     docs("client|trackinginfo", "6.2.0", "Shows the state of client-side caching.", ""),
     docs("client|unblock", "5.0.0", "Ends the blocking command of another client.", "client-id [TIMEOUT | ERROR]"),
@@ -69,7 +70,7 @@ pub(super) static SUBCOMMAND_DOCS: &[CommandDocs] = &[
     docs("function|dump", "7.0.0", "Returns all libraries as a payload.", ""),
     docs("function|flush", "7.0.0", "Deletes all libraries.", "[ASYNC | SYNC]"),
     docs("function|help", "7.0.0", "Returns this text.", ""),
-    docs("function|kill", "7.0.0", "Returns an error: no function runs for long.", ""),
+    docs("function|kill", "7.0.0", "Returns an error: functions never run long enough to be killed.", ""),
     docs("function|list", "7.0.0", "Lists the libraries with their functions.",
         "[LIBRARYNAME library-name-pattern] [WITHCODE]"),
     docs("function|load", "7.0.0", "Stores a library of functions.", "[REPLACE] function-code"),
@@ -77,12 +78,12 @@ pub(super) static SUBCOMMAND_DOCS: &[CommandDocs] = &[
         "serialized-value [FLUSH | APPEND | REPLACE]"),
     docs("function|stats", "7.0.0", "Counts the libraries and functions.", ""),
     docs("latency|doctor", "2.8.13", "Describes the slow commands of this node.", ""),
-    docs("latency|graph", "2.8.13", "Draws the slow commands of a kind.", "event"),
+    docs("latency|graph", "2.8.13", "Draws a latency graph for an event.", "event"),
     docs("latency|help", "2.8.13", "Returns this text.", ""),
     docs("latency|histogram", "7.0.0", "Shows how long commands took.", "[command ...]"),
-    docs("latency|history", "2.8.13", "Lists the slow commands of a kind.", "event"),
-    docs("latency|latest", "2.8.13", "Returns the last slow command of each kind.", ""),
-    docs("latency|reset", "2.8.13", "Forgets slow commands.", "[event ...]"),
+    docs("latency|history", "2.8.13", "Lists the latency samples of an event.", "event"),
+    docs("latency|latest", "2.8.13", "Returns the latest latency sample of each event.", ""),
+    docs("latency|reset", "2.8.13", "Deletes latency samples.", "[event ...]"),
     docs("memory|doctor", "4.0.0", "Says how to find problems.", ""),
     docs("memory|help", "4.0.0", "Returns this text.", ""),
     docs("memory|malloc-stats", "4.0.0", "Says that the allocator has no statistics.", ""),
@@ -95,7 +96,7 @@ pub(super) static SUBCOMMAND_DOCS: &[CommandDocs] = &[
     docs("module|loadex", "7.0.0", "Refused: there are no modules.", "path [CONFIG name value ...] [ARGS arg ...]"),
     docs("module|unload", "4.0.0", "Refused: there are no modules.", "name"),
     docs("object|encoding", "2.2.3", "Names the data structure that Redis would use.", "key"),
-    docs("object|freq", "4.0.0", "Returns an error: uses are not counted.", "key"),
+    docs("object|freq", "4.0.0", "Returns an error: access frequency is not tracked.", "key"),
     docs("object|help", "6.2.0", "Returns this text.", ""),
     docs("object|idletime", "2.2.3", "Returns 0: the last use is not recorded.", "key"),
     docs("object|refcount", "2.2.3", "Returns 1.", "key"),
@@ -109,7 +110,7 @@ pub(super) static SUBCOMMAND_DOCS: &[CommandDocs] = &[
     docs("script|exists", "2.6.0", "Tells which scripts are stored.", "sha1 [sha1 ...]"),
     docs("script|flush", "2.6.0", "Deletes all scripts.", "[ASYNC | SYNC]"),
     docs("script|help", "5.0.0", "Returns this text.", ""),
-    docs("script|kill", "2.6.0", "Returns an error: no script runs for long.", ""),
+    docs("script|kill", "2.6.0", "Returns an error: scripts never run long enough to be killed.", ""),
     docs("script|load", "2.6.0", "Stores a script, and returns its digest.", "script"),
     docs("slowlog|get", "2.2.12", "Returns the latest slow commands of this node.", "[count]"),
     docs("slowlog|help", "6.2.0", "Returns this text.", ""),

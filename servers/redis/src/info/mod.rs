@@ -170,6 +170,6 @@ fn advice(name: &str) -> &'static str {
         "replicaof" | "slaveof" | "failover" => {
             "the nodes elect their leader themselves. `archipel member` shows and changes the members."
         }
-        _ => "see the documentation of the store.",
+        _ => "`archipel docs store` describes what is supported.",
     }
 }
