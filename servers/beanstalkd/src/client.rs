@@ -52,7 +52,8 @@ pub(super) struct Client {
     pub(super) used_tube: Bytes,
     /// The tubes that `reserve` takes from, in the order in which they were watched.
     pub(super) watched_tubes: Vec<Bytes>,
-    /// The jobs that this client has reserved, as far as this node knows, with the end of their time to run.
+    /// The jobs that this client has reserved, as far as this node knows, each with the time at which its time-to-run
+    /// (TTR) expires.
     pub(super) reserved_jobs: BTreeMap<u64, Instant>,
     pub(super) decoder: Decoder,
     /// Requests without a reply yet, in order.
@@ -65,7 +66,7 @@ pub(super) struct Client {
     pub(super) short_requests: u64,
     /// The rate limit of the client's address, if there is one. A client above it waits.
     rate_limiter: Option<Arc<RateLimiter>>,
-    /// After a take with an unknown outcome, the client may hold a job that it has not been sent.
+    /// Finds jobs that were reserved for this client by a request whose response was lost.
     pub(super) unreported_jobs: UnreportedTasks,
     /// Memory for received requests.
     request_memory: MemoryPermit,
@@ -147,7 +148,8 @@ impl Client {
             if matches!(read, ReadOutcome::Eof) {
                 return Ok(());
             }
-            // The time limit holds until the request is complete, even if its body is discarded.
+            // Start the request's timer now if it is not running yet. It runs until the request is complete, even if
+            // the body is discarded.
             self.request_started_at.get_or_insert_with(Instant::now);
         }
     }
@@ -309,7 +311,7 @@ impl Client {
 
     /// Releases the jobs of the closed connection.
     pub(super) async fn disconnect(&mut self) {
-        // Takes and releases in flight must finish first.
+        // Wait for the requests in flight first, because they may still reserve or release jobs.
         self.finish_all(&mut Vec::new()).await;
         let holder = self.connection_id;
         if !self.reserved_jobs.is_empty() || self.is_worker && self.may_hold_jobs().await {

@@ -154,8 +154,8 @@ impl Server {
         }
     }
 
-    /// True if the client may use the queue. If the cluster has users, it must be root, by its certificate: jobs are
-    /// identified by their ids alone, and the protocol has no authentication.
+    /// True if the client may use the queue. If the cluster has users, the client's certificate must identify it as
+    /// root, because the protocol has no authentication and addresses jobs by their ids alone.
     fn is_allowed(&self, certificate: Option<&Certificate>) -> bool {
         let Some(users) = &self.node_server.system.users else {
             return true;

@@ -265,7 +265,8 @@ impl Client {
 
     /// Submits a command that takes effect once, however often it is retried.
     pub(super) fn submit_once(&self, command: &Command) -> SubmittedCommand {
-        // A cluster of one node loses responses only together with its connections, so it needs no session.
+        // In a cluster of one node, a response is lost only if the node fails, which also ends the connection. Nothing
+        // is retried then, so no idempotency key is needed.
         let has_others = self.server.service.has_others();
         self.submit(command, has_others.then(|| self.server.sessions.take()))
     }

@@ -30,7 +30,7 @@ enum WakeReason {
     Timeout,
     /// The time-to-run (TTR) of a job that the client has reserved is about to expire.
     DeadlineSoon,
-    /// A take had an unknown outcome, so the client may hold a job that it has not been sent.
+    /// An attempt to reserve a job had an unknown outcome, so the client may hold a job that was never sent to it.
     UncertainTake,
     /// The client has closed its sending side, as `nc -N` does, and may still read replies.
     HalfClosed,
@@ -41,7 +41,7 @@ enum WakeReason {
 impl Client {
     /// Reserves a job from a watched tube. `None` if the client disconnects while it waits.
     pub(super) async fn reserve(&mut self, wait_s: Option<u32>, socket: &Socket) -> Option<Reply> {
-        // The service treats an invalid filter as a bug, and stops the node.
+        // Refuse too many tubes here, because the service would treat the invalid filter as a bug and stop the node.
         if self.watched_tubes.len() > queue::QUEUES_MAX {
             return Some(Reply::OutOfMemory);
         }
@@ -130,7 +130,7 @@ impl Client {
             let waited = started_at.elapsed();
             let delivery = match wake_reason {
                 WakeReason::Job(delivery) => return Some(self.reserved_reply(delivery)),
-                // A take in flight must finish first: its job belongs to this client.
+                // Wait for a reservation that is in flight: if it succeeds, the job belongs to this client.
                 _ => wait_guard.leave().await,
             };
             if let Some(delivery) = delivery {

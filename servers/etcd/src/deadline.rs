@@ -31,8 +31,8 @@ impl Deadline {
         self.0.is_some()
     }
 
-    /// Runs a call until the deadline. Unlike tokio's `timeout`, this reads the clock before each step of the call, so
-    /// that a late call does not get as far as a write.
+    /// Runs a call until the deadline. Unlike tokio's `timeout`, this checks the clock before each poll, so that a call
+    /// whose deadline has passed never goes on to submit a write.
     pub(crate) async fn limit<T>(
         self,
         mut call: Pin<&mut impl Future<Output = Result<T, Status>>>,

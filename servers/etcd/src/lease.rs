@@ -141,7 +141,8 @@ impl EtcdService {
                     match gathered {
                         Ok(true) if leases.is_empty() => return,
                         Err(status) if leases.is_empty() => Err(status),
-                        // If the stream has ended or failed, the next read says so again.
+                        // Renew the collected leases first. If the stream has ended or failed, the next read reports
+                        // that again.
                         _ => self.respond_to_renewals(&mut leases).await,
                     }
                 }
@@ -175,7 +176,8 @@ impl EtcdService {
             let request = tokio::select! {
                 biased;
                 request = requests.message() => request?,
-                // Even a timer that is due now would delay the renewal until the next millisecond.
+                // Return without a timer: even one that is already due would delay the renewal until the next
+                // millisecond.
                 () = ready(()), if !is_batching && !leases.is_empty() => return Ok(false),
                 () = sleep_until_deadline(deadline) => return Ok(false),
             };

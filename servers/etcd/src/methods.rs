@@ -145,7 +145,7 @@ impl Method {
         METHODS.iter().find(|method| method.gateway.is_some_and(|(paths, _)| paths.contains(&path)))
     }
 
-    /// Which sides of a call are streams, in the words of gRPC's metrics.
+    /// The type of the call as gRPC's metrics label it, which depends on whether requests and responses are streams.
     pub(crate) const fn kind(&self) -> &'static str {
         match self.grpc {
             GrpcHandler::Unary(_) => "unary",

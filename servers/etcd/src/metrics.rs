@@ -25,7 +25,8 @@ fn server(node_server: &NodeServer, page: &mut MetricsPage) {
     page.gauge("server_is_leader", "1 if this node is the leader.", flag(is_leader));
     let is_learner = status.membership.learners.contains(&status.me.node);
     page.gauge("server_is_learner", "1 if this node is a learner.", flag(is_learner));
-    // Each term has at most one leader, and terms without a leader are rare.
+    // The term approximates the number of leader changes: each term has at most one leader, and terms without a leader
+    // are rare.
     page.counter("server_leader_changes_seen_total", "Leader changes.", status.term.0);
     page.gauge("server_proposals_committed_total", "Committed entries.", status.commit.0);
     page.gauge("server_proposals_applied_total", "Applied entries.", status.applied.0);

@@ -94,8 +94,8 @@ impl EtcdService {
         budget.run(&HostClock, check).await.map_err(|_| no_leader())
     }
 
-    /// True if a client that waits should not be told of this error, because the request can succeed once the cluster
-    /// has a leader again.
+    /// True if this error should be hidden from a waiting client, because the request can succeed once the cluster has
+    /// a leader again.
     pub(super) fn may_outwait(&self, error: &Status) -> bool {
         error.code() == Code::Unavailable
             && !self.requires_leader

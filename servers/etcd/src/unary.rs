@@ -33,8 +33,9 @@ const SMALL_BYTES_MAX: usize = 1 << 10;
 /// The whole body of a call, with its share of the memory for all requests.
 pub(super) type RequestBody = (Bytes, MemoryPermit);
 
-/// Responds to a call with the result of `handle`. If there is no memory for the response, a call that `is_read` waits
-/// for memory and is executed again. A write has already taken effect, so its response is sent regardless.
+/// Responds to a call with the result of `handle`. If there is no memory for the response, a read (as decided by
+/// `is_read`) waits for memory and is executed again. A write has already taken effect, so its response is sent
+/// regardless.
 pub(super) async fn respond<Req, Resp, Fut>(
     node_server: &NodeServer,
     bytes: Bytes,

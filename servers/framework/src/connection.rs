@@ -76,7 +76,7 @@ pub(crate) async fn serve(
     match version {
         HttpVersion::Http1 => Box::pin(converse(accepted, server, other_protocol, stop)).await,
         HttpVersion::Http2 => {
-            // Until the server is open, the connection is closed and the client tries again.
+            // While the server is not open yet, drop the connection, so that the client tries again.
             if let Some(other_protocol) = other_protocol
                 && server.is_open()
             {

@@ -150,8 +150,8 @@ impl Formats {
         self.supports_proofs.load(Ordering::Relaxed)
     }
 
-    /// Until when, in cluster time, members of an earlier version may have given data to clients. `None` unless this
-    /// node has seen the last of them leave.
+    /// The cluster time until which members of an earlier version may have given data to clients. `None` unless this
+    /// node has seen the last of those members go.
     pub(crate) fn changed_at(&self) -> Option<ClusterTime> {
         self.proofs_since.get().copied()
     }
@@ -183,7 +183,7 @@ impl Formats {
             self.supports_proofs.store(true, Ordering::Relaxed);
         }
         self.written.fetch_max(current.written.0, Ordering::Release);
-        // The members of a new cluster are about to announce their formats.
+        // In a new cluster, wait before treating the format as known, because the members are about to announce theirs.
         let wait = if is_new { CHECK_INTERVAL } else { Duration::ZERO };
         self.known_at.get_or_init(|| Instant::now() + wait);
     }

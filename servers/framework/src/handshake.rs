@@ -58,7 +58,8 @@ pub async fn accept_tls(
         Ok(tls) => tls,
         Err((error, stream)) => {
             server.record_refusal(address, &error);
-            // With TLS, the reason has already been sent. The client must receive it before the connection is closed.
+            // A TLS client has already been sent the reason, so it gets no further response. The connection still stays
+            // open for a moment, so that the client receives the reason.
             let is_plaintext = !tls::is_tls(&first);
             refuse_client(stream, if is_plaintext { plaintext_response } else { b"" }).await;
             return None;

@@ -101,7 +101,8 @@ impl Timer for HeadTimer {
     }
 }
 
-/// Polled whenever data has been read.
+/// A timeout that starts with the next byte read. Until then it registers no waker, because it is polled whenever data
+/// has been read.
 struct HeadSleep {
     bytes_read: Arc<AtomicU64>,
     read_before: u64,

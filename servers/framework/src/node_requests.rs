@@ -1,4 +1,4 @@
-//! Requests that a server sends to its node without a service. A change of leaders only delays them.
+//! Requests that a server sends directly to its node, not through a service. They are retried during a leader change.
 
 use bytes::Bytes;
 use host_io::RequestError;

@@ -111,7 +111,7 @@ pub struct CommonServer {
     /// response.
     pub(crate) reserved_slots: Arc<Semaphore>,
     pub(crate) rate_limiters: RateLimiters,
-    /// The `host:port` at which clients reach the port of the system's other protocol, if it was set.
+    /// The `host:port` that clients should use for the system's other protocol, if one was configured.
     pub advertised: Option<String>,
     pub(crate) reports: ClusterReports,
     /// The last measurement of the system's own limits.
@@ -257,7 +257,7 @@ impl CommonServer {
         Self { origins, ..self }
     }
 
-    /// Sets the `host:port` at which clients reach the port of the system's other protocol.
+    /// Sets the `host:port` that clients should use for the system's other protocol.
     #[must_use]
     pub fn with_advertised(self, advertised: Option<String>) -> Self {
         Self { advertised, ..self }

@@ -1,6 +1,6 @@
-//! The HTTP/1.1 server behind the pages of commands, such as `archipel learn` and the controls of `archipel up`. Unlike
-//! a [`StandaloneServer`](crate::standalone::StandaloneServer), it leaves origins and bodies to its handler, because
-//! each of these commands has different rules for them.
+//! The HTTP/1.1 server for the web pages that commands such as `archipel learn` and `archipel up` serve. Unlike a
+//! [`StandaloneServer`](crate::standalone::StandaloneServer), it leaves origins and bodies to its handler, because each
+//! of these commands has different rules for them.
 
 use std::{io, sync::Arc};
 

@@ -80,8 +80,8 @@ pub async fn serve(
     limits.abort();
 }
 
-/// Like [`serve`], for a protocol with its own port. `converse` serves one client. Clients beyond the limit get `full`,
-/// which must be a message of that protocol.
+/// Like [`serve`], for a protocol with its own port. `converse` serves one client. Clients beyond the connection limit
+/// are sent the bytes in `full`, which must be a valid message in that protocol.
 pub async fn serve_separate_port<Connection: Future<Output = ()> + Send + 'static>(
     listener: TcpListener,
     server: Arc<CommonServer>,

@@ -36,7 +36,7 @@ pub fn check_cluster(reports: &[NodeReport], reference: &NodeReport) -> Vec<Find
     let cut = cut_links(&serving);
     findings.extend(partitions(&serving, &cut));
     findings.extend(cut.iter().filter_map(|link| cut_link(link, &cut)));
-    // An old copy has a finding of its own.
+    // Leave out nodes that run on an old copy, which are reported as a separate finding.
     let members =
         all.iter().filter(|status| exclusion(status).is_none()).flat_map(|status| &status.members);
     let reasons =
@@ -50,7 +50,8 @@ fn is_starting(report: &StoreStatus) -> bool {
     report.role == STARTING_ROLE
 }
 
-/// No majority is needed. Two nodes are enough for the default quorums.
+/// Reports members that do not respond. The cluster counts as unavailable only if fewer than two are left, because the
+/// default quorums need two nodes, not a majority.
 fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
     let down: Names = unresponsive_members(reports, reference)
         .into_iter()

@@ -94,8 +94,8 @@ pub(super) async fn delete(
     Ok(with_context(ApiResponse::ok(&reply), reply.context))
 }
 
-/// True if the response to a change may reveal the key's content. The context counts as content, because it contains
-/// sums.
+/// True if the response to a change may reveal the key's content. The causal context counts as content, because it
+/// contains the totals of counters.
 async fn may_read(server: &DynamoServer, request: &ApiRequest, key: &Key) -> bool {
     check_access(server, request, key, Access::Read).await.is_ok()
 }

@@ -24,7 +24,8 @@ pub(super) async fn debug(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let view = local_view(&server.node).await.map_err(outcome::read_error)?;
-    // The status is a little older than the view, and must not seem to contradict it.
+    // The node's status may lag a little behind the view. Its term and indexes are raised to this entry below, so that
+    // the two never contradict each other.
     let applied = view.meta().applied;
     let query = Query::List { prefix: Bytes::new(), after: None, limit: PAGE_ITEMS_MAX };
     let query = query.by(caller(server, request).await?);

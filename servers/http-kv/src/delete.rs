@@ -35,7 +35,7 @@ pub(super) async fn delete_all(
         ApiError::bad_request("bad_query", message)
     })?;
     let keys = match &*prefix {
-        // A range begins at a valid key, and this is the smallest.
+        // An empty prefix means all keys. A range must begin at a valid key, and `\0` is the smallest one.
         "" => KeyRange::From(Bytes::from_static(b"\0")),
         _ => KeyRange::with_prefix(Bytes::copy_from_slice(prefix.as_bytes())),
     };

@@ -127,8 +127,8 @@ fn parse_response(response: Bytes) -> Result<Response, DecodeError> {
     Response::from_bytes(response)
 }
 
-/// False if a stored response refuses a command for lack of authentication or permission. Such a response was not sent
-/// to this caller.
+/// False if a stored response is a refusal for lack of authentication or permission. Such a response was meant for a
+/// different caller.
 fn is_executed(response: &Bytes) -> bool {
     !matches!(parse_response(response.clone()), Ok(Response::Failed(Failure::Auth(_))))
 }

@@ -29,7 +29,7 @@ pub(super) async fn put(
             ));
         }
         (_, ttl_seconds) => {
-            // A pair with a lease has the same limits as any other.
+            // Validate the pair as a plain put first: the same limits apply with a lease.
             let without_lease =
                 Command::Put { key: key.clone(), value: value.clone(), expect: Expect::Any };
             without_lease.check().map_err(super::invalid_error)?;

@@ -5,8 +5,8 @@
 //! with users:      delivery number . proof
 //! ```
 //! The queue counts the deliveries of each task, so the token of an earlier lease is stale: it is a fencing token. The
-//! number can be guessed. If the queue has users, the token therefore contains a proof, which every node can check with
-//! the key in the file of users.
+//! number can be guessed. If the queue has users, the token therefore contains a proof (a message authentication code),
+//! which every node can check with the key in the users file.
 
 use api::queue::SentLease;
 use framework::{

@@ -59,7 +59,7 @@ fn last_before(prefix: &[u8]) -> Option<Bytes> {
     let mut name = start.to_vec();
     if *last > 0 {
         name.push(last - 1);
-        // No queue's name is as long as this.
+        // Pad beyond the maximum name length, so that no real name sorts between this one and the prefix.
         name.resize(NAME_BYTES_MAX + 1, u8::MAX);
     }
     Some(name.into())

@@ -19,7 +19,8 @@ use framework::{
     response::ApiResponse,
 };
 
-/// The purpose for which the proof in a payment number is made.
+/// The kind of the proof (message authentication code) in a payment number. A proof of one kind is not valid for
+/// another.
 const PAYMENT_PROOF: &str = "payment";
 
 /// `PUT /bank`.
@@ -75,7 +76,7 @@ pub(super) fn order_body(request: &ApiRequest) -> Result<NewOrder, ApiError> {
                        \"animals\" and \"patienceMs\".";
         ApiError::bad_request("bad_field", message)
     })?;
-    // Only the bank validates the card number, and a retried order needs no card number.
+    // Accept a missing card number: only the bank validates it, and a retried order needs none.
     if object.get("cardNumber").is_none_or(Value::is_null) {
         object.insert("cardNumber".to_owned(), "".into());
     }

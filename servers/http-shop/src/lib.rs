@@ -90,7 +90,8 @@ impl SystemService for Shop {
             let customer = Bytes::from(ROOT);
             let secret = access::random_key();
             let data = Command::AddCustomer { customer, password_hash, secret }.to_bytes();
-            // The command is refused only if another node has created the customer first.
+            // Ignore the state machine's response: it refuses the command only if another node has already created the
+            // customer.
             let response =
                 self.service.node.request(Request::Command { data, session: None }).await;
             response.map(drop).map_err(outcome::write_error)

@@ -72,7 +72,7 @@ pub(super) async fn delete(
     }
 }
 
-/// The database and the key of a request that names its key in the path.
+/// The key that a request names in its path.
 fn key_in_path(request: &ApiRequest) -> Bytes {
     Bytes::copy_from_slice(request.path_parameter.as_bytes())
 }

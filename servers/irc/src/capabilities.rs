@@ -24,7 +24,7 @@ impl Capabilities {
         bit(name).is_some_and(|bit| self.0 & (1 << bit) != 0)
     }
 
-    /// The number, from 0 to 3, of the variant in which messages are formatted for this client.
+    /// The index, from 0 to 3, of this client's message format: with or without `server-time` and `message-tags`.
     pub(crate) fn variant(self) -> usize {
         usize::from(self.has("server-time")) + 2 * usize::from(self.has("message-tags"))
     }

@@ -326,7 +326,7 @@ impl Client {
         let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
         let is_operator =
             self.channels.get(&room).is_some_and(|channel| channel.operators.has(&self.chat.user));
-        // In an invite-only channel, non-operators are refused below, whoever they invite.
+        // In an invite-only channel, skip this check for non-operators: they are refused below, whomever they invite.
         let may_invite = is_operator || !modes.has(Flag::InviteOnly);
         if may_invite && self.read_members(&room).await?.has(&user) {
             self.reply("443", &[&middle_parameter(nick), &target, "They are in that channel"]);

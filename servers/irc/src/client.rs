@@ -117,7 +117,8 @@ impl Client {
             let rooms: Vec<Bytes> = self.sent_rooms();
             rooms.iter().for_each(|room| self.record_as_read(room));
         } else if !self.chat.subscription.has_password() && !self.registration.has_password() {
-            // Nothing would prove that a later client is the same user, so the nickname is free at once.
+            // Without a password, a later client could not prove that it is the same user, so release the nickname at
+            // once.
             self.chat.give_reason(None, "Connection lost");
             disconnect = Disconnect::Closed;
         }
@@ -216,7 +217,8 @@ impl Client {
         self.chat.service.synchronize(std::mem::take(&mut self.has_changed_presence)).await;
     }
 
-    /// Answers a `PING`. Before that, the client gets all events that any node has confirmed when the `PING` arrives.
+    /// Answers a `PING`. First the client is sent all events that any node had confirmed by the time the `PING`
+    /// arrived.
     async fn answer_ping(&mut self, token: &str) -> ServeResult {
         if self.is_registered {
             self.settle().await;

@@ -276,7 +276,8 @@ impl Client {
             return Ok(());
         };
         let Some(status) = status else {
-            // Users of other protocols give no reason, and neither do those of a node that has failed.
+            // The user left without giving a reason, as happens with other protocols or when a node fails. Send `PART`
+            // if the user is still connected, and `QUIT` otherwise.
             if channel.people.has(user) {
                 match self.find_user(&text(user)).await? {
                     Some(_) => self.send_part(room, user, ""),

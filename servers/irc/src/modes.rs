@@ -14,7 +14,7 @@ use crate::{
     message::{LINE_BYTES, Message, PARAMS_MAX},
 };
 
-/// The flags of channels with their letters. `n` means the opposite of its flag.
+/// The channel flags with their mode letters. Mode `n` is inverted: it is set when `OpenToOutside` is not.
 const FLAGS: [(char, Flag); 5] = [
     ('i', Flag::InviteOnly),
     ('m', Flag::Moderated),
@@ -173,7 +173,8 @@ impl Client {
         list: MaskList,
         mask: &str,
     ) -> Result<Bytes, ApiError> {
-        // No nickname looks like an address.
+        // Treat a mask that parses as an address range as one. This is unambiguous, because no nickname looks like an
+        // address.
         if let Ok(range) = mask.parse::<AddressRange>() {
             return Ok(format!("*!*@{range}").into());
         }

@@ -127,7 +127,8 @@ impl Client {
         if command == UnstoredCommand::Tags && tags.is_empty() {
             return Ok(());
         }
-        // An unstored message may carry many tags with long values, but not tags with long names.
+        // An unstored message may carry many tags with long values, so its tags need packing only if a name is too
+        // long.
         if tags.iter().any(|(name, _)| name.len() > FIELD_BYTES_MAX) {
             tags = pack_fields(tags);
         }

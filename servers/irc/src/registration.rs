@@ -32,7 +32,8 @@ const NICK_HOLD_MS: u64 = 86_400_000;
 /// removed that node's users, and a little longer.
 const FAILED_NODE_WAIT_MAX: Duration = Duration::from_millis(chat::NODE_TIMEOUT_MS + 5000);
 
-/// How long a client waits for a nickname in any case, and how often it tries to get it.
+/// How long a client waits for any nickname that is taken, in case the owner has just disconnected, and how often it
+/// retries.
 const ENDED_CONNECTION_WAIT: Duration = Duration::from_millis(300);
 const NICK_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 

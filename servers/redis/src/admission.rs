@@ -125,7 +125,8 @@ impl Client {
                 }
             }
         }
-        // `CLIENT CACHING` applies to one command.
+        // `CLIENT CACHING` applies only to the next command, so no further request may join the pipeline after that
+        // one.
         let is_flipped = self.tracking.is_next_read_flipped();
         self.pipeline.is_closed |= is_flipped && !self.pipeline.is_empty();
     }

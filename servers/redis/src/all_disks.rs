@@ -20,7 +20,8 @@ use store::{
 
 use super::{Server, session::Session};
 
-/// Writes that need no permission to read, although their reply is an id or says whether they have won a race.
+/// Writes whose reply counts as data although they need no read permission: it is an id, or says whether a condition
+/// held.
 const DECIDING_WRITES: [&str; 7] =
     ["delex", "hsetex", "hsetnx", "msetex", "msetnx", "setnx", "xadd"];
 

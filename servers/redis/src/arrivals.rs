@@ -49,7 +49,7 @@ enum Reading {
     Woken(Arrival),
 }
 
-/// Forgets the wake-up of a read that has ended or is cancelled.
+/// A guard that discards the recorded wake-up when a read ends or is cancelled.
 struct EndOfRead<'a>(&'a ArrivalWaker);
 
 impl Arrivals {

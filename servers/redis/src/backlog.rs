@@ -84,7 +84,7 @@ async fn read_backlog(
     stall: &mut Stall,
 ) -> BacklogEnd {
     placement::prepare_for(Work::Backpressure).await;
-    // The client must get the error before the system closes the connection.
+    // Wait for only half the timeout, so that the client gets the error before the OS closes the connection.
     let mut deadline = Instant::now() + stall.client_timeout / 2;
     loop {
         if decoder.received.len() > bytes_max {

@@ -240,7 +240,8 @@ impl Client {
         if self.reply.bytes.is_empty() {
             return Ok(());
         }
-        // As soon as a subscriber gets the confirmation, it may publish at another node and count the receivers.
+        // Report subscription changes to the other nodes before confirming them. Once confirmed, the client may publish
+        // at another node and expect to be counted as a receiver.
         if self.subscriptions.take_unreported_change() {
             self.session.server.service.wait_until_reported().await;
         }
@@ -257,7 +258,8 @@ impl Client {
         self.publish_request_count();
         let mut time_slice = TimeSlice::default();
         while !self.pipeline.is_empty() {
-            // The applier has a budget of its own for the reads in an entry.
+            // Only a read-only pipeline can run long here. With writes, the reads are part of a log entry, and the
+            // applier limits their work.
             let may_be_long = self.pipeline.is_long_running && !self.pipeline.has_writes;
             let has_disconnected = Arc::clone(&self.session.has_disconnected);
             watch_disconnect(pin!(self.execute_pipeline()), &has_disconnected, transport).await?;
@@ -288,7 +290,8 @@ impl Client {
         loop {
             placement::prepare_for(Work::Requests { bytes: transport.decoder.received.len() })
                 .await;
-            // Other clients may wait for the memory of a backlog.
+            // Release the memory of handled requests as the backlog shrinks, because other clients may be waiting for
+            // it.
             self.usage.requests.shrink(self.request_bytes(&transport.decoder));
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
                 arrival = None;
@@ -310,7 +313,7 @@ impl Client {
                     if transport.decoder.received.len() == received_before {
                         return Ok(NextStep::Continue);
                     }
-                    // A client that never pauses must get its replies too.
+                    // Send now, or a client that never stops sending would never get its replies.
                     self.send(transport).await?;
                     if self.session.control.is_killed() || *transport.stop.borrow() {
                         return Ok(NextStep::Close);
@@ -425,7 +428,8 @@ impl Client {
         Ok(next_step)
     }
 
-    /// True if the last read may have ended within requests that were sent together, and the rest could join them.
+    /// True if the last read may have stopped in the middle of requests that were sent together, and the remaining ones
+    /// would fit into the pipeline.
     fn may_extend_pipeline(&self, decoder: &Decoder) -> bool {
         (!decoder.received.is_empty() || self.uncounted.bytes >= FULL_READ_BYTES_MIN)
             && !self.pipeline.is_empty()

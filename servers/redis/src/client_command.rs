@@ -199,7 +199,7 @@ pub(super) fn kill_clients(
     let mut next_step = NextStep::Continue;
     for (number, control) in &selected {
         if *number == session.number {
-            // The reply is sent first.
+            // A client that kills itself still gets the reply before its connection closes.
             next_step = NextStep::Close;
         } else {
             control.kill();

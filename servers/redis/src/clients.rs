@@ -21,7 +21,7 @@ use super::{
     connection::DEFAULT_USER,
 };
 
-/// What one client sends another.
+/// A message from one client's task to another's.
 #[derive(Clone, Debug)]
 pub(super) enum Mail {
     /// An invalidation for another client, which has redirected its invalidations to this client.
@@ -130,7 +130,7 @@ impl ClientControl {
         }
     }
 
-    /// Called by the client's task after it has entered an event loop.
+    /// Stores the waker of the client's task. The task calls this after it has moved to an event loop.
     pub(super) async fn register_task(&self) {
         *self.loop_waker() = poll_fn(|task| Poll::Ready(task.waker().clone())).await;
     }

@@ -55,7 +55,7 @@ impl Client {
         None
     }
 
-    /// Handles a request that is not part of the store's step. It is never `EXEC`.
+    /// Handles a request that the store does not execute as part of a pipeline. The request is never `EXEC`.
     pub(super) async fn respond(
         &mut self,
         spec: Option<&'static CommandSpec>,
@@ -216,7 +216,8 @@ impl Client {
             }
             (b"no-evict" | b"no-touch", [value]) => {
                 switch(value, "on", "off").map(|is_on| {
-                    // Clients are never disconnected to free memory for keys.
+                    // The flag is only recorded for display, because clients are never disconnected to free memory for
+                    // keys.
                     if equals_ignoring_case(&args[1], "no-evict") {
                         self.listing.is_protected = is_on;
                     }

@@ -79,7 +79,7 @@ pub(super) async fn execute(server: &Server, reply: &mut Reply, args: &[Bytes]) 
             reply.ok();
             Ok(())
         }
-        // Settings are stored with the data.
+        // There is no configuration file to rewrite, because settings are stored with the data.
         (b"rewrite", []) => {
             reply.ok();
             Ok(())
@@ -148,7 +148,8 @@ async fn config_set(server: &Server, reply: &mut Reply, pairs: &[Bytes]) -> io::
     }
     for setting in settings {
         let setting = match setting {
-            // Members of an earlier version would not publish these events, and their tables would differ.
+            // These event classes need a newer format: members of an earlier version would not publish the events, and
+            // their tables would diverge.
             Change::Store(Setting::Events(classes))
                 if classes & PubSubMessage::LATER_CLASSES != 0 =>
             {

@@ -23,7 +23,7 @@ pub(super) fn needs_root(spec: &CommandSpec, args: &[Bytes]) -> bool {
     match spec.name {
         "acl" => !matches!(&subcommand[..], b"whoami" | b"cat" | b"genpass" | b"help"),
         "client" => matches!(&subcommand[..], b"pause" | b"unpause"),
-        // Clients ask for the master before they know anything else.
+        // Any user may look up the master, because that is the first thing that clients do.
         "sentinel" => !matches!(
             &subcommand[..],
             b"get-master-addr-by-name"

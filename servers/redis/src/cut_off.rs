@@ -54,7 +54,8 @@ impl Server {
             return;
         }
         self.leaderless_since.lock().get_or_insert_with(Instant::now);
-        // These clients wait for a majority at least as long as requests do.
+        // Before disconnecting waiting clients, give the node at least as long to find a majority as a request would
+        // get.
         if !self.is_isolated_for(ELECTION_MAX.max(self.node_server.limits.request_timeout)) {
             return;
         }

@@ -74,8 +74,8 @@ pub(super) fn format_error(server: &Server, spec: &CommandSpec, args: &[Bytes]) 
     } else if spec.required_format(args) <= written {
         None
     } else if written == FormatVersion::FIRST {
-        // Every version that includes the store announces a format later than the first, so some nodes have not started
-        // yet.
+        // Every version that includes the store announces a later format than the first. So if the cluster still writes
+        // the first format, some nodes have not started yet.
         Some(format!(
             "LOADING Some nodes of this new cluster have not started yet, and may run an earlier version that \
              does not support '{}' with these arguments. Try again when all nodes have started.",

@@ -59,7 +59,7 @@ impl HostAndPort {
 pub(super) struct MasterNames(Mutex<BTreeSet<String>>);
 
 impl MasterNames {
-    /// Notes a name, so that its client is told when the master changes.
+    /// Records a name that a client uses for the master, so that a change of master is announced under that name.
     pub(super) fn add(&self, name: &str) {
         let mut names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if names.len() < NAMES_MAX && !names.contains(name) {

@@ -42,7 +42,7 @@ fn read_now(
     cluster_time: ClusterTime,
     replies: (&mut Reply, ReplyLimits),
 ) -> Result<ReadResult, FatalError> {
-    // Drawing a random number costs more than most commands.
+    // Draw a random seed only if a command needs one, because drawing it costs more than most commands do.
     let is_nondeterministic = |command: &CommandArgs| {
         lookup_command(&command.0[0]).is_some_and(|spec| spec.has(CommandSpec::NONDETERMINISTIC))
     };
@@ -160,7 +160,8 @@ impl Client {
                 self.finish_transaction(transaction, part.database, &[], Duration::ZERO, begin)
                     .await?;
             }
-            // The replies of a log entry are sent only once all of them are complete.
+            // The replies of a log entry are buffered until all are complete, so refuse further server commands once
+            // the buffer is too large.
             Content::ServerCommand(..) if begin > 2 * PIPELINE_REPLY_BYTES_MAX => {
                 self.reply.error(NO_MEMORY_FOR_REPLY);
             }

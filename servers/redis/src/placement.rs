@@ -15,7 +15,8 @@ use super::{
 /// After this many requests for keys in a row, the task of a client moves to an event loop.
 const REQUESTS_BEFORE_LOOP: u64 = 8;
 
-/// A pop counts as this many requests, because pops are ordered exactly only if the same executor reads them.
+/// A pop counts as this many requests, so that consumers move to an event loop sooner. Pops keep their exact order of
+/// arrival only if one executor reads them all.
 const REQUESTS_PER_POP: u64 = REQUESTS_BEFORE_LOOP / 2;
 
 /// A pop with more arguments than this is too much work for an event loop, and so is watching more keys than this.

@@ -119,7 +119,7 @@ impl Subscriptions {
         self.count_memory();
     }
 
-    /// The number of subscriptions that this command confirms. Sharded channels are counted separately.
+    /// The subscription count in the confirmation of this command. Sharded channels are counted separately.
     fn subscription_count(&self, name: &str) -> u64 {
         let is_sharded = kind_of(name) == SubscriptionKind::Shard;
         let is_counted =
@@ -234,8 +234,8 @@ async fn count_subscribers(
     Ok(())
 }
 
-/// The receivers of a `PUBLISH` that the store cannot count. This node's subscribers are not reported right after
-/// startup, or while the group includes earlier versions.
+/// The number of local receivers of a `PUBLISH` that are missing from the store's count. The store does not know this
+/// node's subscribers right after startup, or while the group includes earlier versions.
 pub(super) fn unreported_subscribers(server: &Server, spec: &CommandSpec, args: &[Bytes]) -> usize {
     let service = &server.service;
     if service.has_reported_subscriptions() {

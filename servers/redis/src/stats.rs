@@ -19,7 +19,7 @@ use store::{
 const SAMPLES: usize = 16;
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Replies of several commands are searched for errors up to this size, in bytes.
+/// The combined replies of several commands are searched for errors only if they have at most this many bytes.
 const SEARCHED_BYTES_MAX: usize = 64 << 10;
 
 /// The maximum number of error kinds that are counted separately.

@@ -1,5 +1,5 @@
-//! [`Supervision`]: `CLIENT PAUSE` and `MONITOR`, which concern the requests of all clients of this node. While one of
-//! them is in use, each client is served by its own task.
+//! [`Supervision`]: `CLIENT PAUSE` and `MONITOR`, which concern the requests of all clients of this node. While either
+//! is in use, clients are served on tokio's threads instead of the event loops.
 
 use std::{
     collections::BTreeMap,

@@ -35,7 +35,7 @@ struct ActiveTracking {
     mode: TrackingMode,
     /// The id that tags the client's batches, if it wants no invalidations for its own writes; 0 otherwise.
     writer: u64,
-    /// True after `CLIENT CACHING`: the next read is an exception from the mode.
+    /// True after `CLIENT CACHING`, which reverses for the next read whether its keys are tracked.
     is_next_read_flipped: bool,
     /// True if the client that received the invalidations is gone.
     is_broken: bool,
@@ -375,7 +375,7 @@ impl Tracking {
             TrackingMode::OptOut => !is_flipped,
         };
         if is_tracked {
-            // The trace of a script may be incomplete, so all of its keys are tracked.
+            // Also track all keys that a script declares, because its trace may be incomplete.
             let may_read = CommandSpec::READONLY | CommandSpec::RUNS_SCRIPT;
             let reads = |command: &&CommandArgs| {
                 lookup_command(&command.0[0]).is_some_and(|spec| spec.has(may_read))

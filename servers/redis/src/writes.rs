@@ -45,7 +45,7 @@ impl Client {
         let started = Instant::now();
         for part in &mut *parts {
             let Some(mut batch) = self.take_batch(part) else { continue };
-            // With `CLIENT CACHING` there is only one batch.
+            // `CLIENT CACHING` closes the pipeline, so it never has to apply to more than one batch.
             let is_tracked = *are_tracked.insert(self.tracking.track_reads(&batch.commands));
             batch.traces_scripts =
                 script_trace::needs_script_trace(&self.session.server, &batch.commands, is_tracked);

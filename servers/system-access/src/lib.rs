@@ -1,5 +1,5 @@
-//! Binds each system that has several protocols to the server: where its users are stored, what they may do, and which
-//! service they wait in. So the protocols of a system agree on all that without depending on each other.
+//! Connects each multi-protocol system to the server: where its users are stored, what they may do, and which service
+//! its clients wait in. The protocols of a system share this code, so they agree without depending on each other.
 
 pub mod chat;
 pub mod kv;

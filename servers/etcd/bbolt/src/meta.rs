@@ -1,4 +1,4 @@
-//! The meta in each of the first two pages, after the page's header.
+//! The meta: the record in each of the first two pages that locates the root of the tree. It follows the page header.
 //!
 //! ```text
 //! ┌───────┬─────────┬────────────┬───────┬─────────┬──────────┬───────────┬──────────┬─────────────┬──────────┐

@@ -14,7 +14,7 @@ use crate::{Deadline, EtcdService, errors, into_result, require_leader};
 /// through the gateway.
 const TOKEN_HEADERS: [&str; 3] = ["token", "authorization", "grpc-metadata-token"];
 
-/// What a token or certificate says, compared with the users of a read view.
+/// The result of checking a token or certificate against the users in a read view.
 enum Identity {
     /// The caller; `None` if authentication is off, or if the request names nobody.
     Current(Option<Caller>),
@@ -24,7 +24,7 @@ enum Identity {
 }
 
 impl EtcdService {
-    /// The services for a request with these headers.
+    /// This service, set up with the token, the deadline and the leader requirement in a request's headers.
     pub(crate) fn for_request(self, headers: &HeaderMap) -> Self {
         let token = TOKEN_HEADERS.iter().find_map(|name| headers.get(*name)?.to_str().ok());
         let token = token.map(|token| Token::received_now(token.trim_start_matches("Bearer ")));

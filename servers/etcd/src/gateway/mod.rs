@@ -98,7 +98,8 @@ impl EtcdService {
             let token = HeaderValue::from_str(&token).expect("a token is ASCII");
             headers.insert(AUTHORIZATION, token);
         }
-        // Most HTTP clients assume that a successful renewal restores the lease's full time to live.
+        // Reporting the remaining time is opt-in, because most HTTP clients assume that a successful renewal restores
+        // the lease's full time to live.
         let accepts_time_left = head.uri.query() == Some("timeLeft=true");
         Ok(Self { session, accepts_time_left, ..self.clone().for_request(headers) })
     }

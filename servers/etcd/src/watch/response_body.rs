@@ -35,7 +35,7 @@ const BUFFER_BYTES: usize = 32 << 10;
 /// Changes up to this size in bytes are copied into one contiguous buffer.
 const COPIED_BYTES_MAX: usize = 4 << 10;
 
-/// A response without its events, and the changes that they are made of.
+/// A response without its events, together with the changes from which the events are built.
 #[derive(Debug, Default)]
 pub(super) struct PendingResponse {
     pub(super) response: WatchResponse,

@@ -203,8 +203,8 @@ pub async fn token(server: &CommonServer, request: &ApiRequest) -> Result<ApiRes
     Ok(ApiResponse::json(StatusCode::CREATED, &body))
 }
 
-/// `GET /access`: what the caller may do, so that a program offers only that. The permission is checked again when a
-/// request needs it.
+/// `GET /access`: what the caller may do, so that a user interface can offer only those actions. Each later request is
+/// still checked on its own.
 pub async fn describe(
     server: &CommonServer,
     request: &ApiRequest,
@@ -241,14 +241,15 @@ impl CommonServer {
         }
     }
 
-    /// True if all members support proofs, so that clients may get data that depends on them.
+    /// True if all members can verify proofs (message authentication codes), so that this node may issue data that
+    /// contains one.
     #[must_use]
     pub fn gives_proofs(&self) -> bool {
         self.formats.supports_proofs()
     }
 
-    /// The cluster time until which clients may have received data without a proof. `None` if that has not happened
-    /// recently.
+    /// The cluster time until which members of an earlier version may have issued data without a proof. `None` unless
+    /// this process has seen the last of those members go.
     #[must_use]
     pub fn gave_no_proofs_until(&self) -> Option<ClusterTime> {
         self.formats.changed_at()

@@ -14,8 +14,8 @@ use crate::{
     node_server::NodeServer, outcome,
 };
 
-/// The session of a request, which belongs to `caller`, with the request's fingerprint. While authentication is off,
-/// all clients share their ids.
+/// The session of a request, scoped to `caller` and carrying the request's fingerprint. While authentication is off,
+/// all clients share one namespace of client ids.
 ///
 /// In earlier versions sessions had no owner. For a response that such a version stored, `is_own_response` decides
 /// whether it belongs to the caller. A refusal for a missing credential does not belong to the caller.
@@ -61,8 +61,8 @@ async fn has_begun_without_owner(
         .is_some_and(|response| is_own_response(&response)))
 }
 
-/// The session for a new attempt after a refusal, because the refusal is stored under the first session. A retry of the
-/// request takes the same path.
+/// The session in which to make a new attempt after a refusal. The first session cannot be reused, because it would
+/// return the stored refusal. The result is deterministic, so a retry of the request arrives at the same session.
 #[must_use]
 pub fn session_after_refusal(session: Session) -> Session {
     session_of_user(session, "")

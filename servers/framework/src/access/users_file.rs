@@ -100,7 +100,8 @@ struct User {
 }
 
 impl User {
-    /// All data of the user. It is unambiguous, because no item contains a space.
+    /// The user's credential and roles, joined by spaces. The encoding is unambiguous, because no item contains a
+    /// space.
     fn record(&self) -> Bytes {
         let credential = self.password.as_deref().unwrap_or(CERTIFICATE.as_bytes());
         [credential, b" ", self.roles.join(" ").as_bytes()].concat().into()
@@ -221,7 +222,8 @@ impl Users {
         self.config().key.clone()
     }
 
-    /// Tokens of version 0.1 become invalid whenever the file changes.
+    /// The authentication status. The key for tokens of version 0.1 is a hash of the file, so those tokens become
+    /// invalid whenever the file changes.
     fn standing(&self) -> AuthStatus {
         let config = self.config();
         let key_of_version_0_1 = Bytes::copy_from_slice(&Sha256::digest(config.text.as_bytes()));

@@ -1,4 +1,5 @@
-//! [`LastBackup`]: when the last backup was completed. Its client reports that, because only it has stored the file.
+//! [`LastBackup`]: when the last backup was completed. The client reports the completion, because the node cannot see
+//! whether the file was stored.
 
 use std::{
     fs,

@@ -80,7 +80,8 @@ struct Response {
 }
 
 impl Collector {
-    /// Asks all other nodes. `is_continued` is false after a pause, when old responses say nothing about the nodes.
+    /// Sends requests to all other nodes. `is_continued` is false after a pause in collecting; the earlier responses
+    /// are then stale, and are discarded.
     pub(super) async fn ask_others(
         &mut self,
         server: &Arc<CommonServer>,

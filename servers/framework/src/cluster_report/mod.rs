@@ -66,7 +66,8 @@ impl Collection {
     async fn refresh(&mut self, server: &Arc<CommonServer>) -> Result<(), ApiError> {
         let age = self.started_at.map(|started_at| started_at.elapsed());
         if age.is_none_or(|age| age >= COLLECTION_INTERVAL) {
-            // If this request is cancelled, the next one waits for the same responses.
+            // Mark the collection as started first, so that if this request is cancelled, the next one waits for the
+            // same responses.
             self.started_at = Some(Instant::now());
             self.report = Bytes::new();
             self.collector.ask_others(server, age.is_some_and(|age| age < PAUSE_MAX)).await?;

@@ -21,7 +21,8 @@ pub(crate) async fn keep_history(server: Arc<CommonServer>) {
     let mut previous = Counters::read(&server);
     loop {
         let rest_ms = 1000 - host_io::wall_ms() % 1000;
-        // A second that has almost passed is too short for a sample.
+        // Sleep until a second begins. If that is less than half a second away, skip it, because the sample would cover
+        // too short a time.
         sleep(Duration::from_millis(if rest_ms < 500 { rest_ms + 1000 } else { rest_ms })).await;
         let counters = Counters::read(&server);
         let at_s = (host_io::wall_ms() + 500) / 1000;

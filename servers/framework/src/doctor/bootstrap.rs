@@ -75,7 +75,8 @@ fn wrong_cluster(report: &NodeReport, reference: &NodeReport) -> Finding {
     Finding::problem("wrong-cluster", problem, advice).with(severity)
 }
 
-/// The two clusters may have noticed each other, or only this machine may reach both.
+/// Reports a split into two clusters. Either the nodes have detected it and refuse each other, or it shows only when
+/// their reports are compared here.
 fn two_clusters(reports: &[NodeReport]) -> Option<Finding> {
     let noticed = refusals(reports).find(|reason| reason.contains(TWO_CLUSTERS)).cloned();
     let mut pairs = reports.iter().flat_map(|one| reports.iter().map(move |other| (one, other)));
@@ -98,8 +99,8 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
         return None;
     }
     if one.status.cluster != other.status.cluster {
-        // Wiped first members of a restored cluster form an empty cluster with a different id, so no disk id is in
-        // conflict.
+        // If the first members of a restored cluster are wiped, they form an empty cluster with a different id. No
+        // disk ids conflict in that case, so compare the options instead.
         let have_disks = known(one).count() > 0 && known(other).count() > 0;
         if !have_disks || !have_same_options(one, other) {
             return None;
@@ -165,7 +166,8 @@ fn is_absent(member: &KnownMember, reference: &NodeReport) -> bool {
     founders(reference).any(|founder| founder.id == member.id && founder.disk.is_none())
 }
 
-/// Nothing in a new cluster shows whether a first member that is down holds the data of an earlier cluster.
+/// Hints about first members that are down and that this cluster has never contacted. Such a member may hold the data
+/// of an earlier cluster, and nothing in the new cluster would show it.
 fn absent_founders(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let down = super::unresponsive_members(reports, reference).into_iter();
     let finding = |member: &KnownMember| {

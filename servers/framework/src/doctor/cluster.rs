@@ -101,13 +101,14 @@ pub fn refused_nodes(
     let outsiders = reports.iter().filter(|report| report.is_outsider(reference));
     let mentions: Vec<String> =
         outsiders.map(|report| format!("node {}", report.status.node.id)).collect();
-    // Such a reason blames the addresses or the options, although they are correct.
+    // Drop reasons that mention a fenced node or one that joined the wrong cluster: they blame addresses or options
+    // that are in fact correct.
     let is_misleading = |reason: &str| {
         !reason.contains(host_io::ANOTHER_DISK)
             && mentions.iter().any(|mention| reason.contains(mention))
     };
     let reasons = reasons.iter().filter(|reason| !is_misleading(reason));
-    // An old copy of a data folder has a finding of its own.
+    // Leave out old copies of a data folder, which are reported as a separate finding.
     let reasons = reasons.filter(|reason| !reason.contains(host_io::OLD_COPY));
     reasons.map(|reason| refused_node(&with_names(reason, reference))).collect()
 }

@@ -153,7 +153,8 @@ pub(crate) async fn watch(server: Arc<CommonServer>) {
     }
 }
 
-/// `logged` maps each limit for which a warning was logged to whether the limit had been reached.
+/// Logs when a limit is approached, reached or cleared. `logged` contains each limit that has caused a warning, and
+/// whether the limit was reached at that time.
 fn log_change(usage: LimitUsage, logged: &mut BTreeMap<String, bool>) {
     if let Some(sentence) = describe(&usage) {
         if logged.get(&usage.name).is_none_or(|was_reached| usage.reached && !was_reached) {

@@ -79,8 +79,8 @@ fn in_namespace<'a>(host: &'a str, namespace: &str) -> Option<&'a str> {
     host.strip_suffix(namespace)?.strip_suffix('.')
 }
 
-/// True if the pod belongs to the service, as `archipel-0` does to `archipel`. Other names in the namespace may be
-/// public domains.
+/// True if the pod belongs to the service, as `archipel-0` does to `archipel`. Accepting any name that ends in the
+/// namespace would be unsafe, because a name such as `evil.shop` may be a public domain.
 fn is_service_of(service: &str, pod: &str) -> bool {
     pod.strip_prefix(service).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }

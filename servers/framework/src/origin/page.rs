@@ -40,7 +40,8 @@ pub(super) fn foreign_origin(head: &Parts) -> Option<HeaderValue> {
         Some(origin) if origin.to_str().is_ok_and(is_own) => None,
         Some(origin) => Some(origin.clone()),
         None if site.is_some() => Some(NULL_ORIGIN),
-        // Without TLS and on another machine, requests for links and images have neither header.
+        // Over plain HTTP to another machine, browsers send neither `Origin` nor `Sec-Fetch-Site` for links and images,
+        // so fall back to `Referer`.
         None if is_read(head) && is_browser(headers) => {
             let is_own_page = text(headers, &REFERER).is_some_and(is_own);
             (!is_own_page).then_some(NULL_ORIGIN)

@@ -1,4 +1,4 @@
-//! Gives the routes of a system its state, so that the server can call them without knowing the system.
+//! Binds a system's routes to its state, so that the server can call them without depending on the system's type.
 
 use std::{
     fmt::Debug,

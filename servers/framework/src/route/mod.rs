@@ -138,7 +138,8 @@ pub trait Action<F = NodeServer>: Debug + Sync {
     }
 }
 
-/// The routes of an action that needs a [`NodeServer`] do not exist on a leaderless node.
+/// Lets an action that needs a [`NodeServer`] be used in any route table. On a leaderless node, its routes do not
+/// exist.
 impl<A: Action<NodeServer>> Action<Arc<CommonServer>> for A {
     fn respond<'a>(
         &'static self,

@@ -100,7 +100,7 @@ struct Client {
     socket: WebSocket,
     /// The secret with which the client reclaims its nickname.
     client_secret: String,
-    /// The session to which the client's serials belong.
+    /// The session that scopes the client's serials (request numbers).
     client_session: String,
     /// The idempotency keys for the client's serials, until it names a session. No other connection could retry with
     /// these keys.

@@ -341,7 +341,8 @@ pub(crate) fn subcommands_of(command: &str) -> impl Iterator<Item = &'static Com
     let is_subcommand = move |details: &&'static CommandDetails| {
         details.name.strip_prefix(command).is_some_and(|rest| rest.starts_with('|'))
     };
-    // Names with a hyphen, such as `restore-asking`, come before subcommands.
+    // Commands with a hyphen sort between a command and its subcommands, as `restore-asking` does after `restore`, so
+    // the range must be filtered.
     let from = (Bound::Excluded(command), Bound::Unbounded);
     let details = DETAILS.range::<str, _>(from).map(|(_, details)| details);
     details.take_while(move |details| details.name.starts_with(command)).filter(is_subcommand)
@@ -426,7 +427,7 @@ mod tests {
             "eval eval_ro evalsha evalsha_ro fcall fcall_ro function publish script spublish",
         ),
         ("readonly", "eval_ro evalsha_ro fcall_ro"),
-        // They are refused.
+        // These commands are always refused.
         ("write", "migrate restore-asking"),
         ("denyoom", "restore-asking"),
         ("admin", "cluster"),

@@ -1,7 +1,8 @@
 //! Chooses the command for a compaction.
 //!
-//! A compaction keeps the tombstones of its own revision. After one request has deleted many keys, they can be as large
-//! as the data was, and a full disk accepts no write that would begin the next revision.
+//! An ordinary compaction keeps the tombstones of its own revision. After one request has deleted many keys, these can
+//! be as large as the data was. Compacting a later revision would remove them, but a full disk accepts no write that
+//! would create one. In that case the command removes the tombstones too.
 
 use framework::NodeHandle;
 use kernel::{FormatVersion, ReadView};
@@ -16,7 +17,7 @@ const TOMBSTONE_BYTES_MAX: usize = 256 << 10;
 /// The command that compacts up to `revision`, and also removes its tombstones if the disk needs their space.
 #[must_use]
 pub fn command(node: &NodeHandle, view: &ReadView, revision: u64) -> Command {
-    // If the tables cannot be read, the node stops anyway.
+    // Ignoring read errors is safe: if the tables cannot be read, the node stops anyway.
     let needs_their_space = node.metrics().disk_room_bytes < AMPLE_ROOM_BYTES
         && FormatVersion::of_group(view).is_ok_and(|format| format >= COMPACT_PAST_FORMAT)
         && events::tombstones_exceed(view, revision, TOMBSTONE_BYTES_MAX).unwrap_or(false);

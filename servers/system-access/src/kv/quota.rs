@@ -42,7 +42,8 @@ pub(super) fn usage(
     Ok(Some(usage))
 }
 
-/// Sessions have a limit of their own, and no deletion would free their space.
+/// The bytes that count against the quota. Sessions are excluded: they have their own limit, and deleting keys would
+/// not free their space.
 fn used_bytes(server: &NodeServer) -> u64 {
     server.node.tables_used_bytes().saturating_sub(server.node.session_bytes())
 }

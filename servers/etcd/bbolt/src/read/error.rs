@@ -81,7 +81,7 @@ pub enum PageFlaw {
         /// The page's flags.
         flags: u16,
     },
-    /// The page and its overflow pages are larger than any values of etcd could make them.
+    /// The page, with its overflow pages, is larger than any page that etcd's values could produce.
     Size {
         /// The size with all overflow pages.
         bytes: u64,

@@ -1,4 +1,4 @@
-//! Elements of one level of a tree that wait until they fill a page.
+//! Buffers the elements of one tree level until they fill a page.
 //!
 //! A leaf may have a single pair of any size, with overflow pages. A branch needs at least two children: when bbolt
 //! merges a page that has lost most of its pairs, it asserts that the page has a sibling. So a branch is only closed
@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use super::{error::WriteError, pages::PAGE_LENGTH, pages::Pages, sink::Sink};
 use crate::format::{ELEMENT_BYTES, Element, Kind, PAGE_HEADER_BYTES, PageId};
 
-/// Elements that wait for their page, with their keys and values.
+/// The elements that are not written to a page yet, with their keys and values.
 #[derive(Debug)]
 pub(super) struct Pending {
     kind: Kind,

@@ -12,9 +12,9 @@ use crate::format::{BUCKET_FLAG, KEY_BYTES_MAX, VALUE_BYTES_MAX, bucket_header};
 
 /// Writes a file from its first byte to its last.
 ///
-/// Start a bucket, add its pairs, then start the next one; names and keys must ascend. Memory holds a page or two for
-/// each level of a tree, or a value that is larger. Every bucket gets pages of its own, even if bbolt would store it
-/// inline: bbolt reads both.
+/// Start a bucket, add its pairs, then start the next one; names and keys must ascend. The writer buffers a page or two
+/// for each level of a tree, or a single value if that is larger. Every bucket gets pages of its own, even if bbolt
+/// would store it inline: bbolt reads both forms.
 #[derive(Debug)]
 pub struct Writer<S> {
     pages: Pages<S>,

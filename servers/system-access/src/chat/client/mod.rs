@@ -131,7 +131,7 @@ impl ChatClient {
         }
         let enters_password = password.is_some();
         let password_hash = self.verify_password(&name, password, token).await?;
-        // Password checks are slow and have a queue of their own, so this wait begins after them.
+        // Wait for admission only after the password check, which is slow and has its own queue.
         let service = self.service.clone();
         let _permit = service.admit().await;
         let client = secret.map_or(self.client_id, |secret| ClientId(xxh3_128(secret.as_bytes())));
@@ -174,7 +174,7 @@ impl ChatClient {
         let links = self.server.node.links();
         let may_be_connected = |node: &NodeId| {
             if *node == self.service.node.me().node {
-                // If the user is not connected here, this node has restarted since it reported them.
+                // If this node reported the user but they are not connected here, the node has restarted since.
                 return self.service.is_connected(user);
             }
             links.iter().any(|link| link.node == *node && link.state == LinkState::Connected)
