@@ -1,5 +1,5 @@
-//! The read cursors of a connection. They join pushed events and pages of the history, so that a client gets each
-//! message of a room once and in order.
+//! The read cursors of a connection. They merge pushed events with pages read from the history, so that a client gets
+//! each message of a room once and in order.
 
 use bytes::Bytes;
 use chat::{

@@ -113,8 +113,9 @@ impl Subscription {
         self.remove_room(room);
     }
 
-    /// True if the timestamp of the message from which the client resumes differs from the timestamp that the client
-    /// sent. A cluster that is restarted on empty folders gets the same id, so its epochs can repeat.
+    /// True if the message from which the client resumes has a different timestamp here than the client sent, so it is
+    /// not the same message. The epoch alone cannot show that: a cluster that is restarted on empty folders gets the
+    /// same id, so its epochs can repeat.
     async fn is_foreign_message(&self, room: &Bytes, since: &ResumeFrom) -> bool {
         let ResumeFrom::Message { number, time_ms: Some(time_ms), .. } = *since else {
             return false;
@@ -167,7 +168,7 @@ impl Subscription {
             ResumeFrom::Recent => (recent, last <= RECENT_MESSAGES && first == 1),
             ResumeFrom::Message { epoch: requested, number, .. } => {
                 let is_same_epoch = requested.is_none_or(|requested| requested == epoch_id(epoch));
-                // No room has the epoch 0.
+                // Epoch 0 stands for a mismatch, because no room has it.
                 let epoch_or_none = if is_same_epoch { epoch } else { 0 };
                 let (cursor, is_complete) =
                     ReadCursor::after(epoch_or_none, number).resume(epoch, first);
@@ -230,7 +231,7 @@ impl Subscription {
         if !matches!(response, Response::Room(_)) {
             return Err(response.into());
         }
-        // Unlike the command, the query accounts for hidden messages.
+        // Run the query again instead of using the command's response, which does not account for hidden messages.
         let view = self.service.node.local_view().await.map_err(ChatError::Read)?;
         match query.respond(&view)? {
             Response::Room(details) => Ok((*details, view)),

@@ -181,7 +181,7 @@ impl ChatService {
     pub async fn wait_until_broadcast(&self) {
         let view = self.node.local_view().await;
         let Ok(Ok(target)) = view.map(|view| feed::next_event(&view)) else {
-            // The node stops, and says why.
+            // The node is stopping, and reports the cause itself.
             return;
         };
         let mut next_broadcast = self.next_broadcast.subscribe();

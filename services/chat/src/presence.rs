@@ -97,7 +97,7 @@ impl PresenceTable {
         let room_user = (room.clone(), casefold(user));
         let entry = self.present.entry(room_user.clone()).or_default();
         if entry.user != *user {
-            // The spelling is reported again, even if the status is the same.
+            // The nickname's spelling has changed, so report the user again even if the status is the same.
             self.reported.remove(&room_user);
         }
         if *room == LOBBY && entry.online + entry.away == 0 {
@@ -219,7 +219,7 @@ impl PresenceTable {
             }
             let entry = self.present.get(room_user);
             let status = entry.and_then(UserConnections::status);
-            // A user who has left before they were reported is reported too, so that their nickname is free.
+            // Report a user who quit before ever being reported too, so that the cluster releases their nickname.
             let has_quit = status.is_none() && entry.is_some_and(|entry| entry.reason.is_some());
             if status == self.reported.get(room_user).copied()
                 && !has_quit

@@ -70,7 +70,8 @@ pub(super) async fn run(service: Arc<ChatService>) -> Result<(), FatalError> {
         match result {
             Ok(Response::Reported { is_known }) => {
                 has_former_users = Some(false);
-                // The cluster has removed the users of this node meanwhile, so others could take their nicknames.
+                // If the cluster no longer knows this node, it has removed the node's users, and others may have taken
+                // their nicknames. Each connection must check that it still owns its nickname.
                 if std::mem::replace(&mut has_reported, true) && !is_known {
                     service.subscribers().request_owner_check();
                 }

@@ -1,5 +1,6 @@
-//! Reports to the cluster which rooms were read. Reads skip the log, so a room whose users only read its history would
-//! otherwise be abandoned. Few reads need a report: for a vacant room, about one between two reviews.
+//! Reports to the cluster which rooms were read. Reads bypass the log, so a room whose users only read its history
+//! would otherwise count as abandoned. Few reads need a report: for a vacant room, about one between two of the state
+//! machine's periodic reviews of the room.
 
 use std::{
     collections::BTreeSet,

@@ -97,7 +97,7 @@ impl Lagged {
     /// What the connection must do after a notice.
     fn take_notice(&self) -> SubscriptionEvent {
         if self.must_check_password.swap(false, Ordering::AcqRel) {
-            // Events may have been dropped as well.
+            // Events may have been dropped as well, so notify again to have that checked next.
             self.notice.notify_one();
             return SubscriptionEvent::PasswordChanged;
         }
@@ -207,7 +207,7 @@ impl Subscribers {
         guests.for_each(|subscriber| subscriber.lagged.request_check());
     }
 
-    /// Asks all connections to read their rooms again before they handle later events. An empty batch says so.
+    /// Sends all connections an empty batch, which makes them read their rooms again before they handle later events.
     pub(super) fn request_catch_up(&self) {
         self.all.values().for_each(|subscriber| subscriber.send(&Arc::default()));
     }
@@ -289,7 +289,7 @@ impl Subscription {
         if self.events.is_empty() || rooms.is_empty() {
             return std::mem::take(&mut rooms);
         }
-        // Earlier messages may still be in the queue, and must be handled first.
+        // Earlier messages may still be in the queue and must be handled first, so return nothing now and notify again.
         self.lagged.notice.notify_one();
         BTreeMap::new()
     }

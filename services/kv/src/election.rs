@@ -78,7 +78,8 @@ impl CandidateKey {
                 created: self.created.unsigned_abs(),
             };
         }
-        // Earlier formats count no withdrawals, so a key that several calls have put stays until its lease ends.
+        // Earlier formats do not count withdrawals, so delete the key only if a single call has put it. Otherwise it
+        // stays until its lease ends.
         let mut deletion = self.delete();
         deletion.comparisons.push(self.comparison(Target::Version(1)));
         Command::Txn(deletion)
@@ -196,7 +197,8 @@ impl Elections {
         client.wait_until_writable().await?;
         let node = self.hub.node.clone();
         let client = client.clone();
-        // The transaction may be committed after the call has ended. Dropping the task's result then withdraws it.
+        // Register in a separate task, because the transaction may commit after the call has ended. The task's
+        // `Candidacy` is then dropped, which withdraws the call.
         let (sender, registered) = oneshot::channel();
         self.hub.node.spawn(async move {
             let result = client.write(registration).await;
@@ -270,7 +272,7 @@ impl<C: ElectionClient> Drop for Candidacy<C> {
         self.node.spawn(async move {
             let view = node.wait_for_local_view().await;
             if let Some(Ok(format)) = view.map(|view| FormatVersion::of_group(&view)) {
-                // If this fails, the key ends with its lease. A second attempt could withdraw another call.
+                // Do not retry, which could withdraw another call. If this fails, the key expires with its lease.
                 let _ = client.write(key.withdrawal(format)).await;
             }
         });

@@ -197,7 +197,7 @@ impl WatchHub {
         let mut table = lock(&self.table);
         if table.watchers.is_empty() {
             table.next = revision + 1;
-            // The hub has ignored the entries that were applied after that view.
+            // Wake the hub: while it had no watches, it ignored the entries applied after the caller's view.
             self.joined.notify_one();
         }
         if watcher.from < table.next {

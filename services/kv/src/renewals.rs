@@ -1,7 +1,7 @@
 //! [`Renewals`]: renews the leases of many clients with one log entry.
 //!
-//! etcd's clients abandon a lease if no response arrives within its time to live. While the log is stalled, they are
-//! therefore told how long the lease lasts without the renewal. Cluster time stands still during a stall, so the
+//! etcd's clients abandon a lease if no response arrives within its time to live. So while the log is stalled, the node
+//! responds with the time that the lease has left without the renewal. Cluster time stands still during a stall, so the
 //! remaining time does not shrink.
 
 use std::{sync::Arc, time::Duration};

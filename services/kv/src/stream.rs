@@ -177,7 +177,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
 
     /// Cancels a watch. Unknown ids are ignored, as in etcd.
     pub async fn cancel(&mut self, id: i64) -> Result<(), StreamEnd> {
-        // Nothing may remain for a later watch with the same id.
+        // Remove all state of the watch, because a later watch may reuse its id.
         self.hub.remove(self.id, id);
         self.unsynced.remove(id);
         // Events that were delivered before the cancellation are sent first.

@@ -24,7 +24,7 @@ impl TakeFilter {
         share(&self.queues, &other.queues) && (is_any_type || share(&self.kinds, &other.kinds))
     }
 
-    /// Each queue with each type, or with `None` if the filter has no types.
+    /// All combinations of the filter's queues and task types. The type is `None` if the filter accepts any type.
     fn sources(&self) -> impl Iterator<Item = (&Bytes, Option<Bytes>)> {
         self.queues.iter().flat_map(|queue| {
             let any_type = self.kinds.is_empty().then_some(None);

@@ -423,11 +423,13 @@ pub fn timed_deliveries(cluster_time: ClusterTime, tasks: Vec<Delivery>) -> Vec<
     tasks.into_iter().map(|task| TimedDelivery { task, cluster_time }).collect()
 }
 
-/// True if a second copy of the command fails, or only renews the same lease: task ids and tokens are never reused.
+/// True if the command is safe to repeat without an idempotency key: a second copy fails or only renews the same lease,
+/// because task ids and tokens are never reused.
 const fn is_safe_without_key(command: &Command) -> bool {
     match command {
         Command::Delete { .. } => true,
-        // A connection may have reserved the same task again by then.
+        // Only a token is safe. A lease that a connection owns is not, because the connection may have reserved the
+        // same task again before the second copy is applied.
         Command::Complete { claim, .. }
         | Command::Fail { claim, .. }
         | Command::Extend { claim, .. }
@@ -471,7 +473,8 @@ impl WaitGuard {
         }
     }
 
-    /// Leaves the wait queue. If a task was just taken for this consumer, it is returned and belongs to the consumer.
+    /// Leaves the wait queue. Returns a task that was just taken for this consumer, if there is one; the consumer then
+    /// owns it.
     pub async fn leave(mut self) -> Option<TimedDelivery> {
         self.service.wait_queues().leave(&self.filter, self.number);
         (&mut self.task).await.ok()

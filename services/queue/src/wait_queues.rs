@@ -188,7 +188,7 @@ impl WaitQueues {
         let queues = if filter.kinds.is_empty() { filter.queues.iter() } else { [].iter() };
         let ready_here: usize = queues.filter_map(|queue| self.local_puts.get(queue)).sum();
         let mut takes = Vec::new();
-        // A consumer with another filter may have come first.
+        // Skip this shortcut if another filter overlaps, because one of its consumers may have arrived first.
         if ready_here > 0 && self.waiting.rivals(filter).next().is_none() {
             let numbers = self.by_filter.get(filter).map(|queue| queue.next_in_line(ready_here));
             for number in numbers.into_iter().flatten() {

@@ -175,7 +175,8 @@ impl<Req: Send + 'static, Resp: Send + 'static> Queue<Req, Resp> {
         self.wait_for_turn().await;
         let (in_flight, (requests, senders), has_more) = {
             let mut state = self.state();
-            // A client that has given up may retry elsewhere, and the request would take effect twice.
+            // Drop the requests of clients that have given up. Such a client may retry elsewhere, and its request would
+            // take effect twice.
             state.waiting.retain(|(_, sender)| !sender.is_closed());
             state.next_task = None;
             if state.waiting.is_empty() {

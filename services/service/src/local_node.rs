@@ -28,7 +28,8 @@ impl Deref for LocalNode {
 }
 
 impl LocalNode {
-    /// True if this node has a leader, or has stopped, which a request will then report.
+    /// True if this node has a leader. Also true once the node has stopped, so that callers send their request and get
+    /// that error.
     #[must_use]
     pub fn has_leader(&self) -> bool {
         self.status().leader.is_some() || self.is_stopped()

@@ -25,7 +25,8 @@ pub struct NodeStatus {
     pub term: Term,
     /// The cluster time of that entry.
     pub cluster_time: ClusterTime,
-    /// The last tick that has set the time of day. Cluster time may have stood still before it.
+    /// The index of the last tick entry that carried the wall-clock time. Cluster time may have stood still before that
+    /// entry.
     pub clock_set_at: Index,
     /// The number of voters.
     pub voters: usize,

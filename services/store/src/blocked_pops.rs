@@ -308,7 +308,8 @@ impl BlockedState {
                     break;
                 }
                 let pop = pops.get_mut(number).expect("the index has the pops that exist");
-                // A pop in its first attempt cannot be submitted again, but later ones must not overtake it.
+                // A pop in its first attempt cannot be submitted again, but an item is still reserved for it, so that
+                // later pops do not overtake it.
                 items -= usize::from(pop.stage != Stage::Submitted);
                 taken.extend(pop.take(*number));
             }
@@ -368,8 +369,8 @@ impl PopGuard {
         self.pops.wakeups.check_keys(&pop.keys);
     }
 
-    /// Lets pushes serve the pop, although it has made no attempt. The caller must then read its keys, and call
-    /// [`PopGuard::end_trial`].
+    /// Lets pushes serve the pop before it has made its first attempt. The caller must then check whether the pop's
+    /// keys exist, and pass the result to [`PopGuard::end_trial`].
     pub(super) fn begin_trial(&self) {
         let mut state = self.pops.state();
         let pop = state.pops.get_mut(&self.number).expect("only its guard removes a new pop");
@@ -410,7 +411,7 @@ impl PopGuard {
                 _ => drop(self.pops.remove(&mut state, self.number)),
             }
         }
-        // The sender of a pop that has taken nothing is dropped.
+        // If the pop has taken nothing, its sender is dropped, and the result is `None`.
         (&mut self.receiver).await.ok().transpose()
     }
 }

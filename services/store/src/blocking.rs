@@ -27,7 +27,8 @@ const CLAIM_PAUSE_MS: (u64, u64) = (20, 1000);
 /// return no error.
 const PLAIN_POPS: [&str; 4] = ["blpop", "brpop", "bzpopmin", "bzpopmax"];
 
-/// The store refuses a timeout that is far longer.
+/// Only a pop with a shorter timeout, in seconds, may block without a log entry. The store refuses far longer timeouts,
+/// and the client must get that error.
 const PLAIN_TIMEOUT_MAX_S: f64 = 1e9;
 
 /// A pop that holds a place in the wait queue but has not been executed yet. Dropping it gives up the place.
@@ -155,7 +156,8 @@ impl ArrivedPop {
         let BlockedClient { service, guard, .. } = &client;
         if is_plain && !has_any(&service.retry_local_view(&budget).await?, &keys)? {
             guard.begin_trial();
-            // This node may be behind, and a key may have been written since the first view.
+            // Confirm with a linearizable read, because this node may be behind, or a key may have been written since
+            // the first view.
             let view = service.read_view(budget.clone()).await;
             match view.and_then(|view| has_any(&view, &keys)) {
                 Ok(has_key) if guard.end_trial(has_key, is_blocked) => {}
@@ -178,7 +180,8 @@ impl ArrivedPop {
         }
         is_blocked.store(true, Ordering::SeqCst);
         guard.block();
-        // There may be items for this pop too, and it must not time out before the service has seen them.
+        // Earlier pops may have left items for this one. Check now, so that it cannot time out before the service
+        // notices them.
         if has_conditions && let Some(view) = service.node.wait_for_local_view().await {
             let ready = service.waiters.pops.take_ready(&view, &keys);
             service.writer.submit_pops(&ready.map_err(|_| RequestError::Stopped)?);

@@ -11,8 +11,8 @@ use super::StoreService;
 /// The most bytes of a batch that is sent as one entry.
 const ENTRY_BYTES: usize = 1 << 20;
 
-/// In a batch that is too large, arguments longer than this are sent ahead. If that is not enough, the limit is lowered
-/// as far as the minimum, because each argument costs an entry.
+/// In a batch that is too large, arguments longer than this are sent ahead in their own entries. If the batch still
+/// does not fit, the threshold is lowered, but not below the minimum, because each such argument costs an entry.
 const LONG_ARG_BYTES: usize = 64 << 10;
 const LONG_ARG_BYTES_MIN: usize = 1 << 10;
 

@@ -1,7 +1,8 @@
-//! Client-side caching (`CLIENT TRACKING`): clients that keep values are told when the keys change.
+//! Client-side caching (`CLIENT TRACKING`): sends invalidations to clients when keys that they have cached change.
 //!
-//! A client is told once that a key has changed, and again only after it has read the key again. In broadcasting mode
-//! it is told of all keys with certain prefixes. When changes were missed, clients are told to invalidate everything.
+//! A client gets one invalidation for a changed key, and another only after it has read the key again. In broadcasting
+//! mode it gets invalidations for all keys with certain prefixes. If changes were missed, clients must invalidate
+//! everything.
 //!
 //! A write is acknowledged after its invalidations were sent to the idle clients of the same node. So a program that
 //! writes over one connection does not find the old value in the cache of another one.
@@ -372,7 +373,7 @@ impl KeyTracker {
             || state.readers.values().any(|readers| readers.contains(&self.number))
     }
 
-    /// Tracks the keys that the client is about to read. It is told of every change from now on.
+    /// Tracks the keys that the client is about to read, so that any later change causes an invalidation.
     pub fn track_keys<'k>(&self, keys: impl IntoIterator<Item = &'k Bytes>) {
         let mut state = self.service.waiters.invalidations.state();
         if state.clients.get(&self.number).is_none_or(|client| client.prefixes.is_some()) {
@@ -391,7 +392,7 @@ impl KeyTracker {
     }
 
     /// Tracks keys that the log entry `revision` has already read. If they have changed since, or if the entry itself
-    /// has written them, the client is told at once.
+    /// has written them, the client gets an invalidation at once.
     ///
     /// # Errors
     /// If the node has stopped.
@@ -408,14 +409,14 @@ impl KeyTracker {
         for (database, key) in read {
             let status = store::key_status(&view, *database, key);
             let (_, last_write) = status.map_err(|_| RequestError::Stopped)?;
-            // A key that does not exist may have been deleted.
+            // Treat a missing key as changed, because a later entry may have deleted it.
             let has_changed = has_later_entries && (last_write == 0 || last_write > revision);
             if has_changed || written.contains(&(*database, key.clone())) {
                 changed.push(key.clone());
             }
         }
         let mut state = self.service.waiters.invalidations.state();
-        // If a key is no longer tracked, the client was already told.
+        // Skip keys that are no longer tracked: the client already has an invalidation for them.
         changed.retain(|key| state.forget_reader(key, self.number));
         if let Some(client) = state.clients.get(&self.number)
             && !changed.is_empty()
@@ -439,21 +440,23 @@ impl InvalidationStream {
         Some(self.check_overflow(next))
     }
 
-    /// Says whether the connection sends invalidations at once. Only then do writes wait for it.
+    /// Records whether the connection is idle, and so can send invalidations at once. Writes wait only for idle
+    /// connections.
     pub fn set_idle(&self, is_idle: bool) {
         self.progress.send_if_modified(|progress| {
             std::mem::replace(&mut progress.is_idle, is_idle) != is_idle
         });
     }
 
-    /// Says that all invalidations that were taken are on their way to the client.
+    /// Records that all invalidations taken from the queue have been sent to the client.
     pub fn confirm_sent(&self) {
         self.progress.send_if_modified(|progress| {
             std::mem::replace(&mut progress.sent, self.taken) != self.taken
         });
     }
 
-    /// A client that has missed an invalidation must invalidate everything.
+    /// Returns `next`, unless the queue has overflowed. The client has then missed invalidations, and must invalidate
+    /// everything.
     fn check_overflow(&mut self, next: Invalidation) -> Invalidation {
         self.taken += 1;
         if !self.has_overflowed.swap(false, Ordering::AcqRel) {
@@ -478,7 +481,7 @@ impl Drop for KeyTracker {
         state.remove_client(self.number);
         if state.clients.is_empty() {
             self.service.waiters.invalidations.has_clients.store(false, Ordering::SeqCst);
-            // Otherwise the keys that other clients have read would stay forever.
+            // The last client is gone, so drop all tracked keys. No later invalidation would remove them.
             state.readers.clear();
             state.recorded_since = None;
             state.next_change = None;

@@ -348,7 +348,8 @@ impl StoreService {
             if !self.waiters.invalidations.is_empty()
                 && self.record_changes(RETRY_PAUSE).await.is_err()
             {
-                // This node cannot receive changes made through other nodes either.
+                // A node that cannot write to the log also misses changes made through other nodes, so the clients'
+                // caches may be stale.
                 self.waiters.invalidations.invalidate_all();
             }
         }
@@ -454,7 +455,7 @@ impl StoreService {
     }
 }
 
-/// An unknown outcome does not matter for a read.
+/// Turns an unknown outcome into a refusal, because a read has no effect and can always be retried.
 fn read_error(error: RequestError) -> RequestError {
     match error {
         RequestError::Unknown => RequestError::Refused(Refusal::NoLeader),

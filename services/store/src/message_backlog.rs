@@ -46,8 +46,8 @@ impl MessageBacklog {
         self.entries.push_back(messages);
     }
 
-    /// Removes the first entry if the tables, whose next message is `next`, contain it. Also returns the number after
-    /// the last message that was lost, or 0.
+    /// Removes and returns the first entry if all its messages are numbered below `next`, the next message number in
+    /// the tables. Also returns the number after the last lost message, or 0 if none was lost.
     pub(super) fn take(&mut self, next: u64) -> (Option<PublishedMessages>, u64) {
         self.advance(next);
         let first = self.entries.pop_front_if(|first| first.numbers().end <= next);

@@ -123,7 +123,7 @@ impl NodeReporter {
         self.changed.notify_one();
     }
 
-    /// True once the other nodes have seen changes of this one.
+    /// True once at least one change at this node is visible to the other nodes.
     pub(super) fn has_reported(&self) -> bool {
         *self.reported.borrow() > 0
     }

@@ -31,7 +31,7 @@ pub type Write = Arc<Vec<Batch>>;
 /// The replies to each batch of a [`Write`].
 pub(super) type WriteResult = Result<Vec<Bytes>, RequestError>;
 
-/// The last step of a write in the service.
+/// The last stage of a write in the service: submits it to the node.
 #[derive(Clone, Debug)]
 pub(super) struct Writer {
     pub(super) node: LocalNode,
@@ -107,7 +107,7 @@ impl Writer {
         if !has_invalidations && !waiters.subscribers.are_behind() {
             return;
         }
-        // This takes too long for an event loop.
+        // Do this in a separate task, because it takes too long for an event loop.
         let (sender, done) = oneshot::channel::<()>();
         node.clone().spawn(async move {
             if has_invalidations {
@@ -130,7 +130,7 @@ impl Writer {
             let Self { node, waiters } = self.clone();
             self.node.spawn(async move {
                 let results = results.await;
-                // Their items are still there, so refused pops would be submitted again at once.
+                // Pause if all pops were refused: their items are still there, so they would be resubmitted at once.
                 if results.iter().all(Result::is_err) {
                     node.sleep(RETRY_PAUSE).await;
                 }
