@@ -72,7 +72,7 @@ impl Stream {
     }
 
     fn next_line(&mut self) -> Option<Vec<u8>> {
-        // This search is part of the standard library, so it is also fast in a build without optimization.
+        // `skip_until` is precompiled in the standard library, so this search is fast even in a debug build.
         self.searched += (&self.buffer[self.searched..]).skip_until(b'\n').ok()?;
         let line = self.buffer[self.line_start..self.searched].strip_suffix(b"\n")?;
         let line = line.strip_suffix(b"\r").unwrap_or(line).to_vec();
@@ -302,7 +302,7 @@ impl Connection {
         }
     }
 
-    /// Go's race detector only logs what it finds, and lets the program go on.
+    /// Fails if Go's race detector has logged a data race. The detector itself lets the program continue.
     fn check_race(&mut self) -> Result<(), Misbehaviour> {
         let traceback @ Some(_) = self.log.race(&self.program) else { return Ok(()) };
         let text = self.language.choose([

@@ -1,4 +1,4 @@
-//! What a learner is told if the interpreter for the labs is missing, too old or broken.
+//! Installation advice for a learner whose interpreter is missing, too old or broken.
 
 use std::{
     env,

@@ -26,7 +26,8 @@ pub(crate) struct Interpreter {
     pub(crate) toolchain: &'static Toolchain,
     /// The major and the minor version.
     pub(crate) version: (u32, u32),
-    /// The executable itself. A version manager's wrapper is slow, and chooses by the current folder.
+    /// The path of the executable itself. A version manager's wrapper is bypassed, because it is slow and picks a
+    /// version by the current folder.
     pub(crate) executable: PathBuf,
     loads_shim: bool,
     /// The real interpreter, if the executable is only a launcher, as in a virtual environment on Windows.

@@ -39,11 +39,12 @@ pub(crate) const SHIM_MARK: u8 = 0x1e;
 /// How long a line may remain unterminated, in virtual time. The Python shim allows the same time for a flush.
 const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 
-/// A node with short turns is measured less often by this factor while it uses less than its memory limit divided by
-/// this factor. Each measurement scans all processes, and on a busy machine most of a turn is spent waiting for a CPU.
+/// A node with short turns and little memory is measured this many times less often. Little memory means less than the
+/// memory limit divided by this number. Each measurement scans all processes, and on a busy machine most of a turn is
+/// spent waiting for a CPU.
 const SMALL_NODE_RATIO: u32 = 8;
-/// After this many turns, a node's overrun counts against its whole cluster. Until then, its runtime may still be
-/// compiling.
+/// After this many turns, a node's [`Overrun`] counts against its whole cluster. Until then, its runtime may still be
+/// JIT-compiling.
 const WARM_UP_TURNS: u64 = 100;
 
 /// The nodes of a cluster in virtual time. It can be used for many runs.
@@ -177,7 +178,7 @@ impl Nodes for Lockstep {
     }
 
     fn find_blocked(&mut self, node: usize) -> Option<Vec<Blocked>> {
-        // Only the shim for WebAssembly understands the request.
+        // Only the WebAssembly shim understands the request to list blocked goroutines.
         if !self.programs[node].is_module_with_shim() {
             return None;
         }
@@ -259,7 +260,7 @@ impl Node {
                 }
                 end = self.handle_line(&line)?;
             }
-            // The log is read second, so it is complete if the turn has ended.
+            // Standard error is read after standard output, so the log is complete if the turn has ended.
             self.connection.read_log()?;
             self.unchecked += began_at.elapsed();
             let may_overrun = self.connection.limits.turn_average.is_some()
@@ -300,7 +301,7 @@ impl Node {
             let idle = self.connection.accept(line)?;
             return idle.map(|body| self.handle_idle(&body["wake"])).transpose();
         }
-        // Most lines contain no mark, and `contains` detects that much faster.
+        // Most lines contain no mark, and `contains` rules a mark out much faster than `rposition`.
         let find_mark = || line.iter().rposition(|byte| *byte == SHIM_MARK);
         let Some(mark) = line.contains(&SHIM_MARK).then(find_mark).flatten() else {
             match self.unfinished.take() {
@@ -373,12 +374,14 @@ impl Node {
         }
     }
 
-    /// The first turn includes the start of the interpreter, so measuring begins at its end or later.
+    /// Fails if the node's turns have used too much CPU time. Measuring begins only after the first turn, which
+    /// includes the start of the interpreter.
     fn check_overrun(&mut self, usage: &Usage, stall: &Stall) -> Result<(), Misbehaviour> {
         let limits = self.connection.limits;
         let Some(average) = limits.turn_average else { return Ok(()) };
         self.overrun.extend(usage.cpu);
-        // If each turn takes twice as long as the last, twice the reserve may pass before this is checked.
+        // The reserve is well below the stall limit: if each turn takes twice as long as the last, twice the reserve
+        // may pass before this check runs.
         let reserve = limits.stall * 2 / 5;
         let of_cluster =
             (!self.overrun.time.is_zero()).then(|| self.overrun.time + self.others_overrun);

@@ -10,7 +10,8 @@ const FILES_PER_NODE: u64 = 3;
 const FILES_PER_CLUSTER: u64 = 8;
 const OTHER_FILES: u64 = 32;
 
-/// `SIGKILL` and `SIGTERM`, with which systems end a process when memory runs out. No crash causes them.
+/// The signal numbers of `SIGKILL` and `SIGTERM`, with which systems end a process when memory runs out. A program's
+/// own crash raises neither.
 const OUTSIDE_SIGNALS: [i32; 2] = [9, 15];
 
 /// Messages, in lower case, that interpreters print if the operating system denies them a resource, or if they or the
@@ -40,7 +41,7 @@ pub fn clusters_max(node_count: usize) -> u64 {
     (files / (FILES_PER_NODE * node_count as u64 + FILES_PER_CLUSTER)).max(1)
 }
 
-/// The signal that has ended a process, if it has come from outside.
+/// The signal that ended a process, if it is `SIGKILL` or `SIGTERM`. Those come from outside, never from a crash.
 #[must_use]
 pub fn outside_signal(status: ExitStatus) -> Option<i32> {
     fatal_signal(status).filter(|signal| OUTSIDE_SIGNALS.contains(signal))

@@ -1,4 +1,4 @@
-//! [`Paced`]: lets a scene play with a program that has no virtual time.
+//! [`Paced`]: runs a scene against a program that cannot run in virtual time.
 //!
 //! The program runs by the wall clock. It is polled every millisecond of the scene, and each poll waits until that much
 //! time has really passed. A busy machine delays the program but not the scene, which can fail a correct program.

@@ -102,7 +102,7 @@ impl Program {
             format!("The lab cannot create its folder in {}: {error}.", env::temp_dir().display())
         })?;
         let head = read_head(&file);
-        // With such a first line, a file in Go is a script that starts itself.
+        // A Go file that begins like this is a self-executing script, so it is not compiled here.
         let is_script =
             ["#!", "//usr/", "///usr/"].iter().any(|prefix| head.starts_with(prefix.as_bytes()));
         let build = (go::is_source(&file) && !is_script).then(|| Build::run(&file, target));
@@ -149,7 +149,7 @@ impl Program {
             program.inspect_interpreter(toolchain)?;
         }
         if is_module {
-            // The script is ours, so no traceback and no debugger should show it.
+            // The script that runs the module is ours, not the learner's, so no traceback or debugger should show it.
             program.script = None;
             if program.interpreter_version().is_none_or(|version| version < wasi::NODE_VERSION_MIN)
             {
@@ -236,7 +236,7 @@ impl Program {
     fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), ProgramError> {
         let position = count_options(toolchain.runtime, &self.arguments);
         let (options, rest) = self.arguments.split_at(position);
-        // A compiled program may be called `node` too.
+        // Without a script argument, this may be a compiled program that happens to be called `node`.
         let Some(script) = rest.first().map(PathBuf::from) else { return Ok(()) };
         let is_code = script.as_os_str().as_encoded_bytes().starts_with(b"-");
         let probed = Interpreter::probe(toolchain, &self.executable, options, &self.workspace);
@@ -262,7 +262,7 @@ impl Program {
         }
         let given = &self.arguments[..position];
         let options = toolchain.runtime.options(interpreter.version, &script, given)?;
-        // The user's own options may load a compiler, or make the interpreter wait.
+        // Skip this check if the user gave options: they may load a TypeScript compiler, or make the interpreter wait.
         if given.is_empty() {
             abilities::require_typescript(interpreter, &options, &script, &self.workspace)?;
         }
@@ -307,7 +307,8 @@ impl Program {
         if self.takes_turns { None } else { self.warm_start.as_deref() }
     }
 
-    /// After [`Self::warm_up`]: the text of its main file, and the watched lines that no ended node has run.
+    /// After [`Self::warm_up`]: the text of the main file, and the watched lines that none of the finished nodes has
+    /// run.
     #[must_use]
     pub fn missed_lines(&self) -> Option<(&str, BTreeSet<usize>)> {
         self.warm_start().map(|warm| (warm.source.as_str(), warm.missed_lines().clone()))
@@ -379,7 +380,7 @@ impl Program {
         let interpreter = self.interpreter.as_ref()?;
         let runtime = interpreter.toolchain.runtime;
         let script = self.script()?;
-        // The user's own options may change how the interpreter loads a program.
+        // The user's own options may change how the interpreter loads a program, so they rule out a warm start.
         if self.interpreter_command().1 != runtime.options(interpreter.version, script, &[]).ok()? {
             return None;
         }
@@ -390,7 +391,8 @@ impl Program {
 
     fn with_arguments(&self, mut command: Command) -> Command {
         command.args(&self.arguments);
-        // A node that stops for a debugger would hang. `archipel lab debug` is the place for that.
+        // Disable `breakpoint()`, because a node that stops for a debugger would hang. Debugging is done with
+        // `archipel lab debug`.
         command.env("PYTHONBREAKPOINT", "0");
         if let Some(toolchain) = self.toolchain() {
             toolchain.runtime.prepare(&mut command, &self.arguments);
@@ -496,11 +498,12 @@ fn interpreter_of(
     } else if Toolchain::of_executable(file).is_some()
         && Toolchain::of_executable(Path::new(words[0])).is_none()
     {
-        // It is a version manager's wrapper around the interpreter.
+        // The file is a version manager's wrapper around the interpreter, so it is executed directly.
         return Ok(None);
     }
     let named = Path::new(words[0]);
-    // A script from another machine may name a path that this one does not have.
+    // A script from another machine may name an interpreter path that does not exist here. Fall back to the usual
+    // command.
     let substitute = Toolchain::of_executable(named).map(|toolchain| Path::new(toolchain.command));
     let interpreter = find_on_path(named).or_else(|| find_on_path(substitute?));
     let interpreter = interpreter.ok_or_else(|| ProgramError::MissingToolchain {

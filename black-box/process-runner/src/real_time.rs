@@ -24,7 +24,7 @@ use crate::{
 
 /// How long a node gets to write out its buffer, after its standard input was closed.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// A node that has written nothing for this long after a client's request is examined if the run is invalid.
+/// If a run is invalid, the lab examines each node that has been silent for this long since a client's request.
 const SILENCE_MIN: Duration = Duration::from_millis(900);
 
 /// Runs a test by the wall clock, with one program for each node.
@@ -35,7 +35,7 @@ pub fn run_in_real_time(run: Run, programs: &[Program]) -> Report {
         Cluster { run, programs, nodes, began_at: Instant::now(), checked_at: Instant::now() };
     let result = cluster.run_to_end();
     let Cluster { mut run, mut nodes, .. } = cluster;
-    // Judging can take long, and the nodes must not fill the memory meanwhile.
+    // Pause the nodes first: judging can take a long time, and they must not fill the memory meanwhile.
     nodes.iter_mut().flatten().for_each(|node| node.connection.process.set_paused(true));
     result.unwrap_or_else(|misbehaviour| run.fail(misbehaviour));
     let mut report = run.into_report();
@@ -114,7 +114,7 @@ impl Cluster<'_> {
         let mut owners = Vec::new();
         let mut pipes = Vec::new();
         for (index, node) in self.nodes.iter().enumerate() {
-            // If a paused node goes on running, what it writes waits until it is resumed.
+            // Where processes cannot be paused, simulate the pause by not serving the node's pipes until it is resumed.
             let served = node.iter().filter(|node| CAN_PAUSE || !node.is_paused);
             pipes.extend(served.flat_map(|node| node.connection.interests()));
             owners.resize(pipes.len(), index);
@@ -229,7 +229,8 @@ impl Node {
         self.silence.as_ref().is_some_and(|(since, _)| since.elapsed() >= SILENCE_MIN)
     }
 
-    /// Finds out why the node does not answer. This closes its input: most programs then exit, which flushes.
+    /// Finds out why the node does not answer. This closes its input, so most programs exit and flush their buffered
+    /// output.
     fn explain_silence(&mut self) -> Option<Misbehaviour> {
         self.set_paused(false);
         self.connection.close_stdin();

@@ -50,7 +50,7 @@ impl Reporter {
                     .options
                     .push(format!("--require={}", folder.join("reporter.cjs").display()));
             }
-            // Another command, such as `uv run`, may start Python too.
+            // A command of unknown language, such as `uv run`, may start Python, so it gets the Python reporter too.
             Some(CodeLanguage::Python) | None => {
                 let inherited = env::var_os("PYTHONPATH").filter(|value| !value.is_empty());
                 let folders =

@@ -73,13 +73,13 @@ impl WarmStart {
     /// Ends a node between two turns. Returns true if its process can be reused for another node.
     pub(crate) fn end_node(&self, connection: &mut Connection) -> bool {
         connection.send(".", None);
-        // Without a report, every line may have run.
+        // If no report arrives, any line may have run, so none counts as missed any more.
         let line = connection.await_line(connection.limits.stall).unwrap_or_default();
         let report = String::from_utf8_lossy(line.strip_prefix(&[SHIM_MARK]).unwrap_or_default());
         let missed_by_node: BTreeSet<usize> =
             report.split(' ').filter_map(|word| word.parse().ok()).collect();
         self.missed_lines().retain(|line| missed_by_node.contains(line));
-        // A file in the working folder would survive a simulated crash.
+        // Reuse the process only if its working folder is empty, because a file there would survive a simulated crash.
         report.starts_with("spare")
             && fs::read_dir(&connection.process.folder)
                 .is_ok_and(|mut files| files.next().is_none())

@@ -90,7 +90,7 @@ impl Build {
                 return Ok(build);
             }
         }
-        // The errors that a learner sees must come from their own files alone.
+        // Compile without the stack reporter, so that the errors that a learner sees come from their own files alone.
         Self::compile(main, target, false)
     }
 
@@ -108,12 +108,13 @@ impl Build {
             command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")]);
             "wasm"
         } else {
-            // In PowerShell, these stay set after a build for WebAssembly.
+            // In PowerShell, these variables stay set after the learner has built for WebAssembly, so a native build
+            // must remove them.
             command.env_remove("GOOS").env_remove("GOARCH");
             env::consts::EXE_EXTENSION
         };
         let output = folder.path().join("main").with_extension(extension);
-        // A traceback needs whole paths, but no debugging information, which is slow to link.
+        // Keep full paths, which tracebacks need. Omit the debugging information, which is slow to link.
         command.args(["build", "-buildvcs=false", "-trimpath=false", "-ldflags=-w", "-o"]);
         command.arg(&output);
         if target == Target::Race {

@@ -22,7 +22,7 @@ fn has_main(text: &str) -> bool {
     text.lines().any(|line| line.trim_start().starts_with("func main("))
 }
 
-/// Go compiles such a file only if a command names it.
+/// True if the file has the `ignore` build constraint. Go compiles such a file only if the command line names it.
 fn is_ignored(text: &str) -> bool {
     text.lines().any(|line| line.trim_end().ends_with("//go:build ignore"))
 }

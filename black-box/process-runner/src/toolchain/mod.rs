@@ -24,8 +24,8 @@ pub struct Toolchain {
     pub language: CodeLanguage,
     /// The extensions of the files that the interpreter runs.
     pub extensions: &'static [&'static str],
-    /// The extensions that a learner's `main` file may have. Files with the other extensions can be compiled from a
-    /// file with the first.
+    /// The extensions that a learner's `main` file may have. The first is that of the source; the others may be
+    /// compiled from it.
     pub main_extensions: &'static [&'static str],
     /// A program that uses the library contains one of these texts.
     pub library_imports: &'static [&'static str],

@@ -145,7 +145,8 @@ impl Runtime for Python {
         hash_seed: u64,
     ) -> Command {
         let mut command = match &interpreter.redirects_to {
-            // Python's `multiprocessing` does the same. The lab then measures the process that runs the program.
+            // Bypass the launcher, as Python's `multiprocessing` does, so that the lab measures the process that runs
+            // the program.
             Some(real) => {
                 let mut command = Command::new(real);
                 command.env("__PYVENV_LAUNCHER__", &interpreter.executable);

@@ -94,7 +94,8 @@ impl RecentLog {
             || Toolchain::all().find_map(|toolchain| toolchain.runtime.parse_traceback(&lines));
         let parsed = go::parse_panic(&lines).or_else(of_interpreter)?;
         let mut traceback = parsed.resolve(program, &lines, activity)?;
-        // No goroutine has failed, so the first is no more to blame than the others.
+        // In a deadlock no single goroutine is to blame, so list all blocked goroutines instead of the first one's
+        // frames.
         if traceback.error.first().is_some_and(|error| error.starts_with(go::DEADLOCK)) {
             traceback.error.extend(Blocked::list(&blocked(program, &lines), program.explains_in));
             traceback.frames.clear();
@@ -158,7 +159,7 @@ fn script_of(program: &Program) -> PathBuf {
     program.script().and_then(|script| dunce::canonicalize(script).ok()).unwrap_or_default()
 }
 
-/// Every handler is called from `node.run()`, so that frame is uninformative.
+/// True for the frame of `node.run()`. Every handler is called from there, so that frame is uninformative.
 fn is_run(frame: &Frame) -> bool {
     frame.source.eq_ignore_ascii_case("node.run()")
 }
@@ -182,7 +183,7 @@ impl Parsed {
         let mut frames: Vec<Frame> = Vec::new();
         for frame in places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, lines))
         {
-            // A recursion repeats its frames.
+            // Skip repeated frames, which recursion produces.
             if frames.len() < FRAMES_MAX && !is_run(&frame) && !frames.contains(&frame) {
                 frames.push(frame);
             }

@@ -33,7 +33,7 @@ fn parse_exception(lines: &[&str]) -> Option<Parsed> {
     let block = last - lines[..last].iter().rev().take_while(is_detail).count();
     let first = (block..=last).find(|index| place(lines[*index]).is_some())?;
     let error = lines[last..].iter().skip_while(is_detail).map(|line| (*line).to_owned());
-    // The lab interrupts a program that hangs in real time.
+    // Omit `KeyboardInterrupt`: the lab causes it when it interrupts a program that hangs in real time.
     let error = error.filter(|line| line != "KeyboardInterrupt").collect();
     let places = lines[first..=last].iter().rev().filter_map(|line| place(line)).collect();
     let mut start = first - usize::from(first > 0 && lines[first - 1].ends_with(HEADER));

@@ -16,7 +16,7 @@ use crate::samples::sample;
 
 #[test]
 fn nodes_that_fill_each_others_pipes_do_not_block_the_lab() {
-    // A request would need a reply within a second, which a busy machine may not give.
+    // The run sends no requests, because they would need a reply within a second, which a busy machine may not manage.
     let options = Options {
         is_real_time: true,
         time_limit_ns: SECOND_NS,

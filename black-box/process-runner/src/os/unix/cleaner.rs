@@ -45,8 +45,8 @@ impl Cleaner {
         DirBuilder::new().mode(0o700).create(folder)?;
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", WATCHDOG, "archipel-lab-watchdog"]).arg(folder).arg(FOLDER_VARIABLE);
-        // If another lab started this lab, it kills every process that has the variable, and the watchdog must survive
-        // that to clean up.
+        // If this lab runs inside another lab, the outer lab kills every process that has this variable. The watchdog
+        // must survive that in order to clean up.
         shell.env_remove(FOLDER_VARIABLE);
         shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         let process = shell.current_dir("/").process_group(0).spawn().inspect_err(|_| {
@@ -71,7 +71,7 @@ impl Cleaner {
 
     /// Kills the remaining processes of the nodes, so that the folder can be removed.
     pub(crate) fn finish(&mut self) {
-        // Waiting closes the pipe first.
+        // `wait` first closes the watchdog's standard input, which starts its cleanup.
         let _ = self.0.get_mut().unwrap_or_else(PoisonError::into_inner).0.wait();
     }
 }

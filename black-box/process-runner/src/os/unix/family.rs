@@ -35,7 +35,7 @@ mod tests {
 
     #[test]
     fn only_the_groups_of_descendants_are_found() {
-        // 14 has joined the group of the lab, and 15 is another node.
+        // Process 14 has joined the lab's own group, and process 15 belongs to another node.
         let rows =
             [(13, 12, 13), (10, 2, 10), (11, 10, 10), (12, 11, 12), (14, 10, 2), (15, 2, 15)];
         let processes = rows.map(|(id, parent, group)| RunningProcess {

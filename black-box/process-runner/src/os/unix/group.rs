@@ -62,7 +62,8 @@ impl Group {
             if found == self.subgroups {
                 break;
             }
-            // A stopped process would not notice the end of its parent.
+            // A stopped process would not notice that its parent has exited, so the watchdog must kill it if the lab
+            // dies.
             found.difference(&self.subgroups).for_each(|group| cleaner.set_watched(*group, true));
             self.subgroups = found;
         }
@@ -79,7 +80,8 @@ impl Group {
             .for_each(|group| cleaner.set_watched(group, false));
     }
 
-    /// The subgroups may hold resources that the program needs at its next start, such as shared memory.
+    /// Waits until the subgroups have exited. They may hold resources that the program needs at its next start, such as
+    /// shared memory.
     fn wait_for_subgroups(&self) {
         let is_running = || {
             let processes = proc_fs::started_since(&[self.child.id()]);

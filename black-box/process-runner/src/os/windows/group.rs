@@ -32,7 +32,7 @@ impl Group {
     pub(crate) fn spawn(mut command: Command, _: &Cleaner) -> io::Result<Self> {
         let job = Job::create_with_limit_info(ExtendedLimitInfo::new().limit_kill_on_job_close())?;
         let mut child = command.creation_flags(CREATE_NEW_PROCESS_GROUP).spawn()?;
-        // A process that has ended already cannot be assigned.
+        // Assigning a process to the job fails if the process has already exited. That is not an error.
         if let Err(error) = job.assign_process(child.as_raw_handle() as isize)
             && child.try_wait()?.is_none()
         {

@@ -52,7 +52,8 @@ struct Inbox {
 struct State {
     bytes: Vec<u8>,
     is_closed: bool,
-    /// True while the reader writes a mark or waits for it. The thread then must not wait.
+    /// True while the reader writes a mark or waits for it. The thread must then keep reading, even if the buffer is
+    /// full.
     is_catching_up: bool,
     has_seen_mark: bool,
     /// The thread in [`wait_for_any`].
