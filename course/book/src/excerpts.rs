@@ -136,7 +136,7 @@ fn relink(text: &str, address: &str) -> String {
         };
         changed.extend(["](", &prefix, part]);
     }
-    // A section at the end of its page has no empty line after it.
+    // A section at the end of its page lacks a trailing empty line, so make every section end with exactly one.
     format!("{}\n\n", changed.trim_end())
 }
 

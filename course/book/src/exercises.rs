@@ -50,8 +50,9 @@ pub enum Task {
 /// The result of an attempt to break a mutant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grade {
-    /// The broken guarantee; `None` if the mutant kept all guarantees. It counts only if `difference` is set, because
-    /// otherwise only the simulator's own requests after the run exposed the bug.
+    /// The broken guarantee; `None` if the mutant kept all guarantees. The attempt succeeds only if `difference` is
+    /// also set. Otherwise the bug was exposed by the simulator's own requests after the run, not by the reader's
+    /// actions.
     pub broken: Option<String>,
     /// The first event at which the mutant deviates from the correct code, if any: what was expected and, on the next
     /// line, what happened instead.

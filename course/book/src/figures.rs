@@ -55,7 +55,8 @@ fn parse(kind: &'static str, table: &toml::Table) -> Result<Figure, TomlError> {
         for name in ["names", "places", "offer", "paper"] {
             let parts = [Some(table), own].into_iter().flatten();
             let parts: Vec<String> = parts.filter_map(|table| text(table, name).ok()).collect();
-            // Without names, a figure would draw clients that have no part in its story.
+            // Always pass `names`, even if it is empty. Otherwise the figure would draw clients that have no part in
+            // its story.
             if name == "names" || !parts.is_empty() {
                 story = format!("{story}&{name}={}", encode_list(&parts.join(",")));
             }
@@ -194,7 +195,8 @@ mod tests {
 
     #[test]
     fn lessons_name_their_figures_and_use_the_names_of_their_stories() {
-        // The protocol of the labs, which sessions include, has clients called `c1`.
+        // Lab pages are exempt, because their protocol calls clients `c1`. So are sessions, which include parts of
+        // those pages.
         let is_lesson = |path: &str| !path.contains("-labs/") && !path.contains("/sessions/");
         for (path, page) in PAGES.iter().filter(|(path, _)| is_lesson(path)) {
             let mut figures = page.lines().filter(|line| line.starts_with("{{#figure "));

@@ -53,7 +53,7 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     let hints = if version == Version::ShortStarter { &lab.short_hints } else { &lab.hints };
     let hints = (1..).zip(hints).map(folded).collect::<Vec<_>>().concat();
     let panel = |code_language: CodeLanguage| {
-        // An empty line would end the block of HTML.
+        // Escape the line breaks, because in Markdown an empty line would end the HTML block.
         let starter =
             escape(&lab.program(code_language, version, language)?).replace('\n', "&#10;");
         Some(format!(

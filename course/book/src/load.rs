@@ -176,7 +176,8 @@ impl Load {
         }
     }
 
-    /// A first attempt is not part of the solution, so the page states its `attempt_lines`.
+    /// Adds the time for a lab. For a first attempt, the page states the number of lines to write in `attempt_lines`,
+    /// because they cannot be counted in the solution.
     fn add_lab(&mut self, lab: &Lab, starter: Version, attempt_lines: Option<usize>) {
         let solution = if starter == Version::ShortStarter {
             Version::ShortSolution

@@ -110,7 +110,7 @@ pub(crate) fn keep_punctuation(line: &str) -> String {
         for mark in ["?", "!", ";"] {
             *text = text.replace(&format!(" {mark}"), &format!("\u{202f}{mark}"));
         }
-        // In a table, a colon next to a hyphen is an alignment.
+        // Leave a table's delimiter row alone: there, a colon next to a hyphen sets the column's alignment.
         if !text.contains("--") {
             *text = text.replace(" :", "\u{a0}:");
         }

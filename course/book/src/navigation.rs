@@ -42,8 +42,8 @@ fn labs_in(text: &str) -> Vec<&str> {
     names.filter(|name| !name.contains(' ')).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// The tasks that earn a tick for a page's path, or for `PATH#PART` in a session. A task with that same name means
-/// reading to the end, which is not enough for a lab.
+/// The tasks that a reader must complete to get the tick for a page's path, or for `PATH#PART` in a session. The task
+/// that is named after the path itself means "read to the end". A lab's page requires passing the lab instead.
 fn tasks(name: &str) -> &'static str {
     // Every page lists all other pages, so the tasks are computed once and cached.
     static TASKS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {

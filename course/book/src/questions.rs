@@ -164,7 +164,7 @@ fn in_both_languages(table: &toml::Table) -> Result<Translated, TomlError> {
 
 pub(crate) fn text(table: &toml::Table, name: &str) -> Result<String, TomlError> {
     let value = table.get(name).and_then(toml::Value::as_str);
-    // A long text has several lines.
+    // A long text is wrapped over several lines in the file, so collapse its whitespace.
     let text = value.map(|text| text.split_whitespace().collect::<Vec<_>>().join(" "));
     text.ok_or_else(|| format!("`{name}` is missing"))
 }

@@ -47,7 +47,7 @@ fn sections(page: &str, language: Language) -> Vec<[String; 3]> {
                     _ => (slug(&heading), heading),
                 };
                 let lines = body.split_inclusive('\n').filter(|line| !line.starts_with("{{#"));
-                // The second programming language adds only the lines that differ.
+                // A section appears once per programming language. Index only the lines that the second copy adds.
                 match sections.iter_mut().find(|[known, ..]| *known == id) {
                     Some([.., known]) => {
                         *known += &lines.filter(|line| !known.contains(line)).collect::<String>();

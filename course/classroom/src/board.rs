@@ -45,7 +45,7 @@ pub(crate) fn render(roster: &Roster, has_names: bool, language: Language, now_s
     for learner in roster.present() {
         for (lab, progress) in &learner.labs {
             let is_current = learner.current_lab.as_ref() == Some(lab);
-            // Somebody who has moved on is no longer stuck here.
+            // A learner who has moved on to another lab is not listed as stuck in this one.
             if is_current || progress.status == Status::Finished {
                 let member = Member {
                     name: &learner.name,

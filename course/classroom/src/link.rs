@@ -16,7 +16,7 @@ use crate::{
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
-/// The book waits 15 seconds for `archipel learn`.
+/// Shorter than the 15 seconds for which the book's page waits for `archipel learn`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// What `course/book/editor/class.js` and the slides send to `/learn/class`.
@@ -65,7 +65,7 @@ impl ClassLink {
                 membership.secret = random_token();
             }
         })?;
-        // The teacher's address may change from week to week, but the code stays.
+        // The token is derived from the class code, because the teacher's address may change from week to week.
         let access = Access { server, token: hash(&format!("{} {code}", membership.secret)) };
         post(&access, "/learner", &LearnerRequest::Join { code, name: name.to_owned() }).await?;
         self.file.update(|membership| {
@@ -190,7 +190,7 @@ async fn post(
     let Ok(Ok(())) = timeout(REQUEST_TIMEOUT, exchange).await else {
         return Err(ClassError::Unreachable);
     };
-    // On another network, a login page or some other server may have this address.
+    // A response that is not JSON comes from something else at this address, such as another network's login page.
     let json: Value =
         serde_json::from_slice(&response.body).map_err(|_| ClassError::Unreachable)?;
     match response.status {

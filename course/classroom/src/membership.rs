@@ -33,7 +33,8 @@ pub(crate) struct Membership {
 
 impl Membership {
     pub(crate) fn queue(&mut self, lab: &str, status: Status) {
-        // A verdict replaces all queued reports for its lab, but opening the editor must not replace a verdict.
+        // A verdict replaces all queued reports for its lab. `Working`, which opening the editor reports, must not
+        // replace a verdict.
         let is_verdict = status != Status::Working;
         self.unsent.retain(|old| old.lab != lab || (!is_verdict && old.status != Status::Working));
         self.last_serial += 1;

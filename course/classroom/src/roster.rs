@@ -99,7 +99,8 @@ impl Learner {
             Change::Reported { report: Report { serial, lab, status }, at_s } => {
                 self.last_serial = serial;
                 self.current_lab = Some(lab.clone());
-                // Failing the same rule again, or going back to the editor, does not restart the clock.
+                // Keep the old status and its `since_s` if the learner fails the same rule again, or only goes back to
+                // the editor.
                 let is_new = self
                     .labs
                     .get(&lab)

@@ -150,7 +150,8 @@ fn page(path: &str) -> ApiResponse {
         }
         "/board.css" => ApiResponse::file(STYLE, include_bytes!("../page/board.css")),
         "/base.css" => ApiResponse::file(STYLE, BASE_STYLE.as_bytes()),
-        // Learners will type the join address into a browser. The page is the same for a wrong code.
+        // Learners will type the join address into a browser, so show a welcome page. It does not reveal whether the
+        // code is right.
         _ => ApiResponse::file(HTML, include_bytes!("../page/welcome.html")),
     }
 }

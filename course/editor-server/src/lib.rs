@@ -137,7 +137,8 @@ impl Machine {
             "modules" => modules::read(&self.folders.find(fields)?, PageLab::of(fields)?)?,
             "write" => {
                 let stored = self.folders.write(fields)?;
-                // A request without a version creates the folder. Later requests arrive with every keystroke.
+                // Record the folder only on the request that creates it, which has no version. Later requests arrive
+                // with every keystroke.
                 if fields["version"].is_null() {
                     self.note_folder(fields)?;
                 }

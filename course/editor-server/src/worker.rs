@@ -36,7 +36,8 @@ pub fn run(progress: &ProgressFile) {
     let mut player = None;
     for (index, line) in received.into_iter().enumerate() {
         let request: Value = serde_json::from_str(&line).unwrap_or_default();
-        // Only the first request comes with a file that the server has chosen.
+        // Only the first request may start an action, because only its file was chosen by the server rather than by the
+        // page.
         let action = if index == 0 { request["ask"].as_str() } else { None };
         let response = match (action, &mut player) {
             (Some("check"), player) => check(&request, player, progress),

@@ -122,7 +122,8 @@ impl Earlier {
                 Some(_) => outdated.push(name),
             }
         }
-        // A learner may take up the offer to continue after the starter has been written.
+        // The learner may decide to continue an earlier program after the starter was written, so an unchanged starter
+        // may be replaced.
         let replaceable = [Version::Starter, starter]
             .map(|version| lab.starter_texts(*code_language, version))
             .concat();

@@ -115,7 +115,7 @@ fn course_dockerfile() -> String {
 #[must_use]
 pub fn linux_program() -> Option<PathBuf> {
     let running = env::current_exe().ok()?;
-    // uv, pipx and npm put a link or a copy on the path.
+    // uv, pipx and npm put a link or a copy on the `PATH`, so look beside both the resolved path and the original one.
     let places = [dunce::canonicalize(&running).ok(), Some(running.clone())];
     let mut installed = places.into_iter().flatten().map(|path| path.with_file_name(LINUX_PROGRAM));
     installed.find(|path| path.is_file()).or_else(|| cfg!(target_os = "linux").then_some(running))
@@ -143,7 +143,7 @@ fn write_new(
     language: Language,
 ) -> CourseResult<Vec<PathBuf>> {
     let exists = |name: &str| folder.file(name).symlink_metadata().is_ok();
-    // Compose would take one of these and ignore the others.
+    // Refuse if any of these files exists. Among several Compose files, Compose would use one and ignore the others.
     let taken =
         ["Dockerfile", "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
     let existing: Vec<_> = taken.into_iter().filter(|name| exists(name)).collect();

@@ -126,7 +126,7 @@ pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     let shared =
         from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
     if shared == 0 {
-        // They are on different drives.
+        // The two folders are on different drives, so there is no relative path.
         return Ok(dunce::simplified(&to).to_string_lossy().into_owned());
     }
     let up = from.components().skip(shared).map(|_| "..".into());

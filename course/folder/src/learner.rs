@@ -142,7 +142,8 @@ impl LearnerFolder {
     /// # Errors
     /// If there is no such lab, or its definition is wrong.
     pub fn lab(&self, name: Option<&str>, language: Language) -> CourseResult<&'static Lab> {
-        // A grader's command names a teacher's lab by its path on the teacher's machine.
+        // A grading command names a teacher's lab by its path on the teacher's machine. If that path does not exist
+        // here, use the folder's own `lab.toml`.
         let is_own = |name: &str| {
             let is_same = |own: String| own.contains('/') && last_part(&own) == last_part(name);
             name.contains('/') && !Path::new(name).exists() && self.lab_name().is_some_and(is_same)
@@ -154,7 +155,7 @@ impl LearnerFolder {
             return definition::read(&definition::read_files(&self.path, language)?);
         }
         let file = self.path.join(LAB_FILE);
-        // A wrong command makes the whole file unreadable.
+        // A malformed `command` makes the whole `lab.toml` unparsable, so report that more specific error first.
         if self.lab_name().is_none()
             && fs::read(&file).is_ok_and(|bytes| crate::text::decode(&bytes).contains("command"))
         {
@@ -404,7 +405,7 @@ impl LearnerFolder {
             for (name, content) in lab_file.iter().chain(&new.modules) {
                 staging.add(&self.file(name), &content[..], &self.file(name))?;
             }
-            // A running system treats a new modification time as a change to the program.
+            // Do not rewrite an unchanged program: a running system would take the new modification time for a change.
             if new.program != old {
                 staging.add(&main, new.program.as_bytes(), &main)?;
             }

@@ -36,7 +36,8 @@ impl Staging {
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         let temporary = path.with_file_name(format!(".{}-{number}.new", process::id()));
         self.add_folder(&path.with_file_name(""))?;
-        // In a container, an earlier process that was killed while saving may have had the same process id.
+        // Remove any leftover file. In a container, an earlier process that was killed while saving may have had the
+        // same process id.
         let _ = fs::remove_file(&temporary);
         let mut file = File::create_new(&temporary)?;
         self.files.push((temporary, path.to_owned()));

@@ -27,7 +27,8 @@ use crate::{
 
 /// Some of the course's runs last minutes of virtual time. Nobody would wait that long in real time.
 const REAL_TIME_LIMIT_NS: u64 = 25 * node_tester::SECOND_NS;
-/// A turn of our solutions takes a hundredth of this. See [`process_runner::Limits::turn_average`].
+/// The allowed CPU time per turn, a hundred times what our solutions need. See
+/// [`process_runner::Limits::turn_average`].
 const TURN_AVERAGE: Duration = Duration::from_millis(25);
 
 /// What is checked, and with which programs.
@@ -159,7 +160,8 @@ impl Check {
         Ok(grade)
     }
 
-    /// In real time, programs that compete for the CPUs would miss their deadlines.
+    /// The number of parallel jobs. In real time it is 1, because programs that compete for the CPUs would miss their
+    /// deadlines.
     fn jobs(&self) -> u64 {
         if self.plan.is_real_time {
             1
@@ -177,7 +179,8 @@ impl Check {
     ) -> CourseResult<()> {
         let scenes = grade.upcoming_scenes();
         let is_search = grade.search_progress().is_some();
-        // The limit only decreases, so a scene that has exceeded it will not be counted when its result is recorded.
+        // The work limit only decreases. So a scene that exceeds it now can be abandoned: its result would not be
+        // counted anyway.
         let work_max = AtomicUsize::new(grade.scene_work_max());
         let work = |task: Task<'_>| {
             let goes_on = |work| task.is_needed() && work <= work_max.load(Ordering::Relaxed);

@@ -210,7 +210,7 @@ impl ProjectCheck {
         let before = progress.load();
         let count = project.required_stages().len();
         let only = *only;
-        // The learner may save again while the stages run.
+        // Take the version now, because the learner may save again while the stages run.
         let version = self.version();
         let is_starter = self.folder.has_unchanged_starter(project);
         let folder = self.folder.path().canonicalize().unwrap_or_default().display().to_string();
@@ -328,7 +328,7 @@ impl ProjectCheck {
         status.show_during(&text, || project.check(index, &check))
     }
 
-    /// A check also works in a folder that cannot be written.
+    /// Returns `None` if the folder cannot be created, so that a check also works in a read-only folder.
     fn create_log_folder(&self) -> Option<PathBuf> {
         let logs = self.folder.file(OWN_FOLDER).join("logs");
         fs::create_dir_all(&logs).and_then(|()| fs::write(logs.join(".gitignore"), "*\n")).ok()?;

@@ -241,7 +241,8 @@ impl Search {
                 outcome.report = report;
             }
         }
-        // A program that hangs or floods would just do so again, and would not hit its limit at the same message.
+        // Do not rerun a program that hung or flooded: it would do so again, but would not hit its limit at the same
+        // message.
         let is_by_limit =
             |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
         if !setup.options.is_real_time

@@ -86,7 +86,7 @@ impl Verification {
         let name = code_language.name();
         let [solution, starter] = [Version::Solution, Version::Starter]
             .map(|version| lab.code(code_language, version, language).unwrap_or_default());
-        // A lab that only adds checks to the lab that it continues needs no new code.
+        // A lab that only adds checks to its predecessor needs no new code, so its starter is not expected to fail.
         let has_task =
             starter != solution || lab.starter_failure.is_some() || lab.continues.is_empty();
         let label = translate!(language, "the solution in {name}", "la solution en {name}");

@@ -158,7 +158,8 @@ impl Writes {
                 Some(true) => {
                     write.holders.insert(node);
                     write.reached.insert(node);
-                    // A program may forward a request on a timer, which hides the request's path.
+                    // A program may forward a request on a timer, which hides the request's path. So the first state
+                    // that shows the write counts as its arrival.
                     if !write.was_shown {
                         write.was_shown = true;
                         self.overwrite_at(index, node);
@@ -212,7 +213,8 @@ impl Writes {
         let request = self.0[index].request;
         let key = self.0[index].key.clone();
         for other in &mut self.0 {
-            // A write that is lost already stays lost, and a later write never replaces a log entry.
+            // Only a write that is still present can be overwritten. One that is already missing stays lost, and a
+            // later write never replaces a log entry.
             let is_present = other.reached.contains(&node)
                 && other.missing_since.is_none()
                 && other.entry.is_none();
@@ -230,7 +232,8 @@ fn record_removal(write: &mut Write, notes: &[Note]) {
         Note::EntryReplaced { index, .. } => write.entry.is_some_and(|entry| entry.index == *index),
         _ => false,
     });
-    // A request without a `key`, such as a transaction, can overwrite a value too.
+    // If a client's request replaced the value, that is an overwrite and not a loss, even if the request has no `key`,
+    // such as a transaction.
     if let Some(Note::Replaced(replacement)) = removal
         && let Some(cause) = &replacement.cause
         && cause.from.is_none()

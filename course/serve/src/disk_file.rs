@@ -73,8 +73,8 @@ impl DiskFile {
         }
         let file = File::options().read(true).write(true).open(&path).map_err(failed)?;
         file.set_len(end as u64).map_err(failed)?;
-        // After `kill -9`, records may be only in the page cache. The program will assume that everything it loads is
-        // durable.
+        // After `kill -9`, records may be only in the page cache. Flush them, because the program assumes that
+        // everything it loads is durable.
         let has_unflushed = end > header.len() && !is_mark(&bytes, end - FRAME_HEAD_BYTES);
         file.sync_all().map_err(failed)?;
         let mut disk = Self { path, file, start: header.len(), end, has_unflushed, lock };

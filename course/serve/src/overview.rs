@@ -22,7 +22,7 @@ pub(crate) const STATE_BYTES_MAX: usize = 16 << 10;
 #[derive(Debug, Default)]
 pub(crate) struct Overview {
     language: Language,
-    /// The last report of each peer, and until when that peer counts as heard.
+    /// The last report of each peer, and the time after which that peer counts as silent.
     reports: BTreeMap<String, (Instant, Value)>,
     witness: Option<Witness>,
     /// For each node and rule: the first violation, and the total number of violations.
@@ -114,7 +114,7 @@ impl Overview {
         fields.into()
     }
 
-    /// The peers whose reports arrive.
+    /// The peers whose reports are still arriving.
     pub(crate) fn heard(&self) -> Vec<&String> {
         let recent = self.reports.iter().filter(|(_, (until, _))| Instant::now() < *until);
         recent.map(|(peer, _)| peer).collect()

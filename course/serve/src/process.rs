@@ -186,7 +186,7 @@ async fn read_output(
                 );
             }
             Ok(Line::End(_)) | Err(_) => {
-                // Most likely the program is exiting, and `watch` will report its exit code first.
+                // The program is most likely exiting, so give `watch` time to report its exit code first.
                 sleep(limit).await;
                 let predicate = ["has closed its standard output.", "a fermé sa sortie standard."];
                 return ("exit", router.language.choose(predicate).to_owned());
@@ -267,7 +267,7 @@ async fn copy_log(stderr: ChildStderr, node: &str, log_end: &Mutex<RecentLog>) {
             Err(_) => return,
         };
         let line = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
-        // The library warns that no handler exists for the probes, which is not the learner's mistake.
+        // Drop the library's warning that no handler exists for the probes, which is not the learner's mistake.
         if line.contains(PROBE) {
             continue;
         }

@@ -242,7 +242,7 @@ impl Router {
         !is_between_nodes || lock(&self.overview).judge(from, message)
     }
 
-    /// The line that tells a peer what this node shows, and whom it hears.
+    /// The line that tells a peer this node's shown state, and which nodes it receives reports from.
     pub(crate) fn report(&self) -> Vec<u8> {
         let state = Some(lock(&self.shown).clone())
             .filter(|state| state.to_string().len() <= STATE_BYTES_MAX);
@@ -261,7 +261,7 @@ impl Router {
         let mut status = json!({ "node": self.name, "peers": peers, "state": *lock(&self.shown) });
         if let violations @ [_, ..] = &overview.violations()[..] {
             status["violations"] = violations.into();
-            // Version 0.2.0 calls this field `breaches`.
+            // Also report the violations under `breaches`, the field's name in version 0.2.0.
             status["breaches"] = violations.into();
         }
         status

@@ -28,7 +28,8 @@ use crate::router::lock;
 pub(crate) const PROBE: &str = "archipel_probe";
 /// How often [`Tracer::tick`] is called.
 pub(crate) const TICK_INTERVAL: Duration = Duration::from_millis(500);
-/// Ticks are counted instead of seconds, so that a pause of the whole node does not count.
+/// The number of ticks with an unanswered probe after which a program counts as stuck. Ticks are counted instead of
+/// seconds, so that a pause of the whole node does not count.
 const SILENT_TICKS_MAX: u32 = 6;
 const DISK_CALLS_MAX: usize = 1024;
 const WRITERS_MAX: usize = 256;
@@ -166,7 +167,8 @@ impl Tracer {
         let mut progress = lock(&self.progress);
         if message.kind() == "show" {
             let writers = mem::take(&mut progress.writers);
-            // While the disk flushed, later messages may have changed the state too.
+            // A state that is shown after a disk reply may reflect every message that has written to the disk
+            // meanwhile.
             let causes = match progress.turn {
                 Turn::DiskReply(_) if !writers.is_empty() => writers,
                 turn => Vec::from_iter(turn.cause()),

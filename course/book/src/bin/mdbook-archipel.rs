@@ -36,7 +36,7 @@ fn preprocess() -> Result<Value, String> {
 
 fn expand_items(items: &mut Value, language: Language) -> Result<(), String> {
     for item in items.as_array_mut().into_iter().flatten() {
-        // The other items are titles of parts and separators.
+        // Skip the items that are not chapters: part titles and separators.
         let Some(chapter) = item.get_mut("Chapter") else {
             continue;
         };

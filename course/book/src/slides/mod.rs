@@ -77,7 +77,7 @@ fn parse(source: &str) -> Result<Vec<Slide>, String> {
     let mut lines = source.lines();
     let session_title = lines.next().unwrap_or_default().trim_start_matches("# ");
     let mut slides: Vec<Slide> = Vec::new();
-    // The slides from `group` on share the current prose.
+    // `group` is the index of the first slide that shares the current prose.
     let mut part = None;
     let mut group = 0;
     let mut is_body = false;

@@ -53,7 +53,7 @@ fn every_link_on_the_site_leads_to_a_file() {
         if !name.ends_with(".html") {
             continue;
         }
-        // Code may name a file of the learner's folder.
+        // Skip code, which may name files in the learner's folder that are not part of the site.
         let parts = file.text.split("</code>").filter_map(|part| part.split("<code").next());
         let text: String = parts.collect();
         for link in text.split(['"', '\'']).skip(1).step_by(2) {
@@ -63,7 +63,7 @@ fn every_link_on_the_site_leads_to_a_file() {
                 continue;
             }
             let target = resolve(name, path);
-            // The server adds the simulated cluster.
+            // Links into `play/` cannot be checked here, because the server adds that folder.
             assert!(
                 target.starts_with("play/") || names.contains(&target),
                 "{name} links to {link}"
@@ -128,7 +128,7 @@ fn the_search_finds_the_words_of_a_page_and_not_its_inserts() {
 fn the_contents_have_the_titles_of_the_pages() {
     for language in Language::ALL {
         let summary = file(&format!("{}/SUMMARY.md", language.tag())).expect("it has contents");
-        // The introduction bears the title of the book.
+        // Skip the introduction, whose heading is the title of the book.
         for (path, text) in page_texts(language).into_iter().skip(1) {
             let title = text.lines().next().unwrap_or_default().trim_start_matches("# ");
             assert!(summary.contains(&format!("[{title}]({path})")), "{path}: {title}");

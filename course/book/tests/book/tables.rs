@@ -47,7 +47,7 @@ fn measure(election_ms: u32) -> String {
         let elected = (CRASH_MS..end_ms).step_by(4).find(&mut is_elected).unwrap_or(end_ms);
         waits_ms.push(elected - CRASH_MS);
     }
-    // Each run has a quiet part of two seconds.
+    // Convert the count to a rate per minute. Each run was observed for two seconds before the crash.
     let a_minute = needless * 60 / u64::from(SEEDS * CRASH_MS / 2_000);
     let mean =
         waits_ms.iter().sum::<u32>() / u32::try_from(waits_ms.len().max(1)).expect("few runs");

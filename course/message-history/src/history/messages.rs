@@ -43,7 +43,8 @@ impl History {
         } else if !self.processes[to].state.is_alive() {
             message.fate = Fate::Lost;
         }
-        // Heartbeats often carry a counter or a time, so numbers do not make a message new.
+        // Ignore digits: heartbeats often carry a counter or a time, and a changed number alone does not make a message
+        // new.
         let text = signature(body).replace(|character: char| character.is_ascii_digit(), "");
         let is_new = self.traffic.record_signature(self.now, &message, &text);
         // Healing a partition releases a backlog, whose answers would push the important message off the screen.
@@ -137,7 +138,8 @@ impl History {
             if is_delivered {
                 self.writes.on_reply(request, node, body);
             }
-            // A follower may reply on a heartbeat that carries the commit index.
+            // A follower may send its reply when a heartbeat brings the commit index. List that heartbeat as part of
+            // the request.
             if let Some(cause) = cause
                 && message.request.is_none()
                 && self.traffic.is_listed(request)
@@ -160,7 +162,7 @@ impl History {
 
     pub(super) fn on_proxied(&mut self, from: usize, proxied: &ProxiedMessage) {
         let json: Value = proxied.text.parse().unwrap_or_default();
-        // The project `raft-database` sends the messages of the labs, with their envelope.
+        // The project `raft-database` sends messages in the labs' envelope, so unwrap the body if there is one.
         let body = json.get("body").filter(|body| body["type"].is_string()).unwrap_or(&json);
         self.processes[from].commands.learn(body);
         let mut message = Message::of_proxy(from, proxied, body);

@@ -78,7 +78,7 @@ impl History {
                     self.traffic.list(id);
                 }
                 self.traffic.update(id, |message| {
-                    // A handler may show its state several times.
+                    // A handler may show its state several times, so append to any earlier change.
                     message.change = Some(match &message.change {
                         Some(earlier) => shorten(&format!("{earlier}, {change}"), CHANGE_BYTES_MAX),
                         None => change,
@@ -109,7 +109,7 @@ impl History {
         causes: &[MessageId],
     ) -> Vec<Note> {
         let mut differences = old.changed_keys(new);
-        // In a state with a `role`, the other fields are only bookkeeping for an election or a log.
+        // If the state has a `role`, list only changed keys: its other fields are bookkeeping for an election or a log.
         if new.0["role"].is_null() {
             differences.extend(old.changed_fields(new));
         }
