@@ -132,7 +132,7 @@ pub enum ClientHistory {
     Registers(History),
     /// The history of the work queue.
     Queues(QueueHistory),
-    /// Of the chat.
+    /// The history of the chat.
     Chats(ChatHistory),
     /// The history of the shop and the bank.
     Market(MarketHistory),

@@ -175,7 +175,7 @@ impl Shared {
                 self.end.fetch_min(seed, Ordering::Relaxed);
             }
             if results.send(FinishedRun { scenario, outcome }).is_err() {
-                // The search has ended because another thread's run is endless.
+                // The receiver is gone: the search has ended because another thread's run is endless.
                 return;
             }
         }

@@ -177,7 +177,7 @@ fn malformed_history(error: HistoryError) -> Finding {
 impl<C: SimulatedSystem> Simulation<C> {
     /// A client makes the next attempt of its operation, or begins a new one.
     pub(crate) fn run_client(&mut self, client: usize) -> Result<(), Finding> {
-        // A scripted action may have used this turn.
+        // Do nothing if a scripted action has already used this turn.
         if !core::mem::replace(&mut self.clients.list[client].is_planned, false) {
             return Ok(());
         }
@@ -321,7 +321,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         in_flight.may_have_taken_effect |= matches!(end, AttemptResult::Unknown) && !is_read;
         let is_refused = matches!(end, AttemptResult::Refused | AttemptResult::RolledBack);
         if let (AttemptResult::RolledBack, Some(_)) = (&end, in_flight.session) {
-            // This is the outcome of all attempts with this serial.
+            // A rollback is the outcome of every attempt with this serial, so no earlier attempt has taken effect.
             in_flight.may_have_taken_effect = false;
             self.clients.renew_serial(client);
         }
@@ -332,7 +332,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         if let AttemptResult::Answered(response) = end {
             return self.call_answered(client, response);
         }
-        // In the last phase every call must be made.
+        // In the last phase every call must succeed, so even a refused call is retried.
         let is_final_phase = self.clients.final_calls.is_some();
         let may_retry = if in_flight.may_have_taken_effect {
             in_flight.session.is_some()

@@ -128,7 +128,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
         self.crash(leader);
         self.events.plan(self.now_ns + 1, Event::FaultEnd(FaultEnd::StartComputer(leader)));
-        // Otherwise the follower, which has the longest log, would lead.
+        // Pause the follower. It has the longest log, so it would otherwise become the leader.
         self.events.plan(self.now_ns, Event::PlannedFault { node: follower, fault: Fault::Pause });
     }
 

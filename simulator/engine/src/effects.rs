@@ -98,7 +98,8 @@ impl<C: SimulatedSystem> Simulation<C> {
             return;
         };
         let timer_ns = self.computer(node).clock.simulation_ns(deadline).max(self.now_ns);
-        // A planned timer checks the deadline again when it fires. It may be late by the lag of the thread.
+        // A timer that is already planned checks the deadline again when it fires, so it suffices even if it is late by
+        // the thread's lag.
         let late_ns = timer_ns + self.settings.thread_lag_ns_max;
         if self.running_process(node).timers_ns.iter().any(|planned_ns| *planned_ns <= late_ns) {
             return;

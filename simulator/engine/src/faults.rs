@@ -277,7 +277,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         };
         for event in backlog {
             if let Event::Process { event: crate::event::ProcessEvent::Timer, .. } = event {
-                // The time of this timer has passed. A new one is planned after the messages.
+                // This timer expired during the pause. Drop it: a new one is planned after the messages are handled.
                 if let Some(process) = self.process_mut(node) {
                     process.timers_ns.clear();
                 }

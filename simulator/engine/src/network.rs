@@ -142,7 +142,8 @@ impl Network {
             return at_ns + wait;
         }
         let arrival = now_ns + wait;
-        // On a long link so many messages are in flight that hardly any two would arrive in order by chance.
+        // A link to the far node always keeps order: it has so many messages in flight that hardly any two would arrive
+        // in order by chance.
         if !self.settings.keeps_order && self.far_ns(link) == 0 {
             return arrival;
         }

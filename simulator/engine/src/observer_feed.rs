@@ -143,7 +143,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         if self.observer_feed.is_none() {
             return;
         }
-        // With this number the fault can be skipped when the run is repeated.
+        // Show the fault's number, with which a rerun can skip this fault.
         let fault = self.drawn_faults;
         let text = format!("{text}");
         let text = if text.is_empty() {

@@ -130,7 +130,7 @@ impl Oracle {
             }
         }
         let log = &self.replicas.entry(peer.node).or_default().issued;
-        // A late leader of an earlier term need not have the entries that later terms have committed.
+        // A leader that is elected late for an earlier term need not have the entries that later terms have committed.
         match self.committed.iter().rev().find(|(_, committed_in)| *committed_in < term) {
             Some((last, committed_in)) if !log.covers(*last) => {
                 Err(Violation::IncompleteLeader(peer, term, *last, *committed_in).into())

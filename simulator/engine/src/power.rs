@@ -44,7 +44,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.trace_fault_end(CRASH_IN_WRITE, node);
         self.trace_fault_end(PAUSE, node);
         let mut operations = self.computer(node).operations_in_flight();
-        // Batches and file operations run concurrently.
+        // Batches and file operations run concurrently, so the crash may find them in either order.
         if self.rngs.disk.ratio(1, 2) {
             operations.reverse();
         }
@@ -125,8 +125,8 @@ impl<C: SimulatedSystem> Simulation<C> {
                 Ok(Some(recovered))
             }
             Err(error) => {
-                // Damage includes provable data loss: a process rewrites the last batch at startup, which may garble
-                // data that was acknowledged long ago.
+                // Garbled sectors can also cause provable data loss, which counts as damage: a process rewrites the
+                // last batch at startup, so a crash may garble data that was acknowledged long ago.
                 let is_damage = matches!(error, RecoveryError::Damaged(_));
                 if !(computer.is_corrupted || garbles && is_damage) {
                     let text = format!("{node} cannot recover its log: {error}");

@@ -27,7 +27,8 @@ const SLOW_THINK_NS: u64 = 200_000_000;
 /// How many chunks of a snapshot must arrive within the recovery timeout.
 const CHUNKS_WITHIN_TIMEOUT: u64 = 1_000;
 
-/// The time for each further chunk, in nanoseconds. A far node gets a window of 16 in a round trip of 200 ms.
+/// The extra time for each further chunk, in nanoseconds. A far node receives a window of 16 chunks per round trip of
+/// 200 ms.
 const CHUNK_NS: u64 = 15_000_000;
 
 /// The report of a run without a finding.
@@ -120,7 +121,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         while !self.is_finished() {
             let deadline_ns = deadline_ns + self.snapshot_allowance_ns();
             if phase == FinalPhase::Drain && self.now_ns >= deadline_ns {
-                // A call that never ends may be the consequence of a violation, which is then the better finding.
+                // A call that never ends may be the consequence of a safety violation. Check for one first, because it
+                // is the more useful finding.
                 self.judge(false)?;
             }
             self.step_before(deadline_ns, Stall::NoAgreement)?;
@@ -149,7 +151,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         let timeout_ns = self.settings.progress_ns_max;
         let deadline_ns = self.now_ns + timeout_ns;
         while !self.is_stable() {
-            // If clients write as fast as members can apply, the successor of a lost replica never catches up.
+            // Slow the clients down. If they write as fast as members can apply, the successor of a lost replica never
+            // catches up.
             if self.now_ns > deadline_ns - timeout_ns / 2 && self.lost_member().is_some() {
                 let clients = &mut self.settings.clients;
                 clients.think_ns = clients.think_ns.max(SLOW_THINK_NS);

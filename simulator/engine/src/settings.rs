@@ -59,8 +59,8 @@ pub struct Settings {
     pub snapshot_chunk_bytes: usize,
     /// One in this many batches of entries gets a flipped bit in memory, on its way from the node to the applier.
     pub memory_flips_one_in: Option<u64>,
-    /// Wall clocks are set wrong by years or centuries when they jump and when a process starts, until all faults end.
-    /// No seed draws this.
+    /// True if wall clocks are set wrong by years or centuries when they jump and when a process starts, until all
+    /// faults end. No seed enables this.
     pub has_absurd_clocks: bool,
     /// True if arbitrary disks are erased, and their nodes return with the same ids. No seed enables this.
     pub erases_disks: bool,
@@ -278,7 +278,8 @@ impl Settings {
             self.spares = self.spares.max(3);
         }
         if self.disk.garbled_one_in.is_some() {
-            // Batches then have several sectors. If the first one is intact, the log can tell what it lost.
+            // Large values make batches span several sectors. If the first sector is intact, the log can tell what it
+            // lost.
             self.clients.value_bytes_max = 3_000;
         }
     }
@@ -297,8 +298,8 @@ impl Settings {
     }
 }
 
-/// Draws [`Settings::small_bounds_one_in`]. It has its own generator, so that the other settings of a seed stay as they
-/// were before it existed.
+/// Draws [`Settings::small_bounds_one_in`]. It has its own generator, so that it does not affect the other settings of
+/// a seed.
 fn draw_small_bounds(seed: u64) -> Option<u64> {
     let mut rng = Rng::new(seed ^ 0x7265_6675_7361_6c73);
     rng.ratio(1, 8).then(|| rng.between(3, 30))

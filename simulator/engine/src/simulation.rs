@@ -432,7 +432,7 @@ impl<C: SimulatedSystem> fmt::Debug for Simulation<C> {
     }
 }
 
-/// How other nodes know a node.
+/// The node's entry in a membership.
 pub(crate) fn member(node: NodeId) -> Member {
     Member {
         name: format!("node{node}"),

@@ -90,7 +90,8 @@ impl<C: SimulatedSystem> Simulation<C> {
                 deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
             }
         }
-        // A node with a stalled disk can lead for a while, because the other nodes' disks suffice.
+        // The calls may have succeeded without a leader in the majority: a minority node with a stalled disk can lead
+        // for a while, because the other nodes' disks suffice. So wait for the election.
         while self.latest_leader().is_none() {
             self.step_before(deadline_ns, Stall::NoElection)?;
         }
@@ -177,7 +178,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     fn recover_from_trial(&mut self, minority: &[NodeId]) -> Result<(), Finding> {
         for node in minority {
             if self.computer(*node).stalled_until_ns > self.now_ns {
-                // Otherwise the node's write in flight would hang until the stall ends.
+                // Crash the node, or its write in flight would hang until the stall ends.
                 self.crash(*node);
             }
         }

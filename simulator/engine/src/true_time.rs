@@ -22,7 +22,7 @@ pub struct TrueTime {
     pub drift_ppm: u64,
     /// True if clocks can be absurd. Then no error is bounded.
     pub has_absurd_clocks: bool,
-    /// True if a disk was full. Reads do not wait for ticks then.
+    /// True if a disk was ever full. With a full disk, reads do not wait for tick entries.
     pub had_full_disk: bool,
 }
 

@@ -109,7 +109,7 @@ impl FreshnessCheck {
         } else if read.written_by == change.entry {
             read.value == change.value
         } else {
-            // A later write was never acknowledged.
+            // The read must have seen a later write, whose acknowledgement never arrived.
             read.written_by > change.entry
         };
         (!is_explained).then(|| {

@@ -18,7 +18,7 @@ pub enum Verdict {
     Linearizable,
     /// For some key, no order of its operations explains all responses.
     NotLinearizable(Counterexample),
-    /// A limit was reached before the result was known. No key was found broken until then.
+    /// A limit was reached before the result was known. No violation had been found by then.
     Unknown,
 }
 

@@ -69,7 +69,7 @@ impl<'a> MutatedFile<'a> {
         for (number, mutated) in &self.mutated {
             let Function { signature, body } = &self.functions[*number];
             let mut head = self.lines[next..body.start].to_vec();
-            // Constants are computed before any mutant is active.
+            // A `const fn` cannot check which mutant is active, so it becomes a plain function.
             let first_line = head[signature - next].replace("const fn", "fn");
             head[signature - next] = &first_line;
             text += &head.join("\n");

@@ -69,7 +69,8 @@ pub(crate) struct Explanation {
 
 impl Explanation {
     pub(crate) fn new(sentence: &'static Sentence, values: &[&dyn ToString]) -> Self {
-        // Values of simulated clients end with a dot, and so do sentences.
+        // The values of simulated clients end with a dot. Remove it, so that it is not mistaken for the end of the
+        // sentence.
         let without_dots = |value: &&dyn ToString| {
             value.to_string().replace(".,", ",").trim_end_matches('.').to_owned()
         };

@@ -81,7 +81,7 @@ pub(crate) enum LoggedEvent {
     CallMade(SentCall),
     /// A client is about to get this response.
     ResponseDecoded(Caption),
-    /// The same with its call, from [`System::caption_details`].
+    /// The detailed captions of the call and its response, from [`System::caption_details`].
     OperationDetailed([Caption; 2]),
     /// The next event of the trace is about a message with this [`answer`].
     MessageDescribed(Option<bool>),

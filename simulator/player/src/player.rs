@@ -101,7 +101,8 @@ pub(crate) struct Wording {
 struct Cluster<S: System> {
     simulation: Simulation<ObservedCluster<S>>,
     end_ns: u64,
-    /// True if clients do so little that their history can be checked whenever it has grown.
+    /// True in a run without random faults. Its clients do so little that their history can be checked whenever it has
+    /// grown.
     is_fault_free: bool,
     /// The number of events in the history that was checked last.
     checked_events: u64,
@@ -360,7 +361,7 @@ impl Player {
         let view = self.view_at(node, step).map(|(_, view)| view);
         let list = self.scenario.as_ref().and_then(|scenario| list_contents(scenario.system));
         let tables = view.zip(list).map(|(view, list)| list(view));
-        // Tables that cannot be read appear as a fault of their node.
+        // If the tables cannot be read, list nothing. The failure is shown as a fault of their node.
         tables.and_then(Result::ok).unwrap_or_default()
     }
 

@@ -40,7 +40,7 @@ pub(crate) fn plan_split_vote(
         add_node_action(&mut plan, crash_ns, NodeAction::Kill, leader);
         match voters.len() {
             1 => return None,
-            // The remaining node alone is not a majority.
+            // The remaining node alone is not a majority, so restart the crashed leader at once.
             2 => add_node_action(&mut plan, crash_ns + 1, NodeAction::Start, leader),
             _ => voters.retain(|id| *id != leader),
         }

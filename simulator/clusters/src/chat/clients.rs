@@ -87,7 +87,8 @@ impl Client {
         };
         let reader =
             self.readers.entry(room.to_vec()).or_insert_with(|| RoomReader::after(*epoch, 0));
-        // The final calls read rooms from the beginning, to check that all messages are there.
+        // Ignore a page that does not continue from the reader's position. The final calls read rooms from the
+        // beginning, to check that all messages are there.
         if reader.last_read() != after {
             return Ok(());
         }
@@ -227,7 +228,7 @@ impl Workload for ChatClients {
                 };
                 members.iter().flat_map(node_calls).collect()
             }
-            // The calls are made in reverse order.
+            // The last call in this list is made first.
             FinalPhase::Drain => {
                 let Some(node) = members.first() else {
                     return Vec::new();

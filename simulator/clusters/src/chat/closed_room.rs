@@ -1,5 +1,5 @@
-//! [`ClosedRoom`]: a public room that is closed and then abandoned. Its lapse must neither reveal nor lose a message,
-//! and must not happen while the room is used.
+//! [`ClosedRoom`]: a public room that is closed and then abandoned, so that its modes lapse. The lapse must neither
+//! reveal nor lose a message, and must not happen while the room is in use.
 //!
 //! ```text
 //! short retention ─▶ give up ─▶ a public post ─▶ invitation only, no operator ─▶ a member posts ─▶ the modes lapse
@@ -62,7 +62,7 @@ impl ClosedRoom {
             return Ok(());
         }
         self.applied = view.meta().applied.index;
-        // A node stops if it cannot read a table.
+        // An unreadable table is not a violation: a real node would stop and send nothing.
         self.observe(view).unwrap_or_default().map_or(Ok(()), |violation| Err(violation.into()))
     }
 

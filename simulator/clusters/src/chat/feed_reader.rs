@@ -128,7 +128,8 @@ impl FeedReader {
                 "the feed announces message {number} of {room:?} after {previous:?}"
             )));
         }
-        // Old messages may have been dropped. Then the room says so.
+        // The message may already have been dropped from the room. That is not a violation, because the room reports
+        // the gap.
         let Some((epoch, _)) = feed::message(view, room, number)? else {
             return Ok(Ok(()));
         };

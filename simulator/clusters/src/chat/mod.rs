@@ -205,7 +205,7 @@ impl System for Chat {
         Some(Request::Command { data: command.to_bytes(), session: None })
     }
 
-    /// Opens the room if it does not exist yet. Without this, nobody would do that while clients are idle.
+    /// Opens the room if it does not exist yet. While clients are idle, nothing else would open it.
     fn request_before(
         &self,
         call: &ChatInput,

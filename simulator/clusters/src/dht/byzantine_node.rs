@@ -1,6 +1,7 @@
-//! [`ByzantineNode`]: a hostile node. It follows the protocol only until others know it, and sends false replies. It
-//! claims that the nodes nearest to any id are its accomplices. It accepts values and does not store them. For a
-//! mutable item, it returns another value with a higher sequence number, and for any other id the value of a wrong key.
+//! [`ByzantineNode`]: a hostile node. It follows the protocol only until other nodes know it, and sends false replies.
+//! It claims that the nodes nearest to any id are its accomplices. It accepts values but does not store them. Asked for
+//! a mutable item, it returns another value with a higher sequence number. Asked for any other id, it returns the value
+//! of a wrong key.
 
 use std::{collections::BTreeMap, rc::Rc};
 

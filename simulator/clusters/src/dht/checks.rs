@@ -64,7 +64,7 @@ impl Trial {
     fn check_neighbours(&mut self) -> Result<(), Finding> {
         let mut nodes = self.population.nodes();
         let found = nodes.find_map(|(node, dht)| {
-            // The nearest one is the node itself.
+            // Ask for one more, because the nearest node is the node itself.
             let nearest = self.population.nearest(node.id, K + 1);
             let contacts = dht.contacts();
             let missing = nearest[1..].iter().filter(|near| !contacts.contains(near)).count();

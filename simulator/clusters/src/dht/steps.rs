@@ -123,7 +123,7 @@ impl Trial {
         let index = usize::try_from(self.request_rng.below(key_count)).expect("few keys");
         let node = self.population.any_honest_node();
         let is_new = self.expected.values()[index].sequence == 0;
-        // The first key gets only one value, which exists as long as it is republished.
+        // The first key is written only once, so its value survives only if it is republished.
         if is_new || index > 0 && self.request_rng.ratio(1, 8) {
             let item = self.expected.next_item(index, node);
             self.put(client, node, index, item);
@@ -145,7 +145,7 @@ impl Trial {
         let node = self.population.any_honest_node();
         if rng.ratio(1, 4) {
             self.begin_leave(node);
-            // This is the longest that a process is given to shut down.
+            // Eight seconds is the longest that a real process is given to shut down.
             return (self.now_ns() + 8 * SECOND, TrialStep::StopNode(node, rng));
         }
         self.stop_node(node, rng)

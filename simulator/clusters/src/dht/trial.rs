@@ -137,7 +137,7 @@ impl Trial {
     fn restart_all(&mut self) -> Result<(), Finding> {
         for node in self.population.honest_nodes().to_vec() {
             self.begin_leave(node);
-            // This is the longest that a process is given to shut down.
+            // Eight seconds is the longest that a real process is given to shut down.
             self.run_until(self.now_ns() + 8 * SECOND)?;
             self.population.remove_node(node.endpoint);
             self.run_until(self.now_ns() + SECOND)?;

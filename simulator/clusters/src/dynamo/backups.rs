@@ -112,7 +112,7 @@ impl Trial {
         }
         self.lose(node);
         self.network.remove(node);
-        // The replicas were equal, so no change may be lost with this disk.
+        // The replicas were already equal, so losing this disk does not excuse any missing change.
         self.operator.lost.remove(&node);
         Ok(())
     }

@@ -271,7 +271,7 @@ impl Trial {
             for wish in [Wish::Read, Wish::Delete] {
                 let is_running = |node: &NodeId| self.network.is_running(*node);
                 let Some(node) = self.nodes.iter().copied().find(is_running) else { return Ok(()) };
-                // If the read has failed, the client has nothing to delete.
+                // Skip the deletion if the read has failed, because the client then has no context to delete with.
                 if wish == Wish::Delete && !self.clients.clients[0].seen.contains_key(&key) {
                     continue;
                 }

@@ -70,7 +70,7 @@ impl HealthyCluster<'_> {
         let quorum = Quorum { nodes: self.replicas, is_strict: true };
         let node = self.stand_ins()[0];
         let grown_bytes = written.len() * VALUE_BYTES;
-        // After a deletion of one value, all others are sent to each replica at once, and logged there.
+        // Delete one value. All remaining values are then sent to each replica at once, and must be written to its log.
         let (deleted, seen) = first.expect("a node that is cut off accepts a write");
         written.remove(&deleted);
         let change = Change::Delete;

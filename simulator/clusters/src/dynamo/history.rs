@@ -40,7 +40,8 @@ pub(super) struct Acknowledgement {
 }
 
 impl SentChange {
-    /// The acknowledgement, unless W of the nodes have lost their disks.
+    /// The acknowledgement, if it still guarantees the change: that is, unless W of the nodes that stored it have lost
+    /// their disks.
     fn binding<'a>(&'a self, lost: &BTreeSet<NodeId>) -> Option<&'a Acknowledgement> {
         let is_binding = |acknowledgement: &&Acknowledgement| {
             acknowledgement.nodes.iter().filter(|node| lost.contains(node)).count()
@@ -147,7 +148,8 @@ impl History {
         let hidden = object.as_mut().map_or(0, |object| object.keep_last_write());
         let shown = object.as_ref().map(Self::seen).unwrap_or_default();
         let won = shown.first().and_then(|id| self.changes[id].acknowledged.as_ref());
-        // A discarded write does not come back when the winner is deleted, and an earlier write can then still arrive.
+        // If the key was ever deleted, any write may remain: a discarded write does not come back when the winner is
+        // deleted, and an earlier write can still arrive afterwards.
         let has_deletion = self.changes.values().any(|change| change.key == *key && !change.adds);
         let mut discarded = 0;
         for (id, change) in self.changes.iter().filter(|(_, change)| change.key == *key) {
@@ -156,7 +158,8 @@ impl History {
                 continue;
             }
             discarded += 1;
-            // The numbers of updates can be a little ahead of the clock. If clocks are wrong, any write may win.
+            // Allow one second, because an update's number can be a little ahead of the clock. With absurd clocks, any
+            // write may win.
             let is_later =
                 !has_absurd_clocks && won.is_some_and(|won| won.at_ns + SECOND < change.sent_ns);
             if !has_deletion && (shown.is_empty() || is_later) {

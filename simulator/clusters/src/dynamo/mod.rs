@@ -89,7 +89,7 @@ pub(crate) fn adjust(settings: &mut Settings, is_fault_free: bool) {
             settings.fault_every_ns = NEVER_NS;
             settings.network.loss_per_mille = 0;
             settings.network.hold_per_mille = 0;
-            // Nothing else slows the clients down.
+            // Without faults nothing else slows the clients down, so give them a minimum think time.
             settings.clients.think_ns = settings.clients.think_ns.max(80 * MILLISECOND);
         } else if settings.seed % STEADY_ONE_IN == 2 {
             settings.fault_every_ns = RARE_FAULTS_NS;

@@ -162,7 +162,7 @@ impl Trial {
     /// The nodes that should be in the ring in the end.
     pub(super) fn wanted_nodes(&self) -> Vec<NodeId> {
         let leaves = |node: &NodeId| {
-            // A node that has left still runs until the operator notices.
+            // A node that has left keeps running until the operator notices, so it must be excluded here.
             let has_left = |status: &Status| status.me.node == *node && status.has_left;
             let is_going =
                 |status| has_left(&status) || has_state(&status, *node, MemberState::Leaving);

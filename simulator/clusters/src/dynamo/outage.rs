@@ -1,4 +1,4 @@
-//! [`Outage`]: faults that last, and the check that every request succeeds which can.
+//! [`Outage`]: long-lasting faults, and the check that every request that can succeed despite them does succeed.
 //!
 //! ```text
 //!   keys are on all replicas ─▶ cut links, full disks, stopped nodes ─▶ the nodes notice ─▶ requests at each node
@@ -68,7 +68,7 @@ impl Outage {
         if serves(node, node) {
             return has_quorum(node);
         }
-        // A node with a full disk cannot make a change, so a replica must.
+        // A node with a full disk cannot apply a change itself, so it must forward the change to a replica that can.
         replicas.iter().any(|replica| serves(node, *replica) && has_quorum(*replica))
     }
 }
@@ -126,7 +126,7 @@ impl Trial {
     /// Checks that a removal without a context, sent to any node, removes what a majority has acknowledged earlier.
     fn check_removals(&mut self, outage: &Outage) -> Result<(), Finding> {
         let majority = Quorum { nodes: self.replicas / 2 + 1, is_strict: true };
-        // Across a cut link, the remover has not received the write.
+        // Prefer the two ends of a cut link, so that the removing node has not received the write.
         let (writer, remover) = outage
             .cut
             .first()

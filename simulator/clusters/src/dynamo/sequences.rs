@@ -20,7 +20,7 @@ const STEP_NS: u64 = 100 * MILLISECOND;
 /// How long a step of a ring change is withheld from some nodes.
 const ISOLATION_NS: u64 = SECOND;
 
-/// The time between two writes of [`timed_key`]. It is so long that the later one must win.
+/// The time between two writes of [`timed_key`]. It is long enough that the later write must win.
 const LAST_WRITE_EVERY_NS: u64 = 2 * SECOND;
 
 /// How long a removed node runs before it receives gossip.
@@ -130,7 +130,8 @@ impl Trial {
         let Some((node, layout)) = layouts.find(|(_, layout)| layout.version > version) else {
             return false;
         };
-        // From this step on, reads use other replicas.
+        // Always hide the `Switching` step, because reads use different replicas from then on. Hide other steps only
+        // sometimes.
         let is_switching = matches!(layout.stage, Stage::Switching { .. });
         self.sequences.layout_version = layout.version;
         let rng = &mut self.faults.rng;

@@ -32,13 +32,13 @@ const FIRST_ADDITION: ChangeId = ADDITIONS_PER_COUNTER << 32;
 const STEP_NS: u64 = 500 * MILLISECOND;
 const ADDITIONS_MAX: u64 = 12;
 
-/// The time between a login and its logout. It is so long that the logout must win, unless it overtakes the login.
+/// The time between a login and its logout. It is long enough that the logout must win, unless it overtakes the login.
 const SESSION_NS: u64 = 2 * SECOND;
 
 /// How many responses the shopper remembers.
 const CONTEXTS_KEPT: usize = 16;
 
-/// The client that causes long histories.
+/// The client that builds up long histories of changes.
 #[derive(Debug)]
 pub(super) struct Shopper {
     rng: Rng,
@@ -53,7 +53,7 @@ pub(super) struct Shopper {
     pub(super) sessions: Vec<Key>,
     /// The last login and its time in nanoseconds, until it is logged out.
     login: Option<(ChangeId, u64)>,
-    /// The nodes that have used format 10. Before it, deletions are not exact.
+    /// The nodes that have used format 10. In earlier formats, deletions are not exact.
     upgraded: BTreeSet<NodeId>,
 }
 
@@ -160,7 +160,8 @@ impl Trial {
             self.send_for_shopper(node, key, id, change, None);
             return;
         };
-        // A node that has not received the setting of the bucket yet keeps concurrent writes.
+        // Wait until all nodes know that the bucket is last-write-wins. A node without that setting would keep
+        // concurrent writes.
         let knows_bucket = |node| {
             let status = self.network.node(node).map(kernel::Node::status);
             status.is_none_or(|status| !status.last_write_wins.is_empty())

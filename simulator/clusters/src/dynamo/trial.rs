@@ -35,10 +35,11 @@ use crate::Scenario;
 /// removed.
 const CONVERGENCE_NS: u64 = 300 * SECOND;
 
-/// How long some nodes stay away after the other faults: tombstones that do not wait for them are removed by then.
+/// How long some nodes stay away after the other faults have ended. That is long enough for a tombstone to be removed
+/// if its removal wrongly does not wait for them.
 const ABSENCE_NS: u64 = 80 * SECOND;
 
-/// In one of this many runs, a key grows by merging after the faults.
+/// One in this many runs grows a key by merging after the faults.
 const GROWTH_ONE_IN: u64 = 13;
 
 /// A cluster with its clients and faults.
@@ -229,7 +230,7 @@ impl Trial {
         }
         for node in self.operator.returned() {
             let status = self.network.node(*node).map(Node::status);
-            // If all members in the node's list have left too, nobody can tell the node that it was removed.
+            // Excuse a node whose known members have all left too, because nobody can tell it that it was removed.
             let is_present = |member: &MemberStatus| self.nodes.contains(&member.node);
             if status.is_none_or(|status| status.is_ready && status.members.iter().any(is_present))
             {
@@ -381,7 +382,8 @@ impl Trial {
             let object = self.object(ring.replicas(key.partition(), 1)[0], &key);
             self.clients.history.check_session(&key, object, &self.operator.lost)?;
         }
-        // A crash may lose the count of discarded writes, even of writes that other nodes have discarded too.
+        // Check the count only in runs without crashes. A crash may lose the count of discarded writes, even of writes
+        // that other nodes have discarded too.
         let counted = self.discarded();
         let crashes = self.network.counters().crashes;
         if crashes == 0 && counted < missing {

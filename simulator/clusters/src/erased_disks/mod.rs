@@ -37,7 +37,7 @@ pub(crate) fn adjust(settings: &mut Settings) {
     let mut rng = Rng::new(!settings.seed);
     settings.nodes = *rng.pick(&[1, 1, 2, 3, 3, 3, 3, 5]).expect("the list is not empty");
     settings.spares = if settings.nodes == 1 || rng.ratio(1, 4) { 2 } else { 0 };
-    // Faults that damage a disk would add spares.
+    // Turn off the usual random faults, because those that damage a disk would add spares.
     (settings.fault_weights, settings.disk.garbled_one_in) = Default::default();
     settings.chaos_ns = rng.between(3_000, 40_000) * MILLISECOND;
     settings.fault_every_ns = rng.between(200, 2_000) * MILLISECOND;
@@ -195,7 +195,7 @@ impl Trial {
         match kind {
             0..=2 => counters.crashes += u64::from(machines.kill(machine)),
             3..=4 if may_erase => {
-                // The last founder starts late, so others may not have heard of it.
+                // Prefer the last founder: it starts late, so the others may not have heard of it.
                 let is_last = self.has_bare_majority && machines.rng.ratio(2, 3);
                 let machine = if is_last { NodeId(machines.founders) } else { machine };
                 if machines.erase(machine) {
@@ -283,7 +283,8 @@ impl Trial {
             return Ok(());
         }
         for machine in self.machines.all() {
-            // These are the erased founders, and new ones that have met them before any node with data.
+            // The refused nodes are the erased founders, and new nodes that met those founders before meeting any node
+            // with data.
             let is_refused = |process: &Process| {
                 process.folder.entries.is_empty() && process.admission.conflicts().next().is_some()
             };

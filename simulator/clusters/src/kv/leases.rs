@@ -30,7 +30,7 @@ impl LeaseCheck {
         if meta.applied.index <= self.applied {
             return Ok(());
         }
-        // A node stops if it cannot read a table, and sends nothing.
+        // An unreadable table is not a violation: a real node would stop and send nothing.
         let Ok(expiry) = read_expiry(view) else {
             return Ok(());
         };

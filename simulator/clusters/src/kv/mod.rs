@@ -21,10 +21,10 @@ use watchers::Watchers;
 /// Prints Raft's messages, with the commands of the store as text.
 pub const KV_PRINTER: Printer = Printer { command: print::describe_command };
 
-/// In one of this many runs, clients use the etcd API.
+/// One in this many runs uses the etcd API.
 const ETCD_API_ONE_IN: u64 = 3;
 
-/// In one of this many runs with the etcd API, users have different permissions.
+/// Users have different permissions in one in this many runs with the etcd API.
 const PERMISSIONS_ONE_IN: u64 = 4;
 
 /// The key/value store.

@@ -81,7 +81,7 @@ impl KnownPermissions {
         if rng.ratio(1, 3) {
             return Some(Request::Command { data: put, session: None });
         }
-        // Ann's next request will have this number.
+        // Bob uses the serial that Ann's next request will have.
         let session =
             self.last_session.get().map(|last| Session { serial: last.serial + 1, ..last });
         Some(as_user(BOB, &put, session))
@@ -92,7 +92,7 @@ impl KnownPermissions {
     /// # Errors
     /// If a user changed something without permission.
     pub(super) fn check_view(&mut self, view: &ReadView) -> Result<(), String> {
-        // A node stops if it cannot read a table, and sends nothing.
+        // An unreadable table is not a violation: a real node would stop and send nothing.
         self.find_violation(view).unwrap_or(Ok(()))
     }
 

@@ -75,7 +75,7 @@ impl Watchers {
         for (watcher, changes_max) in PAGE_CHANGES.into_iter().enumerate().take(watcher_count) {
             match self.read_events(watcher, changes_max, view) {
                 Ok(result) => result?,
-                // A node stops if it cannot read a table, and sends nothing.
+                // An unreadable table is not a violation: a real node would stop and send nothing.
                 Err(_) => return Ok(()),
             }
         }
@@ -133,7 +133,8 @@ impl Watchers {
         for (revision, events) in revisions {
             let is_first = self.revisions.last_key_value().is_none_or(|(last, _)| *last < revision);
             let result = match self.revisions.get(&revision) {
-                // The node of the first watcher may have compacted more than this one.
+                // The first watcher's node may have compacted more than this node, so previous values are compared only
+                // for uncompacted revisions.
                 Some(first_events) => {
                     check_same(first_events, &events, revision > self.compact_revision)
                 }

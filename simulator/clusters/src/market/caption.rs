@@ -63,7 +63,7 @@ fn caption_bank_call(order_id: u64, command: &bank::Command) -> Caption {
 /// For example `2 animals, 7.98` or `refused, the basket is empty`.
 pub(super) fn caption_response(call: &Call, response: &Response) -> Caption {
     match response {
-        // The response contains the new customer's basket.
+        // The response contains the new customer's empty basket, which is not worth showing.
         Response::Shop(shop::Response::Order(..))
             if matches!(call, Call::Shop(Command::AddCustomer { .. })) =>
         {

@@ -173,7 +173,7 @@ impl ShopClients {
     }
 }
 
-/// A number that only grows while orders progress.
+/// A measure of how far the orders have progressed. It never decreases.
 fn progress(books: &history_checker::accounting::AccountRecords) -> usize {
     let result = books.orders.iter().filter(|order| order.status != OrderStatus::Open).count();
     books.payments.len() + books.orders.len() + result

@@ -11,9 +11,9 @@ use super::print;
 /// The response to an operation.
 #[derive(Clone, Debug)]
 pub enum Response {
-    /// Of the shop.
+    /// The shop's response.
     Shop(shop::Response),
-    /// Of the bank.
+    /// The bank's response.
     Bank(bank::Response),
     /// The complete state of the shop and the bank.
     Books(MarketState),

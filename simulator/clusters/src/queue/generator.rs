@@ -196,7 +196,8 @@ impl Workers {
         let last_connection = worker.deliveries.iter().rev().find_map(|delivery| delivery.holder);
         let node = worker.node(client);
         if rng.ratio(1, 4) {
-            // A node repeats this call. It must not affect the tasks of the current incarnation.
+            // Sometimes only repeat the release call, as a real node does. That must not affect the tasks of the
+            // current incarnation.
             return Some(QueueCall::of(QueueInput::ReleaseConnectionsBefore {
                 node,
                 incarnation: worker.incarnation,

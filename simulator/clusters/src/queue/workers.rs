@@ -194,7 +194,7 @@ impl Workers {
                 remember_task(&mut self.recent_tasks, &task.name, TaskId(*number));
             }
             (QueueInput::Take { holder, .. }, QueueOutput::Taken { tasks, .. }) => {
-                // A former incarnation holds no tasks.
+                // Ignore tasks that were taken before the worker crashed: a former incarnation holds no tasks.
                 let is_current_incarnation =
                     holder.is_none_or(|holder| holder.incarnation == worker.incarnation);
                 for taken in tasks {

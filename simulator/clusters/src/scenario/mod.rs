@@ -138,7 +138,7 @@ impl Scenario {
     /// # Errors
     /// The first action on a node that does not exist.
     pub fn check_action_targets(&self) -> Result<(), ScenarioError> {
-        // Random faults let any number of nodes join these systems.
+        // With random faults, any number of nodes may join these systems, so any node number may be valid.
         if matches!(self.system, SystemKind::Dht | SystemKind::Dynamo) && !self.is_fault_free {
             return Ok(());
         }
@@ -193,7 +193,7 @@ impl Scenario {
             RaftCluster::draw(self.seed)
                 .with_distance(Duration::from_nanos(settings.network.far_ns))
         };
-        // Services hold read views, which must keep working when a disk failure is injected.
+        // Services hold read views, which must keep working when a disk failure is injected, so use in-memory tables.
         let cluster = if self.uses_services() { cluster.with_map_tables() } else { cluster };
         let timers = [settings.heartbeat_ns, settings.election_ns_min].map(Duration::from_nanos);
         cluster.with_timers(timers).with_mutant(self.mutant)

@@ -32,7 +32,7 @@ pub(super) struct Shared {
 }
 
 pub(super) struct SharedState {
-    /// As in [`super::IdleCluster`].
+    /// See the field of the same name in [`super::IdleCluster`].
     pub(super) is_undisturbed: bool,
     pub(super) counters: BTreeMap<&'static str, u64>,
     /// How the requests of all processes have ended.

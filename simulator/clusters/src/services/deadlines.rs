@@ -48,7 +48,7 @@ pub(super) async fn check_delay(client: Arc<Client>) -> Option<()> {
     let waited_ms = time.now_ms - start_ms;
     let early = Duration::from_millis(delay_ms.saturating_sub(waited_ms + error_ms));
     client.record("checked_delays", format_args!("sees that task {} is ready", task.0));
-    // The log's clock can be behind when the delay begins, and ahead when it ends.
+    // Allow the clock error twice: the log's clock can be behind when the delay begins, and ahead when it ends.
     client.require(
         early <= 2 * WALL_CLOCK_ERROR_MAX + ROUNDING || time.has_absurd_clocks,
         format_args!("a delay of {delay_ms} ms ends after {waited_ms} ms"),
@@ -90,7 +90,7 @@ pub(super) async fn check_expiry(client: Arc<Client>) -> Option<()> {
 /// The remaining time of a lease that nobody renews never grows, except to the grace period.
 pub(super) async fn check_lease(client: Arc<Client>) -> Option<()> {
     require_format(&client).await?;
-    // Other clients use positive ids.
+    // Use a negative id, so that it cannot collide with the positive ids of other clients.
     let lease = kv::LeaseId(-client.next_number().cast_signed());
     let mut left_s = 8;
     submit(&client, &kv::Command::Grant { lease, seconds: left_s }).await?;

@@ -211,7 +211,7 @@ impl ElectionClient for Caller {
         if is_renewal {
             lock(&self.renewals).in_flight += 1;
         } else {
-            // A registration or a withdrawal can be overtaken by a later call.
+            // Sometimes delay a registration or a withdrawal, so that a later call can overtake it.
             self.client.read_slowly().await;
         }
         let request = Request::Command { data: command.to_bytes(), session: None };

@@ -91,7 +91,7 @@ impl AtNode {
 
     /// Renews an existing and a nonexistent lease together. Each renewal must get its own result.
     async fn renew(self: Arc<Self>) -> Option<()> {
-        // Another check requires that one of the first ids is never revoked.
+        // Skip the lowest lease ids, because another check requires that one of them is never revoked.
         let number = 100 + self.client.next_number();
         let lease = LeaseId(number.cast_signed());
         let seconds = 1_000_000 + number;
@@ -125,7 +125,7 @@ impl AtNode {
             poll.through = next - 1;
             let mut view = node.local_view().await.ok()?;
             let events = loop {
-                // A server checks permissions between two steps.
+                // Sometimes pause here, because a real server checks permissions between two steps.
                 client.read_slowly().await;
                 match poll.step(view).await.ok()? {
                     PollStep::Changes(events) => break events,

@@ -116,7 +116,7 @@ impl Process {
     ) -> Result<(), Finding> {
         let me = self.me();
         match effect {
-            // A host refuses requests while its queues are full.
+            // Simulate overload: a real host refuses requests while its queues are full.
             TaskEffect::Submit(_, sender) | TaskEffect::ReadLocal(sender)
                 if self.is_overloaded() =>
             {

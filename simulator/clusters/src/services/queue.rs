@@ -134,7 +134,7 @@ impl AtNode {
             lock(&self.all.put).extend((queue == QUEUES[1]).then_some(task));
         }
         drop(key);
-        // A late copy, perhaps after the other producer has taken the slot.
+        // Sometimes send a late duplicate of the put, perhaps after the other producer has reused the key's slot.
         self.client.pause().await;
         if self.client.one_in(4)
             && let Response::Put { task, .. } =

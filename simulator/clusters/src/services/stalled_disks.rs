@@ -70,7 +70,8 @@ impl Services {
         end: StallEnd,
     ) -> Result<(), Finding> {
         let view = self.nodes.first().and_then(|node| simulation.read_view(*node));
-        // A member that is gone for good may never have announced its format.
+        // Skip the check if the group uses an older format. That happens if a member stopped for good before it
+        // announced its format.
         if view.and_then(|view| FormatVersion::of_group(&view).ok()) < Some(READ_STALL_SINCE) {
             return Ok(());
         }

@@ -112,7 +112,7 @@ impl ServiceClients for Clients {
                 }
             }
         }
-        // A new leader's wall clock may set idle times back.
+        // Check claimers only in an undisturbed cluster, because a new leader's wall clock may set idle times back.
         let claimer = self.claimers.all().find(|_| cluster.is_undisturbed);
         Ok(claimer.map(|(node, ())| format!("a client of {node} does not claim an idle entry")))
     }
@@ -162,7 +162,7 @@ impl AtNode {
         tokio::select! {
             biased;
             outcome = &mut pop => return outcome.ok(),
-            // Items may arrive and the leader may fail before the client's task continues.
+            // Sometimes pause, so that items can arrive and the leader can fail before the client's task continues.
             () = ready(()) => self.client.read_slowly().await,
         }
         pop.await.ok()

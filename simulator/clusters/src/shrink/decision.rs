@@ -61,7 +61,7 @@ mod tests {
         let text = "--seed 3 --nodes 5 --without pause --skip-faults 2,9 --max-faults 7";
         let mut scenario: Scenario = text.parse().expect("a scenario");
         for decision in Decision::all(&scenario) {
-            // Fault 9 comes after the last one, so an earlier step has removed it.
+            // Fault 9 lies beyond `--max-faults`, so undoing `SkipsAfterLast` has already removed it.
             let other = decision.undone_in(&scenario);
             assert_eq!(other.is_none(), decision == Decision::SkipFault(9), "{decision:?}");
             scenario = other.unwrap_or(scenario);

@@ -78,7 +78,8 @@ impl RunSize {
         }
     }
 
-    /// How hard it is to understand the run. A cluster of half the size may take twice as long.
+    /// How hard the run is to understand. A cluster of half the size is preferred even if its run takes up to twice as
+    /// long.
     const fn complexity(&self, complications: u64) -> u64 {
         self.events * (self.computers + self.clients + self.faults + complications)
     }

@@ -11,7 +11,7 @@ use crate::{RunOutcome, Scenario, SystemKind, dynamo};
 pub(super) enum Step {
     /// Changes nothing.
     None,
-    /// Faults end when the bug is found.
+    /// Ends the fault phase at the time when the bug was found.
     CutTimeLimit,
     /// Reduces a numeric setting to this percentage.
     Scale(&'static str, u64),

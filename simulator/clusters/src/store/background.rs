@@ -54,7 +54,7 @@ pub(super) fn draw_overhead(rng: &mut Rng) -> Command {
             let classes = PubSubMessage::parse_event_classes(b"KEA").expect("these classes exist");
             Command::Configure(Setting::Events(classes))
         }
-        // Reports for actual members are sent only by those members' services.
+        // Use the id of no real member, because only a member's own service may report for it.
         3 => Command::Report(NodeReport {
             node: NodeId(u64::MAX),
             incarnation: Incarnation(rng.below(3)),

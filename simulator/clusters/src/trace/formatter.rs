@@ -8,9 +8,9 @@ use kernel::{NodeId, PeerId};
 /// The timeline to which a line belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
-    /// Of a node.
+    /// The timeline of a node.
     Node(NodeId),
-    /// Of a client.
+    /// The timeline of a client.
     Client(usize),
     /// The timeline of the run as a whole.
     Environment,

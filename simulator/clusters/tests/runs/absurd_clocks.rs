@@ -18,7 +18,7 @@ fn check(options: &str, seeds: u64) {
     assert!(has_effect, "{options}");
 }
 
-/// Only the services send the wall clock to the queue and the store.
+/// These runs need `--services`, because only the services pass the wall clock to the queue and the store.
 #[test]
 fn services_tolerate_absurd_clocks() {
     check("--system queue --services", 3);

@@ -133,7 +133,8 @@ fn purge_a_backlog(seed: u64) {
     let keys: Vec<_> = (0..KEYS).map(|number| key(number, NAME_BYTES)).collect();
     keys.iter().for_each(|key| cluster.write(key));
     cluster.network.crash(NodeId(4));
-    // A change that is forwarded to a node that has just failed would have an unknown outcome.
+    // Wait until the crash is noticed. A change that is forwarded to a node that has just failed would have an unknown
+    // outcome.
     cluster.wait_seconds(5);
     keys.iter().for_each(|key| cluster.change(key, Change::Delete));
     cluster.wait_seconds(60);

@@ -135,8 +135,8 @@ const KV: Commands = Commands {
             kv::Delete { keys: kv::KeyRange::with_prefix("key".into()), return_previous: false };
         let success = vec![kv::Operation::Delete(all)];
         let delete = kv::Command::Txn(kv::Transaction { success, ..kv::Transaction::default() });
-        // After writes with an unknown outcome, the current revision is unknown. Compacting at too high a revision has
-        // no effect.
+        // After writes with an unknown outcome, the current revision is unknown, so try a range of revisions.
+        // Compacting at too high a revision has no effect.
         let compact = |revision| kv::Command::Compact { revision }.to_bytes();
         [delete.to_bytes()].into_iter().chain((added * 3 / 4..added + 10).map(compact)).collect()
     },
@@ -207,7 +207,7 @@ fn a_result_that_is_larger_than_the_disk_is_refused() {
     }
 }
 
-/// The cluster writes the first format, which has no limits.
+/// The cluster uses the first format version, which has no size limits, so the oversized result is stored.
 #[test]
 fn deleting_a_result_that_is_larger_than_the_disk_ends_the_refusal() {
     let script = "for i=1,200 do redis.call('SET',i,string.rep('x',3000)) end";

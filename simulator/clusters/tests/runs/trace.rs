@@ -1,5 +1,5 @@
 //! Compares the trace of a small run with a golden file. `UPDATE_GOLDENFILES=1 cargo test-crate archipel-clusters`
-//! writes the file anew; read the difference. It changes whenever a seed decides something else.
+//! rewrites the file; review the diff. The trace changes whenever the same seed leads to different random choices.
 
 use std::{env, fs, path::Path};
 

@@ -32,7 +32,7 @@ type Found = Option<(Rule, Vec<usize>)>;
 /// The id of a message: its room, the room's epoch, and its number.
 type MessageId<'a> = (&'a [u8], u64, u64);
 
-/// For each room the highest message known at each moment: the position of the response, the room's epoch, the
+/// For each room, the highest message known at each moment, as the position of the response, the room's epoch, the
 /// message's number, and the index of the operation.
 type RoomProgress<'a> = BTreeMap<&'a [u8], Vec<(usize, u64, u64, usize)>>;
 
@@ -162,7 +162,7 @@ impl<'a> ClientKnowledge<'a> {
         lines.iter().find_map(|line| {
             let id = (room, epoch, line.number);
             if line.edits > 0 && line.text.is_empty() {
-                // The edited message is not stored any more.
+                // The edited message is no longer stored, so there is no text to check.
                 return self.note_number(id, b"", index);
             }
             if self.posted.get(&*line.text).is_none_or(|posted_at| *posted_at > at) {

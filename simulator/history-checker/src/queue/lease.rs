@@ -81,7 +81,8 @@ fn find_request_after_end(
         .chain(timeline.releases_of(delivery))
         .filter(|end| end.succeeded());
     endings.find_map(|end| {
-        // Releasing a connection's tasks did not necessarily release this task.
+        // Releasing a connection's tasks did not necessarily release this task, so only a request that names the
+        // delivery counts.
         let is_sure = end.operation.input.delivery().is_some();
         let is_stale = |request: &&TimedOperation<'_>| {
             request.index != end.index && request.succeeded() && end.is_before(request)

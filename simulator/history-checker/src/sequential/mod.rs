@@ -117,7 +117,8 @@ impl Search {
         self.apply_reads();
         let mut process = 0;
         while self.certain_remaining > 0 {
-            // Doing the reads inspects all processes, and a configuration contains a number for each of them.
+            // The cost of a step grows with the number of processes and keys: applying the reads inspects every
+            // process, and a configuration contains a number for each.
             let width = self.processes.len() + self.values.len();
             limits.spend(1 + (width / 16) as u64, self.bytes)?;
             if process == self.processes.len() {

@@ -128,7 +128,8 @@ impl<'a> Schedule<'a> {
         Ok(self.blocked.iter().flatten().copied().min_by_key(|node| self.deadlines[*node]))
     }
 
-    /// The graph already puts the readers of the initial state before all writes.
+    /// True if the node cannot run in its key's current state. The initial state never blocks a write, because the
+    /// graph already puts its readers before all writes.
     fn is_blocked(&self, node: usize) -> bool {
         let Node { key, is_write, reads, mismatches, is_active, .. } = self.graph.nodes[node];
         let state = self.states[key];

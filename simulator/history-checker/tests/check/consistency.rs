@@ -81,7 +81,8 @@ fn all_histories(count: usize, mut each: impl FnMut(&History)) {
         let mut history = History::default();
         let chosen = |index: usize| number / choices.pow(index as u32) % choices;
         for index in 0..count {
-            // The bound above makes process 0 do the last operation. The names of processes do not matter.
+            // The loop's upper bound makes process 0 do the last operation. That loses no case, because processes are
+            // interchangeable.
             let kind = chosen(index) % kinds;
             let rest = chosen(index) / kinds;
             let key = (rest % 2) as u8;

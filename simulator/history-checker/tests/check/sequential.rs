@@ -121,7 +121,7 @@ fn thousands_of_reads_that_lag_are_sequential() {
     }
 }
 
-/// Dekker's pattern is causal, so no weaker model finds it.
+/// Dekker's pattern is causally consistent, so only the check for sequential consistency can find it.
 #[test]
 fn two_clients_that_miss_each_other_are_found_among_thousands_of_operations() {
     let mut history = store(usize::MAX, 20).run(&mut TestRng(5), 3_000, 10, 30);

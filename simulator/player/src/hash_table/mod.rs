@@ -56,7 +56,7 @@ impl HashTable {
             };
             let after = Rc::new(DhtNodeState::from_node(handled.node, node, &self.trial));
             let before = self.nodes.insert(handled.node, Rc::clone(&after));
-            // A node that starts again has a new id and an empty state.
+            // A restarted node has a new id, so its previous state is replaced by an empty one.
             let before = before.filter(|before| before.id == after.id);
             let before = before.unwrap_or_else(|| Rc::new(DhtNodeState::initial(after.id)));
             let explanations = explain::explain(&handled, &before, &after, &self.trial);

@@ -334,7 +334,8 @@ impl RecordedCluster {
             let durable = self.nodes[index].gate.durable();
             let text = self.numbers.in_text(self.printer.effect(effect, durable));
             let node = self.numbers.peer(self.recordings[index].me);
-            // The page shows the message itself, so the trace need not wait for its fate.
+            // The page shows the message itself, so `to` is left out and the trace does not wait for the message's
+            // fate.
             LoggedEvent::Trace(self.now_ns, TraceEvent::EffectEmitted { node, to: None, text })
         });
     }
@@ -362,7 +363,7 @@ impl RecordedCluster {
     fn show_message(&mut self, from: NodeId, to: NodeId, message: &Message, fate: Fate) {
         self.messages += 1;
         let is_lost = fate.outcome != SendOutcome::InFlight;
-        // Messages to a node without a recording may be lost because it is down.
+        // Only losses to a recorded node indicate a cut link. A node without a recording may simply be down.
         let mut nodes = self.recordings.iter().zip(&self.nodes);
         let is_recorded = nodes.any(|(recording, node)| recording.me.node == to && node.has_begun);
         // If the receiver's recording ends first, the fate of a message is unknown.
@@ -371,7 +372,7 @@ impl RecordedCluster {
             self.link_losses.record(link, self.now_ns, is_lost);
         }
         let kind = message_kind(message);
-        // Steps that are not kept need no heartbeats.
+        // Skip old heartbeats, because their steps are not kept.
         if !self.is_recent() && kind.starts_with("Heartbeat") {
             return;
         }

@@ -166,7 +166,7 @@ fn a_client_without_a_response_does_not_know_the_outcome() {
         let steps = run_clients(scenario, 1_010, language);
         let client = &steps.last().expect("a run has steps")[0];
         assert_eq!(client["caption"], caption);
-        // The texts of the trace have fields of their own.
+        // The field `told` has the texts of the trace, separately from the caption.
         assert_eq!(client["told"], json!(["key0 write 1: unknown", "unknown"]));
     }
 }

@@ -51,7 +51,7 @@ fn a_full_run_reports_where_it_first_differs_from_the_correct_run() {
         "{french}"
     );
     assert_eq!(differs(SCENARIO, "en"), Value::Null);
-    // No task is put into a paused queue.
+    // This mutant makes no difference here, because the run puts no task into a paused queue.
     assert_eq!(differs(&format!("{SCENARIO} --mutant q21"), "en"), Value::Null);
 }
 

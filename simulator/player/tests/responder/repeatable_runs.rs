@@ -75,7 +75,7 @@ fn assert_repeatable(text: &str) {
 fn first_steps(responder: &mut PlayResponder, steps: u64) -> Vec<Value> {
     let moment = |step| json!({ "ask": "moment", "step": step, "language": "en" });
     let without_later_steps = |mut response: Value| {
-        // These fields depend on later steps.
+        // Clear the fields that depend on later steps.
         response["steps"] = Value::Null;
         response["until"] = Value::Null;
         response["flights"] = Value::Null;

@@ -24,7 +24,8 @@ use kernel::{
 };
 use replica::{Applier, ApplierOutput, SHORT_WORK_MAX, ShortLimits};
 
-/// The step that exhausts a budget is counted too: at most a row or a response of a few megabytes.
+/// Twice the budget, because the step that exhausts a budget is counted too. That step adds at most a row or a response
+/// of a few megabytes.
 const WORK_MAX: u64 = 2 * TURN_WORK_MAX;
 
 /// The number of copies of a command that are committed together, as far as they fit into [`COMMITTED_BYTES_MAX`].

@@ -195,7 +195,7 @@ fn the_cost_of_iterating_over_keys_depends_on_the_number_of_live_keys() {
             let command = batch(vec![parse(line)]);
             assert!(replica.run(&command).ends_with(b"$4\r\nkept\r\n"), "{line}");
             let cost = replica.repeated_cost(&command);
-            // The first page that `KEYS` reads from the storage is long.
+            // Allow more for `KEYS`, because the first page that it reads from storage is large.
             let cost_max = if is_flushed && line == "keys *" { 2000 } else { 400 };
             assert!(cost < cost_max, "{line}: {cost} units");
         }

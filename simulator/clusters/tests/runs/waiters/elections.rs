@@ -102,7 +102,7 @@ impl Lock {
     }
 }
 
-/// The formats without and with counted withdrawals.
+/// The last format before withdrawals are counted, and the latest format.
 const FORMATS: [FormatVersion; 2] = [FormatVersion(13), FormatVersion::LATEST];
 
 #[test]

@@ -268,7 +268,7 @@ fn drain(history: &mut QueueHistory, queue: &mut Queue, rng: &mut TestRng) {
         let call = take(1);
         let response = call_queue(queue, call.clone());
         if let Some(delivery) = delivery_after(None, &call, &response) {
-            // A forgotten completion would make this endless.
+            // Turn the bug off for this call, because a forgotten completion would make this loop endless.
             let bug = std::mem::replace(&mut queue.bug, Bug::None);
             call_queue(queue, QueueInput::Complete(delivery));
             queue.bug = bug;

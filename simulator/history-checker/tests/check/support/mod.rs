@@ -7,7 +7,7 @@ use archipel_history_checker::{
     Event, EventKind, History, OpEnd, OpInput, OpOutput, Operation, Process,
 };
 
-/// A random number generator (SplitMix64). The checker has no dependencies, so it is here.
+/// A random number generator (SplitMix64). It is written out here because the checker has no dependencies.
 pub(crate) struct TestRng(pub(crate) u64);
 
 impl TestRng {
