@@ -41,7 +41,7 @@ impl AddressRange {
 
     /// True if the range is no wider than the addresses of one user.
     pub(crate) const fn is_of_one_user(&self) -> bool {
-        // The network `::/64` contains all IPv4 addresses.
+        // The IPv6 network `::/64` is not one user's range, because it contains all mapped IPv4 addresses.
         self.prefix_bits == 128
             || self.prefix_bits >= USER_BITS_V6 && self.first & mask(USER_BITS_V6) != 0
     }

@@ -128,7 +128,8 @@ pub fn entrance(
     })
 }
 
-/// True if messages would be deleted if this user became the operator of a room, as formats 15 and 16 prescribe.
+/// True if messages would be deleted if this user became the operator of a room, which happens only in formats 15 and
+/// 16.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -167,7 +168,7 @@ pub fn must_report_read(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<b
 /// How a user can enter a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entrance {
-    /// Without further ado.
+    /// The user can enter as usual.
     Open,
     /// The user cannot enter now, because the room has reached its user limit.
     Full,

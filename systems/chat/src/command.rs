@@ -100,7 +100,8 @@ pub enum Command {
         /// The message.
         message: UnstoredMessage,
     },
-    /// Reports which rooms were read by which users, so that they are not abandoned. A user's nickname can be empty.
+    /// Reports which users have read which rooms, so that these rooms do not count as abandoned. The nickname is empty
+    /// for an anonymous reader.
     ReportReads(Vec<(Bytes, Bytes)>),
     /// Deletes messages of a room without an owner. The server has checked that `root` asks for it.
     Purge {
@@ -189,8 +190,8 @@ pub enum RoomChange {
     },
     /// Deletes all messages.
     Clear,
-    /// Deletes all messages and gives up the ownership. The room is deleted when it is empty and no new message was
-    /// posted.
+    /// Deletes all messages and gives up the ownership. The room is deleted once it is empty, unless a new message has
+    /// been posted.
     GiveUp,
     /// Bans a user, and everybody whose address is in the same range: see [`AddressRange::of_user`].
     BanAddressOf(Bytes),
@@ -211,7 +212,8 @@ pub struct PresenceReport {
     pub node: NodeId,
     /// The incarnation of the node: it changes with each restart.
     pub incarnation: Incarnation,
-    /// The changes, each with its room and user. The room with the empty name stands for being connected to the chat.
+    /// The changes, each with its room and user. An empty room name means that the change concerns the user's
+    /// connection to the chat as a whole.
     pub changes: Vec<(Bytes, Bytes, PresenceChange)>,
 }
 
@@ -230,7 +232,7 @@ pub enum PresenceChange {
     LeftWithReason(Bytes),
     /// The user has another nickname now.
     Renamed(Bytes),
-    /// The user's profile. It belongs to the connection, not to a room.
+    /// The user's profile, which applies to the whole connection and not to one room.
     Profile(Profile),
     /// The user starts reading the room after this message number, unless a position is already stored.
     ReadsFrom(u64),

@@ -6,7 +6,7 @@
 //!        3 typing, room, name, u8 · 4 settings changed, room · 5 opened, room · 6 action, room, name, action
 //! ```
 //! The ring has [`EVENTS_MAX`] slots. A new event overwrites the oldest one, so nothing has to be deleted. A node that
-//! has missed an overwritten event is told so, and reads the rooms instead.
+//! has missed an overwritten event detects the gap, and reads the rooms instead.
 
 use alloc::vec::Vec;
 
@@ -118,7 +118,7 @@ pub fn since(view: &ReadView, from: u64, limit: u64) -> Result<Option<Vec<Event>
     Ok(Some(events))
 }
 
-/// Reads the message of an event and the epoch of its room; nothing if the message was deleted.
+/// Reads the message of an event and the epoch of its room; `None` if the message was deleted.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

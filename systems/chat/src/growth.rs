@@ -20,7 +20,7 @@ impl Command {
                 change: RoomChange::Clear | RoomChange::GiveUp | RoomChange::Retention { .. },
                 ..
             } => Growth::None,
-            // An owner has to log in and enter a room to delete it.
+            // A nearly full disk still accepts these, because an owner has to log in and enter a room to delete it.
             Self::ClaimNick(_)
             | Self::OpenRoom { .. }
             | Self::EnterRoom { .. }

@@ -141,13 +141,13 @@ pub const MODES_SINCE: kernel::FormatVersion = kernel::FormatVersion(7);
 /// The first format version in which a closed room loses its history together with its modes.
 pub const GUARDED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(15);
 
-/// Since this format, a lapse keeps the messages that were posted in an open room before its operator took over.
+/// From this format on, a lapse keeps the messages that were posted in an open room before its operator took over.
 pub const INHERITED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(16);
 
-/// Since this format a lapse hides messages instead of deleting them, and all replicas know [`Command::ReportReads`]
+/// From this format on, a lapse hides messages instead of deleting them, and all replicas know [`Command::ReportReads`]
 /// and [`Command::Purge`].
 pub const HIDDEN_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(17);
 
-/// Since this format, every restriction that closes or silences an ownerless room can lapse, whoever the room's
+/// From this format on, every restriction that closes or silences an ownerless room can lapse, whoever the room's
 /// operators are. Guests keep access to the messages that they could read, as accounts do.
 pub const COMPLETE_LAPSE_SINCE: kernel::FormatVersion = kernel::FormatVersion(19);

@@ -330,7 +330,7 @@ pub(crate) fn range_of_mask(mask: &[u8]) -> Option<AddressRange> {
     range_of_host(split_host(mask).1)
 }
 
-/// Splits a mask at its `@`. Without one, it covers all hosts.
+/// Splits a mask at its `@`. A mask without an `@` covers all hosts.
 fn split_host(mask: &[u8]) -> (&[u8], &[u8]) {
     match mask.iter().position(|byte| *byte == b'@') {
         Some(end) => (&mask[..end], &mask[end + 1..]),

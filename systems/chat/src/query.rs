@@ -298,7 +298,7 @@ fn page(
         messages: Vec::new(),
     };
     let mut bytes = 0;
-    // A full page of the messages before a number must drop the oldest ones, so they are read backwards.
+    // If a page of `Before` exceeds the byte limit, it must omit its oldest messages, so it is filled backwards.
     let messages = readable.messages(view, room, first, end, limit)?;
     let messages: Vec<_> = match which {
         HistoryRange::After(_) => messages,

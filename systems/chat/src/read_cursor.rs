@@ -67,7 +67,7 @@ impl ReadCursor {
     /// cursor moves on.
     pub fn accept_page(&mut self, epoch: u64, first: u64, end: u64) -> PageStep {
         let (resumed, is_complete) = self.resume(epoch, first);
-        // The request contained a message number of the earlier room.
+        // The room was created again, so the page was requested with a message number of the earlier room.
         let is_other_room = resumed.next < self.next;
         *self = resumed;
         if is_other_room {

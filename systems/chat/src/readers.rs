@@ -119,7 +119,7 @@ impl Readable {
         self.0.get(index).filter(|range| range.start <= number)
     }
 
-    /// Where the last `count` messages before `end` begin.
+    /// The number of the first of the last `count` readable messages before `end`.
     pub(crate) fn start_of_last(&self, mut count: u64, end: u64) -> u64 {
         let mut start = end;
         for range in self.0.iter().rev().filter(|range| range.start < end) {
@@ -265,7 +265,8 @@ pub(crate) fn first_readable(
     Ok(*first)
 }
 
-/// True if a mode would keep a user out, were it not for a mask or their presence.
+/// True if a guest's access to a room depends on their nickname alone: a mode would keep them out, unless a mask admits
+/// them or they are already present.
 pub(crate) fn is_admitted_by_name(
     view: &impl ReadTables,
     room: &[u8],
@@ -282,7 +283,7 @@ pub(crate) fn is_admitted_by_name(
         || modes.has_masks && modes::has_match(view, room, MaskList::Bans, name)?)
 }
 
-/// True if a guest needs a mask to enter a room, even with its key.
+/// True if a guest must match a mask to enter a room, even if they know its key.
 pub(crate) fn needs_mask(
     view: &impl ReadTables,
     room: &[u8],

@@ -40,7 +40,7 @@ struct Candidate {
     contact: Contact,
     path: usize,
     state: State,
-    /// It has not replied once, and is queried again.
+    /// True if a query to this node has failed once, and the node is being queried again.
     is_retried: bool,
 }
 
@@ -68,7 +68,7 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    /// Starts a lookup from these nodes, along so many paths, at least one.
+    /// Starts a lookup from these nodes, along `paths` disjoint paths (at least one).
     #[must_use]
     pub fn new(target: Id, seeds: &[Contact], paths: usize) -> Self {
         let candidates = BTreeMap::new();

@@ -68,9 +68,9 @@ pub enum Outcome {
     Peers(Vec<Endpoint>),
     /// The node has sent all of its values to other nodes.
     Left {
-        /// The number of values that the node stored.
+        /// The number of values that this node held when it began to leave.
         items: u32,
-        /// The number of values that other nodes have stored.
+        /// How many of these values other nodes have stored.
         handed_over: u32,
     },
 }

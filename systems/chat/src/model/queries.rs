@@ -81,7 +81,7 @@ impl Model {
         })
     }
 
-    /// Banned users may see who is in a room.
+    /// Checks that a user may see who is in a room. A ban does not prevent that.
     fn require_sight(&self, room: &Bytes, user: &Bytes) -> Result<(), Failure> {
         match self.details(room, user) {
             Err(Failure::Banned) => Ok(()),

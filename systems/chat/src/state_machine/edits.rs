@@ -39,7 +39,8 @@ pub(super) fn edit_message(
         return Err(Failure::NotAuthor.into());
     }
     let edited_ms = if lapse::hides_history(tables)? {
-        // This is the time of the new message. It identifies the edit, and so who may read the new text.
+        // Use the time that the new edit record will get. That time links the edited text to the record, which
+        // determines who may read the text.
         forget_wrong_time(&mut room, entry, tables)?;
         entry.head().wall_ms.max(room.time_ms + 1)
     } else {

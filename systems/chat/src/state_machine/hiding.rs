@@ -92,7 +92,8 @@ pub(super) fn hide(
     let stored_room = rooms::existing(tables, room)?;
     let state = audiences::state(tables, room)?;
     let modes = modes::find(tables, room)?.unwrap_or_default();
-    // Format 16 recorded only these public messages, and no visits. A read position serves as evidence of a visit.
+    // Format 16 recorded no visits, and only the inherited messages as public. So a stored read position serves as
+    // evidence of a visit.
     audiences::grant(tables, room, EVERYBODY, stored_room.first..modes.inherited_last + 1)?;
     let public_last = state.public_last.max(modes.inherited_last);
     let mut positions = BTreeMap::new();

@@ -94,7 +94,7 @@ pub(super) fn track_closing<T>(
     Ok(result)
 }
 
-/// True if this use of a room postpones its abandonment, or is a visit that must be stored in this format.
+/// True if this use of a room has to be recorded: it postpones the lapse, or it is a visit that `format` stores.
 pub(crate) fn is_new_use(
     view: &impl ReadTables,
     room: &Bytes,
@@ -128,8 +128,8 @@ pub(super) fn record_use(
     audiences::change_state(tables, room, |state| state.deadline = None)
 }
 
-/// The visit to store for a user of a closed room. Nothing else would show later that they know the key, or the name of
-/// a secret room.
+/// The visit to store for a user of a closed room. It is the only lasting evidence that the user knows the room's key,
+/// or the name of a secret room.
 fn new_visit(
     view: &impl ReadTables,
     room: &Bytes,
@@ -279,13 +279,13 @@ fn announce_lapse(room: &Bytes, tables: &mut Tables) -> Result<(), FatalError> {
     }
     let privileged = modes::privileged_users(tables, room)?.into_iter();
     let voiced = privileged.filter(|(_, privileges)| privileges.has_voice);
-    // No event lists more users than a report does.
+    // Limit the event to as many users as a presence report can list.
     ended.extend(voiced.take(REPORT_MAX).map(|(name, _)| Mode::Voice(name, false)));
     if !ended.is_empty() {
         let action = UserAction::ChangedModes(ended);
         feed::add(tables, Event::Action { room: room.clone(), user: Bytes::new(), action })?;
     }
-    // On this event, the servers read whether the room is private and who its operators are.
+    // This event makes the servers reload whether the room is private and who its operators are.
     feed::add(tables, Event::Changed { room: room.clone() })
 }
 
@@ -321,7 +321,7 @@ fn end_modes(
         wide_bans::lift(room, names, tables)?;
     }
     if !has_bans(tables, room)? {
-        // The number of rows is bounded by the length of `names`.
+        // This work is bounded, because only the users in `names` have rows.
         if is_complete {
             names.iter().try_for_each(|name| revoke_rights(room, name, tables))?;
         } else {
@@ -390,7 +390,7 @@ pub(super) fn before_takeover(
         }
     }
     if modes::find(tables, room)?.is_none() {
-        // Privileges are reviewed only in rooms that have a modes row.
+        // Create a modes row, because the periodic review skips the privileges of a room that has none.
         modes::save(tables, room, &RoomModes::default())?;
     }
     Ok(true)

@@ -171,7 +171,7 @@ fn dispatch(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Res
             nicks::register(name, *client, old_password_hash, password_hash, secret, tables)
         }
         Command::OpenRoom { room, user } => rooms::open_room(room, user, entry, tables),
-        // Earlier versions refuse line breaks, so all replicas do until the group has reached the format.
+        // Earlier versions refuse line breaks, so all replicas must refuse them until the group writes `EDITS_SINCE`.
         Command::PostMessage(post)
             if post.text.contains(&b'\n') && FormatVersion::of_group(tables)? < EDITS_SINCE =>
         {

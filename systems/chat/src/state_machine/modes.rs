@@ -30,7 +30,7 @@ use crate::{
     },
 };
 
-/// Who changes a room: the room, the user, and the user's role in it.
+/// The context of a change: the room, the user who changes it, and the user's role in it.
 type Change<'a> = (&'a Bytes, &'a Bytes, Role);
 
 /// Checks whether a guest may enter a room, or stay in it. Users who are in the room when its modes change can stay.
@@ -338,7 +338,7 @@ fn set_mask(
     let was_listed = modes::has_mask(tables, room, list, &mask.mask)?;
     let mut was_banned = is_set;
     if list != MaskList::Bans {
-        // The other lists only have masks.
+        // Only the ban list has entries other than masks, so there is nothing else to update.
     } else if let Some(user) = user_of_mask(&mask.mask) {
         let name = casefold(&user);
         was_banned = rooms::stored_role(tables, room, &name)? == Role::Banned;

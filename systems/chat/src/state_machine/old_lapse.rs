@@ -119,7 +119,7 @@ fn remove_messages(
         let message = messages::erase(tables, name, number)?;
         match message.kind {
             MessageKind::Topic => settings.clear_topic(),
-            // The edited message's new text was written while the room was closed.
+            // Erase the edited message too, because its new text was written while the room was closed.
             MessageKind::Edit if message.reply_to >= room.first => {
                 messages::erase(tables, name, message.reply_to)?;
             }

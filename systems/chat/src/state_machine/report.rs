@@ -101,7 +101,7 @@ pub(super) fn report(
     Ok(Response::Reported { is_known })
 }
 
-/// Applies a change that does not affect who is present. Returns false if it is another one.
+/// Applies a change that does not affect who is present. Returns false for any other kind of change.
 fn apply_note(
     room: &Bytes,
     user: &Bytes,
@@ -150,7 +150,8 @@ fn publish_reason(
     feed::add(tables, Event::Action { room: room.clone(), user: user.clone(), action })
 }
 
-/// True if the others in a room see whether a user is typing there. Nobody is present in a direct conversation.
+/// True if a user's typing notifications are passed on in this room. The user must be present there, except in a direct
+/// conversation, which has no presence.
 fn can_type(tables: &Tables, room: &Bytes, name: &Bytes) -> Result<bool, FatalError> {
     if direct_room_users(room).is_none() {
         return Ok(presence::find(tables, room, name)?.is_some());
@@ -158,7 +159,8 @@ fn can_type(tables: &Tables, room: &Bytes, name: &Bytes) -> Result<bool, FatalEr
     Ok(other_user(room, name).is_some() && FormatVersion::of_group(tables)? >= EDITS_SINCE)
 }
 
-/// Notifies the users of a room that one of them has another nickname now, which keeps their privileges.
+/// Notifies a room's users that one of them has changed their nickname, and moves that user's privileges to the new
+/// nickname.
 fn rename(
     room: &Bytes,
     user: &Bytes,
@@ -174,8 +176,8 @@ fn rename(
     feed::add(tables, Event::Action { room: room.clone(), user: user.clone(), action })
 }
 
-/// The room, if this user's position in it is stored. That is done only for nicknames with a password, whose owner
-/// stays the same.
+/// The room, if this user's read position in it should be stored. Positions are stored only for nicknames with a
+/// password, because their owner never changes.
 fn room_for_position(
     tables: &Tables,
     room: &Bytes,
@@ -183,7 +185,7 @@ fn room_for_position(
 ) -> Result<Option<rooms::Room>, FatalError> {
     let has_password =
         nick_owners::find(tables, name)?.is_some_and(|owner| !owner.password.is_empty());
-    // The room is read in either case, because every version must count the same work.
+    // Read the room even if the result is not needed, because every version must count the same work for this entry.
     let stored_room = rooms::find(tables, room)?;
     Ok(if has_password { stored_room } else { None })
 }
@@ -295,7 +297,8 @@ pub(super) fn check_node(
     };
     let mut term_start = ClusterTime(counters::get(tables, TERM_START)?);
     if tables.group_format()? >= kernel::lease::CARRIED_OVER_SINCE {
-        // All terms together add one timeout at most, or a dead node would stay as long as leaders keep failing.
+        // New terms extend the deadline by at most one timeout in total. Otherwise a dead node would never be removed
+        // while leaders keep failing.
         term_start = term_start.min(after_ms(stored_node.last_report, NODE_TIMEOUT_MS));
     }
     let deadline = after_ms(stored_node.last_report.max(term_start), NODE_TIMEOUT_MS);

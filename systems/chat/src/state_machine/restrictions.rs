@@ -94,7 +94,8 @@ pub(super) fn review_silence(
     if !is_moderated || !is_confidential {
         return Ok(true);
     }
-    // The listeners are the room's own users. They get their voice back, and the room stays closed to others.
+    // The silenced users are the confidential room's own users, so only the moderation lapses. The room stays closed to
+    // others.
     modes.set(Flag::Moderated, false);
     modes::save(tables, room, &modes)?;
     restrictions::change_state(tables, room, |state| state.deadline = None)?;
@@ -127,8 +128,8 @@ pub(super) fn record_takeover(
     Ok(())
 }
 
-/// False after a lockout has reached its limit, until the room has been open for long enough. The visitor would
-/// otherwise take it over and close it again at once.
+/// True if a visitor may take a room over. After a lockout has reached its limit, the room must first stay open for
+/// long enough. The visitor would otherwise take it over and close it again at once.
 pub(super) fn allows_takeover(tables: &Tables, room: &Bytes) -> Result<bool, FatalError> {
     Ok(restrictions::state(tables, room)?.locked_periods < LOCKED_PERIODS_MAX)
 }
@@ -140,7 +141,8 @@ pub(super) fn record_change(
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
     wide_bans::record_shared_address(room, user, tables)?;
-    // A room that is opened only for the moment of each review is still locked.
+    // Record the lockout now. Otherwise an operator could hide it by opening the room just for the moment of each
+    // review.
     let state = restrictions::state(tables, room)?;
     if state.is_taken_over && !state.was_locked && is_locked(tables, room)? {
         restrictions::change_state(tables, room, |state| state.was_locked = true)?;
@@ -184,8 +186,8 @@ fn is_locked(tables: &Tables, room: &Bytes) -> Result<bool, FatalError> {
     if !wide_bans::has_any(tables, room)? {
         return Ok(false);
     }
-    // A narrower ban can still cover all users of an intranet. A present guest who matches no ban proves that it does
-    // not.
+    // A narrower ban can still cover all users of an intranet. So the room counts as open only if a guest is present
+    // who matches no ban.
     let settings = rooms::settings(tables, room)?;
     for present in presence::list_room(tables, room)? {
         let name = casefold(&present.user);

@@ -131,7 +131,8 @@ pub(super) fn append_message(
     Ok((room.last, room.time_ms))
 }
 
-/// Forgets the time of the last message if it came from a clock that was far ahead. All later messages would have it.
+/// Forgets the time of the last message if it came from a clock that was far ahead. Timestamps never decrease, so all
+/// later messages would otherwise inherit the wrong time.
 pub(super) fn forget_wrong_time(
     room: &mut Room,
     entry: &Entry,
@@ -232,7 +233,7 @@ pub(super) fn change_room(
     Ok(Response::Done)
 }
 
-/// An invitation opens the whole history, so it must come from somebody who may read all of it.
+/// An invitation gives access to the whole history, so it must come from somebody who may read all of it.
 fn check_inviter(
     details: &RoomDetails,
     user: &Bytes,
@@ -243,7 +244,7 @@ fn check_inviter(
     {
         return Err(Failure::NoOperator.into());
     }
-    // A guest whose nickname has lapsed may read nothing.
+    // A guest whose nickname has expired can read none of the history, and so must not invite anybody.
     let name = casefold(user);
     if lapse::hides_history(tables)?
         && nick_owners::find(tables, &name)?.is_none()
@@ -260,7 +261,7 @@ fn check_inviter(
     Ok(())
 }
 
-/// Ends the ownership of a room. It opens, because nobody could let others in any more.
+/// Ends the ownership of a room. The room becomes open, because nobody would be left to admit other users.
 fn give_up(settings: &mut RoomSettings, tables: &mut Tables) -> Result<(), FatalError> {
     if settings.is_private && old_lapse::guards_history(tables)? {
         settings.clear_topic();
@@ -387,7 +388,7 @@ pub(super) fn review(
             rooms::delete(tables, name)?;
             return Ok(steps);
         }
-        // The room may have lost its modes already.
+        // The room may already have lost the modes that protected its topic, so clear the topic.
         if old_lapse::guards_history(tables)? {
             settings.clear_topic();
         }

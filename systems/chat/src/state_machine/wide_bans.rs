@@ -140,7 +140,8 @@ fn withhold_messages(
         let masks = modes::masks(tables, room, MaskList::Exceptions)?;
         exceptions.extend(masks.into_iter().map(|exception| exception.mask));
     } else {
-        // A single ban of all nicknames takes less space, and still exposes no message to a new reader.
+        // Too many lapses are recorded already, so store a single ban of all nicknames. That takes less space, and
+        // still exposes no message to a new reader.
         bans = Vec::from([LapsedBan { first, target: BanTarget::Mask(Bytes::from_static(b"*")) }]);
     }
     let settings = rooms::settings(tables, room)?;

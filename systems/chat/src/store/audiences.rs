@@ -57,7 +57,7 @@ pub(crate) struct LapseState {
     pub(crate) has_all_visits: bool,
 }
 
-/// A user has used a closed room as a guest.
+/// A record that a guest has used a closed room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Visit {
     /// How many times the key had been changed at the time of the visit.

@@ -202,7 +202,8 @@ fn mask_key(room: &[u8], list: MaskList, mask: &[u8]) -> Vec<u8> {
     [name_key(room), [list.number()].to_vec(), mask.to_ascii_lowercase()].concat()
 }
 
-/// Lists the masks of a room. The last accepted change may have taken the list over its limit.
+/// Lists the masks of a room. The list can be slightly longer than [`MASKS_MAX`], because the last accepted change may
+/// have added several masks.
 pub(crate) fn masks(
     view: &impl ReadTables,
     room: &[u8],

@@ -17,7 +17,7 @@ use super::{corrupt, name_key, rooms};
 const LAST_READ: TableId = TableId(77);
 const SWEEP: TableId = TableId(88);
 
-/// Before this format, no position was ever deleted.
+/// The first format version in which the read positions of deleted rooms are deleted.
 const SWEEP_SINCE: FormatVersion = FormatVersion(18);
 /// How many positions each insertion sweeps. With more than two, the sweep outruns the table's growth.
 const SWEPT_ROWS: usize = 4;
@@ -80,7 +80,7 @@ pub(crate) fn set_last_read(
 ) -> Result<(), FatalError> {
     let row = [epoch.to_le_bytes(), number.to_le_bytes()].concat();
     let key = [name_key(name), room.to_vec()].concat();
-    // The sweep is not counted, so that no report is refused because of it.
+    // The sweep does not count as work, so that it cannot push a report over the work limit.
     tables.without_counting(|tables| {
         let is_due = FormatVersion::of_group(tables)? >= SWEEP_SINCE
             && tables.get(LAST_READ, &key)?.is_none();

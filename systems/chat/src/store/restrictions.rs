@@ -16,7 +16,7 @@ use crate::room::take_flag;
 
 const RESTRICTIONS: TableId = TableId(89);
 
-/// How long a room has been restricted, and how far its lapse has come. The fields are encoded in this order.
+/// How long a room has been restricted, and the progress of its lapse. The fields are encoded in this order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RestrictionState {
     /// When the restrictions lapse unless a speaker uses the room before. None is encoded as 0.

@@ -396,7 +396,7 @@ impl Wire for RoomSettings {
     }
 }
 
-/// Asserts that no room misses a message.
+/// Asserts that no room has a gap in its messages.
 pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
     let mut count = 0;
     kernel::tables::each_row(view, ROOMS, &[], None, |name, row| {

@@ -251,7 +251,7 @@ impl Run {
                 matches!(step, Step::Changed(_) | Step::Purged) || step == Step::Left(name);
             if !may_lose && (name == STRANGER || ACCOUNTS.contains(&name)) {
                 for number in person.reads.difference(&reads) {
-                    // The invitation that exempted from a ban has ended.
+                    // The only allowed loss: the user is banned, and the invitation that exempted them has ended.
                     let is_banned = self.room(name) == Response::Failed(Failure::Banned);
                     assert!(is_banned && once_public.contains(number), "{at:?}: {number} is lost");
                 }

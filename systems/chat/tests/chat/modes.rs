@@ -169,7 +169,7 @@ fn a_refused_change_of_modes_changes_nothing() {
     for number in 1..MASKS_MAX {
         chat.mode("anna", ban(format!("a{number}*!*@*"))).unwrap();
     }
-    // One change can exceed the limit, and all of its masks count.
+    // A single change may take the list over its limit, and all of its masks take effect.
     chat.change("anna", RoomChange::Modes(vec![ban("c*!*@*".into()), ban("v*!*@*".into())]))
         .unwrap();
     assert_eq!((chat.bans().1.len(), chat.say("vic")), (MASKS_MAX + 1, Err(Failure::Banned)));

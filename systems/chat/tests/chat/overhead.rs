@@ -138,7 +138,7 @@ fn only_the_read_positions_of_deleted_rooms_are_deleted_and_only_since_format_18
 fn at_the_limit_of_nicknames_owners_return_and_others_wait_for_a_reservation_to_end() {
     const COUNTERS: TableId = TableId(64);
     let chat = &mut Chat::of_format(FormatVersion::LATEST);
-    // The counter stands in for a million nicknames.
+    // Set the counter to just below the limit, instead of creating a million nicknames.
     chat.tables.put(COUNTERS, b"persons", &(ROOMS_MAX - 1).to_le_bytes()).unwrap();
     let claims = ["anna", "ben", "anna"].map(|name| claim(chat, name.into()));
     assert_eq!(claims, [Ok(()), Err(Failure::Full), Ok(())]);

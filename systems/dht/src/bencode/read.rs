@@ -137,8 +137,8 @@ fn take_value<'a>(rest: &mut &'a [u8]) -> Option<Raw<'a>> {
     Some(value)
 }
 
-/// Finds the string of a key in a dictionary that is not canonical, for example because its keys are not sorted. So the
-/// sender of a malformed query can get an error as the response.
+/// Finds the string of a key in a dictionary that is not canonical, for example because its keys are not sorted. This
+/// allows the node to respond to a malformed query with an error.
 #[must_use]
 pub fn string_in_malformed<'a>(bytes: &'a [u8], wanted_key: &str) -> Option<&'a [u8]> {
     let end = end_of_value(bytes, 0, 0, Rules::Loose).ok()?;

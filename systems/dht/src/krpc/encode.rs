@@ -81,7 +81,8 @@ fn encode(fill: impl FnOnce(&mut DictWriter<'_>)) -> Vec<u8> {
     out
 }
 
-/// Asserts the length: each field has a fixed length, or one that was checked before.
+/// Converts an encoded message to a datagram, and asserts that it fits. It always does, because each field has a fixed
+/// length or was checked before.
 fn into_datagram(message: Vec<u8>) -> Datagram {
     assert!(message.len() <= DATAGRAM_BYTES_MAX, "a datagram is never fragmented");
     Datagram(Bytes::from(message))
@@ -135,7 +136,7 @@ fn encode_put(arguments: &mut DictWriter<'_>, sender: &[u8], put: &Put<'_>) {
         arguments.integer("seq", signature.sequence);
         arguments.string("sig", &signature.signature);
     }
-    // BEP 44 has no such field, but the crate mainline ignores a put without it.
+    // BEP 44 has no such field, but the `mainline` crate ignores a put without it.
     arguments.string("target", &put.target().0);
     arguments.string("token", put.token);
     arguments.raw("v", put.value.bytes());

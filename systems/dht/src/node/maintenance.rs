@@ -65,7 +65,7 @@ impl Maintenance {
         self.leaving.is_some()
     }
 
-    /// Counts a finished task if it has handed over a value of this leaving node.
+    /// While this node is leaving, counts a finished task towards the values that were handed over.
     pub(super) fn record_finished_task(&mut self, task_id: u64, task: &Task) {
         if let Some(leaving) = self.leaving.as_mut().filter(|leaving| task_id >= leaving.first_task)
         {

@@ -28,7 +28,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) enum Purpose {
     /// Contacts a bootstrap address, whose node id is not known yet.
     Bootstrap,
-    /// Checks whether a node replies that has queried us, or that is questionable.
+    /// Checks whether a node is reachable, because it has queried us or has become questionable.
     Ping(Contact),
     /// Continues a lookup.
     Lookup { task: u64, contact: Contact },

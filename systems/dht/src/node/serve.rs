@@ -116,7 +116,7 @@ impl Dht {
             return Err(KrpcError::BadToken);
         }
         let item = item(put);
-        // A stored item was validated before.
+        // Skip the signature check for an item that is already stored, because it was validated then.
         let is_stored = self.items.get(put.target()) == Some(&item);
         if !is_stored && !item.is_valid() {
             return Err(KrpcError::BadSignature);

@@ -124,7 +124,7 @@ impl Dht {
     /// Starts a task. Its first queries are sent at the end of the current input.
     pub(super) fn start_task(&mut self, ticket: Option<Ticket>, target: Id, kind: TaskKind) {
         let lookup = Lookup::new(target, &self.table.nearest(target, SEEDS), self.settings.paths);
-        // An immutable value that is stored here is the only one with this id.
+        // An id has only one possible immutable value, so a local copy answers the request without a lookup.
         let is_answered =
             matches!(&kind, TaskKind::Item { found: Some(item), .. } if item.signature.is_none());
         let task = Task { ticket, kind, lookup, store_progress: None, is_answered };
@@ -216,7 +216,8 @@ impl Dht {
                 return;
             }
             if task.lookup.is_done() {
-                // Stores nothing then: nodes that do not have the value yet would accept this one.
+                // If the item may not replace the value that was found, send no puts: nodes that lack that value would
+                // accept the item.
                 if let Some(refused) = task.replacement_error() {
                     task.store_progress = Some(StoreProgress {
                         refusals: [refused].into(),

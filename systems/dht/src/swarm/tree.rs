@@ -87,7 +87,7 @@ impl HashRequest {
     /// The number of uncle hashes: hashes of the proof that do not follow from the requested ones.
     #[must_use]
     pub const fn uncles(&self) -> u32 {
-        // A single hash counts as one whole layer: the root.
+        // The requested hashes cover some layers themselves. A single hash counts as covering one layer.
         let own = if self.count > 1 { height(self.count) } else { 1 };
         (self.proof_layers + 1).saturating_sub(own)
     }

@@ -33,7 +33,7 @@ pub struct Table {
     own: Id,
     buckets: Vec<Bucket>,
     /// True to accept only one node from each network of 256 addresses. An attacker can easily create many ids, but
-    /// hardly use many networks.
+    /// cannot easily get addresses in many networks.
     one_per_network: bool,
 }
 

@@ -81,7 +81,8 @@ fn a_node_keeps_the_nearest_values_for_two_hours() {
         put.target()
     };
     let targets: BTreeSet<Id> = (0..ITEMS_MAX + 200).map(&mut put).collect();
-    // The newest value always evicts another value, however far its own id is from the node.
+    // The newest value is always stored, however far its id is from the node's. So only the nearest `ITEMS_MAX - 1`
+    // values are sure to remain.
     assert!(targets.iter().take(ITEMS_MAX - 1).all(|target| lone.node.has(*target)));
     lone.wait_minutes(119);
     assert_eq!(lone.node.status().items, ITEMS_MAX);
