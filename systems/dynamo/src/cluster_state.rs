@@ -16,7 +16,7 @@ use crate::{
 pub struct ClusterState {
     /// All nodes that are or were members.
     pub members: BTreeMap<NodeId, MemberRow>,
-    /// The highest layout.
+    /// The layout with the highest version that this node has received.
     pub layout: Layout,
     /// The buckets whose settings were changed.
     pub buckets: BTreeMap<Bytes, BucketRow>,

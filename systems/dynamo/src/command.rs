@@ -23,7 +23,7 @@ pub enum Command {
         key: Key,
         /// The change.
         change: Change,
-        /// What the client has seen.
+        /// The causal context: the updates that the client has seen.
         seen: Option<Context>,
         /// The actor to use, unless the row already has an actor from this incarnation.
         actor: Actor,

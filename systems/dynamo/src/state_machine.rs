@@ -88,7 +88,8 @@ fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(
             hashes.iter().try_for_each(|(key, hash)| remove(tables, key, *hash))
         }
         Command::SetClusterState(state) => {
-            // The node writes its checkpoint after each start and after the last change, also without any traffic.
+            // Leftovers are deleted here because this command runs even on an idle node: the node writes its checkpoint
+            // after each start and after the last change.
             store::delete_leftovers(tables)?;
             store::set_cluster_state(tables, &state)
         }
@@ -109,7 +110,7 @@ fn make_change(
 ) -> Result<(), FatalError> {
     let old = store::get(tables, key)?;
     let number = actor.row;
-    // After a restart, the last updates of the old actor may be missing here, although others have them.
+    // Use a new actor after a restart: the old actor's last updates may be missing here, although others have them.
     let own = old.as_ref().and_then(|row| row.actor);
     let actor = own.filter(|own| own.row.is_of_same_incarnation(actor.row)).unwrap_or(actor);
     let mut object = old.as_ref().map_or_else(|| Object::new(key.kind), |row| row.object.clone());

@@ -30,7 +30,8 @@ pub fn after_restore(tables: &mut Tables, bump: u64) -> Result<(), FatalError> {
         alarms::disarm(tables, alarm)?;
         guards::set(tables, guards::of_alarm(alarm.kind), false)?;
     }
-    // A holder may have renewed its lease after the backup. In earlier formats, the first term restarts the lease.
+    // Restart all leases, because a holder may have renewed its lease after the backup. In earlier formats, the first
+    // term does this.
     if tables.group_format()? >= kernel::lease::CARRIED_OVER_SINCE {
         store::set_counter(tables, TERM_START, tables.meta().cluster_time.0)?;
     }

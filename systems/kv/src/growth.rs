@@ -17,7 +17,7 @@ impl Command {
             | Self::TimeLeft { .. }
             | Self::RaiseAlarm(_)
             | Self::DisarmAlarm(_) => Growth::None,
-            // A deletion adds to the history, until that is compacted.
+            // Even a deletion needs space: it adds a tombstone to the history, which stays until a compaction.
             _ => Growth::Tombstones,
         }
     }

@@ -27,13 +27,13 @@ impl Retry {
     pub const UNLIMITED: Self =
         Self { attempts_max: 0, backoff_ms: 0, backoff_limit_ms: 0, jitter_percent: 0 };
 
-    /// True if a task with so many failures becomes a dead letter.
+    /// True if a task becomes a dead letter after `failures` failures.
     #[must_use]
     pub const fn is_exhausted(&self, failures: u32) -> bool {
         self.attempts_max > 0 && failures >= self.attempts_max
     }
 
-    /// The delay after so many failures (at least 1), in milliseconds. The jitter depends only on the task and the
+    /// The delay after `failures` failures (at least 1), in milliseconds. The jitter depends only on the task and the
     /// number of failures, so it is the same on every replica.
     #[must_use]
     pub fn next_delay_ms(&self, task: TaskId, failures: u32) -> u64 {

@@ -35,7 +35,7 @@ pub struct ConnectionId {
 /// Proof that the caller owns the lease of a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseOwner {
-    /// The fencing token of the lease, as the delivery had it. The token of an earlier lease is refused.
+    /// The fencing token of the lease, as given in the delivery. The token of an earlier lease is refused.
     Token(u64),
     /// The connection to which the task was delivered.
     Connection(ConnectionId),
@@ -46,7 +46,7 @@ pub enum LeaseOwner {
 pub struct Task {
     /// Its queue.
     pub queue: Bytes,
-    /// What its producer has said about it, such as its type.
+    /// The attributes that its producer set, such as its type.
     pub attributes: TaskAttributes,
     /// The priority; tasks with a lower number are delivered first.
     pub priority: u32,
@@ -148,8 +148,9 @@ impl Task {
         self.created_wall_ms.saturating_mul(1_000_000).saturating_sub(self.created.0)
     }
 
-    /// The wall-clock times at which a delay of this task may end before it ends in cluster time, at `until`. The wall
-    /// clock is `offset_ns` ahead now, and was about as far ahead as at the put, or farther, when the delay began.
+    /// The range of wall-clock times at which this task's delay may end before its deadline in cluster time, `until`.
+    /// When the delay began, the wall clock's offset from cluster time lay between roughly the offset at the put and
+    /// the current offset, `offset_ns`.
     pub(crate) fn earlier_ends(&self, until: ClusterTime, offset_ns: u64) -> Range<ClusterTime> {
         const ADJUSTMENT_NS: u64 = 1_000_000_000;
         let first_ns = self.wall_clock_offset_ns().saturating_sub(ADJUSTMENT_NS).min(offset_ns);
@@ -157,7 +158,7 @@ impl Task {
             ..ClusterTime(until.0.saturating_add(offset_ns))
     }
 
-    /// True if this proves ownership of the current lease. The caller must have ended an expired lease before.
+    /// True if `claim` proves ownership of the current lease. If the lease has expired, the caller must end it first.
     #[must_use]
     pub fn is_leased_to(&self, claim: LeaseOwner) -> bool {
         match (self.state, claim) {

@@ -195,13 +195,14 @@ fn timers_from(
     kind: TimerKind,
     from: ListPosition,
 ) -> Result<Vec<Row>, FatalError> {
-    // Before the stored bound there are only deleted rows.
+    // Start at the stored lower bound, because only deleted rows precede it.
     let from = from.max(ListPosition(timers::lower_bound(view, kind)?, 0));
     let start = timers::timer_key(kind, ClusterTime(from.0), &TimerEvent::Task(TaskId(from.1)));
     let rows = view.scan(TIMERS, &start, Some(&[start[0] + 1]), ROWS_AT_ONCE)?;
     let row = |key: &Bytes| match timers::decode(key)? {
         (_, time, TimerEvent::Task(id)) => Ok((ListPosition(time.0, id.0), Some(id))),
-        // The timers of tasks come before all others of the same time.
+        // Task timers sort before other timers with the same time, so any other timer gets the last position of its
+        // time.
         (_, time, _) => Ok((ListPosition(time.0, u64::MAX), None)),
     };
     rows.iter().map(|(key, _)| row(key)).collect()

@@ -41,7 +41,7 @@ impl Dynamo {
         }
     }
 
-    /// Sends the own hashes, or compares them with `theirs`.
+    /// Sends this node's partition hashes, or compares them with `theirs`.
     pub(super) fn compare_partitions(
         &mut self,
         now: Instant,
@@ -84,7 +84,7 @@ impl Dynamo {
         }
     }
 
-    /// Sends the own hashes, or compares them with `theirs`.
+    /// Sends this node's leaf hashes, or compares them with `theirs`.
     pub(super) fn compare_leaves(
         &mut self,
         with: NodeId,

@@ -43,7 +43,7 @@ const HELD_MAX: usize = 1_000;
 /// The first format with [`Message::OldCopy`].
 const OLD_COPY_SINCE: FormatVersion = FormatVersion(10);
 
-/// What a node has found out about its checkpoint since its start.
+/// The state of this node's checkpoint comparisons since it started.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Checkpoints {
     /// The nodes that have sent gossip, and the checkpoint of this node that they have stored.

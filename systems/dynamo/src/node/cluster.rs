@@ -23,7 +23,7 @@ const BUCKET_BYTES_MAX: usize = 255;
 const BUCKETS_MAX: usize = 256;
 
 impl Dynamo {
-    /// Stores and uses what is new about the cluster.
+    /// Merges received cluster state into this node's state. If anything changed, stores the result and acts on it.
     pub(super) fn merge_state(
         &mut self,
         now: Instant,
@@ -36,7 +36,7 @@ impl Dynamo {
         }
         self.state_written = self.write_state(effects);
         effects.push(Effect::MembershipChanged(self.members.membership()));
-        // What is new spreads at once.
+        // Gossip the change at once, instead of waiting for the next round.
         self.gossip_at = now;
         if self.members.state().layout.version != version {
             self.hand_off = None;
@@ -47,7 +47,7 @@ impl Dynamo {
         }
     }
 
-    /// Sends gossip to a random member, and asks those whose gossip this node needs.
+    /// Sends gossip to a random member, and requests gossip from the members that this node still needs to hear from.
     pub(super) fn spread_gossip(&mut self, now: Instant, effects: &mut Effects<Message>) {
         for to in self.members_to_ask(now) {
             let mut own = self.members.beat(now, self.copied.len());
@@ -61,13 +61,13 @@ impl Dynamo {
         }
     }
 
-    /// Sends all that this node has about the cluster, and all heartbeats.
+    /// Sends this node's whole cluster state, and all heartbeats.
     pub(super) fn send_gossip(&mut self, now: Instant, to: NodeId, effects: &mut Effects<Message>) {
         let heartbeats = self.members.beat(now, self.copied.len());
         self.send_state(to, heartbeats, effects);
     }
 
-    /// Sends the state once it is on the disk: a step that others rely on must not be lost here.
+    /// Sends the state once it is on disk, so that a crash cannot undo a layout step that other nodes rely on.
     fn send_state(&self, to: NodeId, heartbeats: Vec<Heartbeat>, effects: &mut Effects<Message>) {
         let state = ClusterState { notes: self.notebook.to_send(), ..self.members.state().clone() };
         let message = Message::Gossip(state, heartbeats);
@@ -81,22 +81,22 @@ impl Dynamo {
         }
     }
 
-    /// Removes this node from the members if it leaves, and has nothing any more that others need.
+    /// Removes this node from the members if it is leaving, is no longer in the ring, and has no requests in progress.
     pub(super) fn finish_leaving(&mut self, now: Instant, effects: &mut Effects<Message>) {
         let layout = &self.members.state().layout;
         let is_out = layout.stage == Stage::Stable && !layout.nodes.contains(&self.me.node);
         let is_idle =
             self.operations.is_empty() && self.changes.is_empty() && self.forwarded.is_empty();
         let is_leaving = self.members.state_of(self.me.node) == Some(MemberState::Leaving);
-        // As long as others have an earlier layout, they may still store objects here.
+        // Wait until all members have the current layout. Until then, they may still store objects here.
         if is_leaving && is_out && is_idle && self.members.behind().next().is_none() {
             let row = self.next_row(self.me.node, MemberState::Removed, None);
             self.merge_state(now, with_members([row]), effects);
         }
     }
 
-    /// Handles a message from or to a removed node. It may have old data, which must not come back, so it only learns
-    /// that it was removed.
+    /// Handles a message from or to a removed node. Such a node may hold old data that must not come back, so it is
+    /// only notified of its removal.
     pub(super) fn handle_message_of_removed(
         &mut self,
         now: Instant,
@@ -147,7 +147,7 @@ impl Dynamo {
         }
     }
 
-    /// What the request changes, or why it is refused.
+    /// The state change that an admin request causes, or the reason why the request is refused.
     fn decide(&self, now: Instant, request: AdminRequest) -> Result<ClusterState, String> {
         Ok(match request {
             AdminRequest::Join { node, member } => with_members(self.join(node, member)?),
@@ -206,7 +206,7 @@ impl Dynamo {
         Err(format!("{} is the last member: add another node first", self.name_of(node)))
     }
 
-    /// What people call a member.
+    /// The display name of a member.
     pub(super) fn name_of(&self, node: NodeId) -> String {
         let row = self.members.state().members.get(&node);
         let name = row.map(|row| row.member.name.clone()).filter(|name| !name.is_empty());
@@ -231,7 +231,7 @@ impl Dynamo {
         Ok(state)
     }
 
-    /// The next version of a member's row. Without `member`, its addresses stay.
+    /// The next version of a member's row. If `member` is `None`, the row keeps its addresses.
     fn next_row(&self, node: NodeId, state: MemberState, member: Option<Member>) -> MemberRow {
         let known = self.members.state().members.get(&node);
         let version = known.map_or(1, |row| row.version + 1);

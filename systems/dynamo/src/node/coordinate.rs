@@ -350,7 +350,8 @@ impl Dynamo {
             return;
         }
         if let Some(deletion) = operation.deletion {
-            // A deletion of values that have not arrived here only adds to the version vector.
+            // The deletion covers values that have not arrived here, so it only grew the version vector. Fetch these
+            // values and try again.
             self.changes.insert(id, *deletion);
             self.fetch_seen(now, id, effects);
         } else {
@@ -481,7 +482,7 @@ impl Dynamo {
         }
         let Some(operation) = self.operations.get_mut(&id) else { return };
         operation.is_late = true;
-        // No replica has responded in time to a node that wants to forward a change.
+        // A search for a coordinator ends as soon as it is late, because no replica has responded in time.
         let is_forward = matches!(operation.requester, Requester::Forward(_));
         if operation.deadline <= now || (is_forward && !operation.has_responded) {
             self.end_operation(now, id, effects);
@@ -518,7 +519,7 @@ impl Dynamo {
             return;
         }
         let mut nodes = operation.outdated();
-        // A fallback node does not need the object.
+        // Read repair skips fallback nodes, because they do not need the object.
         nodes.retain(|node| self.is_replica(*node, operation.key.partition()));
         if self.members.is_last_write_wins(&operation.key) && object.clone().keep_last_write() > 0 {
             // The first replica has not picked the winning write yet, perhaps because another node used to be the first

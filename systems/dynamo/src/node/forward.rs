@@ -93,7 +93,8 @@ impl Dynamo {
             .copied()
             .filter(is_usable)
             .partition(|node| self.reaches_quorum(now, *node, change));
-        // The links between the replicas may be cut while this node reaches all of them.
+        // Prefer this node to replicas that cannot reach a quorum: the links between the replicas may be cut while this
+        // node reaches all of them.
         let is_able =
             || self.has_space_for(change) && self.reaches_quorum(now, self.me.node, change);
         if !able.is_empty() || is_able() { able } else { unable }

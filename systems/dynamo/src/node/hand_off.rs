@@ -190,7 +190,7 @@ impl Dynamo {
         }
     }
 
-    /// Looks up the offered keys.
+    /// Handles an offer: looks up the offered keys in this node's tables.
     pub(super) fn take_offer(
         &mut self,
         from: NodeId,
@@ -205,7 +205,8 @@ impl Dynamo {
         self.ask(&Query::Hashes(keys), Question::Offer(from, id, offered), effects);
     }
 
-    /// Keeps the objects of overgrown keys after their handoff, unless this node has left the ring and must end.
+    /// Keeps the objects of overgrown keys after their handoff, unless this node has left the ring and is about to
+    /// stop.
     pub(super) fn keep_overgrown(&mut self, id: OperationId, keys: Vec<Key>) {
         let is_in_ring = self.layout().nodes.contains(&self.me.node);
         if let Some(hand_off) =

@@ -86,8 +86,8 @@ impl Links {
 
     /// Records that the connection to a member broke.
     pub(super) fn break_off(&mut self, now: Instant, node: NodeId) {
-        // Mark only links that are pinged. Without pings, it could take a long time for a message to arrive and end the
-        // suspicion.
+        // Mark the link as broken only if it is being pinged. Without pings, it could take a long time for a message to
+        // arrive and end the suspicion.
         if let Some(link) = self.0.get_mut(&node).filter(|link| link.pinged_at.is_some()) {
             link.broken_at.get_or_insert(now);
         }

@@ -48,7 +48,7 @@ pub(super) struct Members {
     placement: Placement,
     heartbeats: BTreeMap<NodeId, LastHeartbeat>,
     pub(super) links: Links,
-    /// Removed nodes that still send messages, and when the last one came. They must hear that they were removed.
+    /// Removed nodes that still send messages, and when the last one came. They must be notified of their removal.
     removed_senders: BTreeMap<NodeId, Instant>,
 }
 
@@ -134,7 +134,7 @@ impl Members {
         self.removed_senders.insert(node, now).is_none()
     }
 
-    /// Forgets the removed nodes that have ended. True if the connections change.
+    /// Forgets the removed nodes that have stopped sending messages. True if the set of connections changes.
     pub(super) fn forget_silent_removed(&mut self, now: Instant) -> bool {
         let count = self.removed_senders.len();
         self.removed_senders.retain(|_, last| now.since(*last) <= SUSPECT_AFTER);
@@ -242,7 +242,7 @@ impl Members {
         }
     }
 
-    /// Any message is a sign of life.
+    /// Records a message from a node. Any message counts as a sign of life, like a heartbeat.
     pub(super) fn hear_from(&mut self, now: Instant, node: NodeId) {
         if let Some(last) = self.heartbeats.get_mut(&node) {
             last.received_at = now;

@@ -117,24 +117,24 @@ pub struct Boot {
     pub replicas: usize,
 }
 
-/// What a result from the tables is needed for.
+/// The purpose of a query on this node's tables, which determines how its result is handled.
 #[derive(Clone, Debug)]
 enum Question {
-    /// What the node had received about the cluster before its restart.
+    /// The cluster state that the node stored before its restart.
     ClusterState,
     /// This node's part in an operation that it coordinates.
     Part(OperationId),
-    /// Whether this node has what the client of a change has seen.
+    /// Whether this node stores all updates in the context of a change.
     Seen(OperationId),
     /// An object for another node.
     Fetch(PeerId, OperationId),
     /// Objects for another node, which it lacks.
     Send(NodeId),
-    /// The own partitions, to compare them with those of another node, or to start that.
+    /// This node's partition hashes, to compare them with another node's hashes or to start a comparison.
     Partitions(NodeId, Option<Vec<(Partition, u128)>>),
-    /// The own leaves of a partition, to compare them or to start that.
+    /// This node's leaf hashes of a partition, to continue or to start a comparison.
     Leaves(NodeId, Partition, Option<Vec<(u8, u128)>>),
-    /// The own keys in some leaves, to compare them or to start that.
+    /// This node's keys in some leaves, to continue or to start a comparison.
     Keys(NodeId, Partition, Vec<Leaf>, Option<Vec<(Key, u128)>>),
     /// The partitions that this node stores for others.
     Misplaced,
@@ -150,7 +150,7 @@ enum Question {
     Tombstones,
     /// Whether this node has another version of tombstones that a node wants to remove.
     Review(NodeId, OperationId),
-    /// What a client has asked with [`Request::Query`].
+    /// The result of a client's [`Request::Query`].
     Client(Ticket),
 }
 
@@ -173,7 +173,7 @@ pub struct Dynamo {
     /// copy of its disk, and then must not serve anybody. Requests wait until then.
     has_contact: bool,
     waiting_requests: VecDeque<(Instant, Ticket, Request, u64)>,
-    /// The write of what this node has last stored about the cluster.
+    /// The number of the write that last stored the cluster state.
     state_written: PersistNumber,
     /// Administrators who wait until their decision is on the disk.
     unflushed_admin: VecDeque<(PersistNumber, Ticket)>,
@@ -183,16 +183,18 @@ pub struct Dynamo {
     operations: BTreeMap<OperationId, Operation>,
     changes: BTreeMap<OperationId, PendingChange>,
     forwarded: BTreeMap<OperationId, (Ticket, PendingChange)>,
-    /// Changes that others have forwarded here, and when: a copy of the message must not make the change again.
+    /// Changes that other nodes have forwarded here, with their arrival times, so that a duplicate message does not
+    /// apply a change twice.
     received: BTreeMap<(PeerId, OperationId), Instant>,
-    /// Changes that count this node once they are on its disk.
+    /// Changes that wait for this node's disk. Once a change is durable, this node counts towards its quorum.
     unflushed: VecDeque<(PersistNumber, OperationId)>,
     /// When operations and forwarded requests need attention.
     timers: BTreeSet<(Instant, OperationId)>,
     listings: BTreeMap<OperationId, Listing>,
     repairs: RepairCounts,
     hand_off: Option<HandOff>,
-    /// What was sent to all replicas that could be reached: the hash of the partition, and these replicas.
+    /// The partitions that were handed off to all reachable replicas, each with its hash at that time and these
+    /// replicas.
     handed_off: BTreeMap<Partition, (u128, Vec<NodeId>)>,
     /// The partitions in which this node keeps objects of overgrown keys, and when it offers them again.
     kept: BTreeMap<Partition, Instant>,
@@ -200,7 +202,7 @@ pub struct Dynamo {
     copied: BTreeSet<Partition>,
     purges: Vec<Purge>,
     purge_at: Instant,
-    /// What other nodes want to remove, by node and first round.
+    /// The tombstones that other nodes want to remove, by node and by the id of the review's first round.
     reviews: BTreeMap<(NodeId, OperationId), Review>,
     transfers: Transfers,
     operation_numbers: Numbers,
@@ -210,7 +212,7 @@ pub struct Dynamo {
     compare_at: Instant,
     is_disk_full: bool,
     space: DiskSpace,
-    /// For the status, which has no time of its own.
+    /// The time of the last input, for code that is not passed the current time, such as the status.
     last_input_at: Instant,
 }
 
@@ -273,7 +275,8 @@ impl Dynamo {
         &self.members.state().layout
     }
 
-    /// Starts as if the node had run for so many operations and changes. The simulator starts near limits with it.
+    /// Advances the counters as if the node had already handled `count` operations and changes, so that the simulator
+    /// can test them near their limits.
     pub const fn skip_numbers(&mut self, count: u64) {
         self.operation_numbers.skip(count);
         self.row_numbers = Numbers::new(self.me.incarnation);
@@ -293,14 +296,15 @@ impl Dynamo {
         self.members.placement().is_replica(node, partition)
     }
 
-    /// Reads the own tables. The result comes as an input.
+    /// Queries this node's tables. The result arrives later as an input.
     fn ask(&mut self, query: &Query, question: Question, effects: &mut Effects<Message>) {
         let id = QueryId(self.operation_numbers.next());
         self.questions.insert(id, question);
         effects.push(Effect::Query { id, query: query.to_bytes() });
     }
 
-    /// Reads the own tables for a client. That needs no other node, so it also works before one has sent a message.
+    /// Queries this node's tables for a client. No other node is involved, so this works even before any member has
+    /// made contact.
     fn handle_query(&mut self, ticket: Ticket, query: &Query, effects: &mut Effects<Message>) {
         if self.is_ready {
             self.ask(query, Question::Client(ticket), effects);
@@ -381,7 +385,7 @@ impl Dynamo {
         }
     }
 
-    /// Begins with what the node had received about the cluster before its restart.
+    /// Starts with the cluster state that the node stored before its restart.
     fn start(&mut self, now: Instant, stored: Option<Bytes>, effects: &mut Effects<Message>) {
         match stored.map(ClusterState::from_bytes).transpose() {
             Ok(state) => {
@@ -524,7 +528,7 @@ impl Node for Dynamo {
             Input::DiskStatus(LogDiskStatus::Space(level)) => self.set_space(level, effects),
             Input::DiskStatus(LogDiskStatus::Full) => self.is_disk_full = true,
             Input::DiskStatus(LogDiskStatus::Available) => self.is_disk_full = false,
-            // These are for nodes that replicate their log.
+            // These inputs are only for nodes that replicate their log.
             Input::Fetched { .. }
             | Input::DiskStatus(LogDiskStatus::Limits(_))
             | Input::WallClock { .. }

@@ -24,7 +24,7 @@ use crate::{
     request::{Participant, Quorum, Response},
 };
 
-/// After this time, other nodes stand in for replicas that have not responded.
+/// After this time, fallback nodes are asked in place of replicas that have not responded.
 pub const WIDEN_AFTER: Duration = Duration::from_millis(300);
 
 /// The longest time that a client waits.
@@ -37,11 +37,11 @@ pub(super) enum Requester {
     Client(Ticket),
     /// A node that has forwarded the request.
     Node(PeerId, OperationId),
-    /// A change that waits until this node has what its client has seen.
+    /// A change that waits until this node has fetched the updates in its client's context.
     Change(OperationId),
-    /// A change that waits until a replica responds, which then coordinates it.
+    /// A change that waits for a replica to respond, and is then forwarded to that replica.
     Forward(OperationId),
-    /// A removal without a context, which waits until this node has what a quorum has.
+    /// A removal without a context, which waits until this node has merged the versions of a quorum.
     Removal(OperationId),
 }
 
@@ -50,7 +50,7 @@ pub(super) enum Requester {
 pub(super) enum Purpose {
     /// Reads the object.
     Read,
-    /// Stores the object, which this node has written with this number.
+    /// Stores the object on other nodes. The number identifies this node's own write of the object.
     Store(PersistNumber),
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Operation {
     pub(super) purpose: Purpose,
     pub(super) key: Key,
     pub(super) quorum: Quorum,
-    /// The nodes that were asked. A read stores what each of them has.
+    /// The nodes that were asked. For a read, each entry holds the object that the node returned.
     pub(super) asked: BTreeMap<NodeId, Option<Object>>,
     /// The nodes that had no space for the object. They are not asked again.
     pub(super) declined: BTreeSet<NodeId>,
@@ -107,8 +107,9 @@ impl Operation {
         self.has_quorum(placement) && !self.waits_for_replica(placement)
     }
 
-    /// True if a read needs a replica that it has asked. A stand-in usually has nothing, so its response must not take
-    /// the place of a replica's just because it came first. It does once the replica is late, if another one responded.
+    /// True if a read must keep waiting for a replica that it has asked. A fallback node usually lacks the object, so
+    /// its response must not replace a replica's just because it came first. Once the operation is late, the response
+    /// of one replica is enough.
     fn waits_for_replica(&self, placement: &Placement) -> bool {
         if self.purpose != Purpose::Read {
             return false;
@@ -124,7 +125,7 @@ impl Operation {
         responded < wanted.min(asked)
     }
 
-    /// Records that a node has taken part. `object` is what it has, or what it has stored.
+    /// Records that a node has taken part. `object` is the object that the node returned or stored.
     pub(super) fn add(&mut self, node: NodeId, object: Option<Object>) {
         if !self.asked.contains_key(&node) || self.has_participant(node) {
             return;
@@ -140,7 +141,7 @@ impl Operation {
         }
     }
 
-    /// What the requester gets now. If only the last write wins, the response does not show the others.
+    /// The response for the requester at this moment. In a last-write-wins bucket, it omits the losing writes.
     pub(super) fn response(&self, placement: &Placement, is_last_write_wins: bool) -> Response {
         let stored_ms = if self.purpose == Purpose::Read { None } else { self.object.as_ref() };
         let stored_ms = stored_ms.map(|object| object.changed_ms);

@@ -214,7 +214,8 @@ impl Dynamo {
                 tombstones.retain(|key, hash| review.tombstones.get(key) == Some(hash));
                 Some(review.checkpoint)
             }
-            // This node has restarted since the first round, and may have received any version before the restart.
+            // This node has restarted since the first round, and may have received any version before the restart. So
+            // it confirms none of the tombstones.
             None if first.is_some() => {
                 tombstones.clear();
                 Some(0)

@@ -28,7 +28,8 @@ impl Dynamo {
             self.handle_message_of_removed(now, from.node, message, effects);
             return;
         }
-        // Gossip may reveal that this node was removed, or runs on an old copy of its disk. Its data is then outdated.
+        // Gossip may reveal that this node was removed, or runs on an old copy of its disk. Its data is then outdated,
+        // so such gossip does not allow it to start serving.
         let is_confirmed = match &message {
             Message::Gossip(state, _) => {
                 !says_removed(state, self.me.node)
@@ -193,7 +194,8 @@ impl Dynamo {
         self.has_left |= self.members.is_removed(self.me.node);
         let is_asked = matches!(heartbeats, [only] if only.node == from.node)
             && self.members.state_of(from.node).is_some();
-        // A leaving node stops only once gossip shows that other nodes have recorded its removal.
+        // Send gossip to a removed node too: a leaving node stops only once gossip shows that other nodes have recorded
+        // its removal.
         if has_just_started || is_asked || self.members.is_removed(from.node) {
             self.send_gossip(now, from.node, effects);
         }

@@ -12,7 +12,7 @@ use crate::{
     version_vector::{Dot, VersionVector},
 };
 
-/// Since this format, objects have running totals and the times of deletions, and long messages are sent in parts.
+/// From this format on, objects have running totals and the times of deletions, and long messages are sent in parts.
 pub(crate) const FORMAT_10: FormatVersion = FormatVersion(10);
 
 /// The rules by which a change is applied. The log stores them with the change, so that it has the same result after a
@@ -101,7 +101,7 @@ impl Change {
     /// Checks that this change is valid for a value of this kind.
     ///
     /// # Errors
-    /// Why not.
+    /// The reason why the change is invalid.
     pub fn check(&self, kind: Kind) -> Result<(), ChangeError> {
         self.check_at(kind, 0)?;
         if self.paths_bytes(0) > PATHS_BYTES_MAX { Err(ChangeError::PathsTooLong) } else { Ok(()) }

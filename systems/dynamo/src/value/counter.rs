@@ -58,7 +58,7 @@ struct Total {
 }
 
 impl Total {
-    /// The last update. `first` is the one that began the total.
+    /// The dot of the total's last update. `first` is the dot of its first update.
     const fn last(&self, first: Dot) -> Dot {
         Dot { actor: first.actor, counter: self.added.counter }
     }

@@ -141,7 +141,7 @@ fn remove_previous_version(change: &Change, tables: &mut Tables) -> Result<(), F
         return Ok(());
     };
     let previous_version = change.item.as_ref().map(|(meta, _)| meta.version - 1);
-    // The version before a deletion is unknown here, so it may have been indexed.
+    // A deletion does not record the previous version number, so delete the index row in case there is one.
     if previous_version.is_none_or(history::is_indexed) {
         tables.delete(HISTORY, &HistoryRows::of(&change.key).at(previous.0))?;
     }

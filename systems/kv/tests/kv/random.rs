@@ -325,7 +325,7 @@ fn random_bytes_never_panic() {
         if let Some(kind) = data.first_mut() {
             *kind = 1 + *kind % 22;
         }
-        // After a caller there may be a command of an unknown kind.
+        // Kind 9, `AsUser`, wraps another command, whose kind may be unknown.
         let may_stop = data.first() == Some(&9);
         assert!(store.apply_bytes(&data).is_ok() || may_stop);
         store.query_bytes(data.into());

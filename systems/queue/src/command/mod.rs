@@ -45,8 +45,8 @@ use crate::{
 
 pub(crate) use codec::unknown_kind;
 
-/// A change of the queues. The first sentence of each command ends with its [`Response`](crate::Response). A command
-/// about a task that does not exist returns [`NotFound`](crate::Failure::NotFound).
+/// A change of the queues. The documentation of each command names its [`Response`](crate::Response) after the colon. A
+/// command about a task that does not exist returns [`NotFound`](crate::Failure::NotFound).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Puts a task: [`Response::Put`](crate::Response::Put), or [`QueueFull`](crate::Failure::QueueFull).

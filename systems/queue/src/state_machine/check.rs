@@ -184,7 +184,7 @@ fn check_timers(
     each_row(view, TIMERS, &[], None, |key, _| {
         let timer = timers::decode(&key)?;
         if matches!(timer.2, TimerEvent::WallClockDelay(..)) {
-            // This timer may stay until it fires, whatever happens to its task.
+            // Skip wall-clock timers: they may stay until they fire, whatever happens to their task.
             return Ok(());
         }
         // A time beyond the end of cluster time saturates. Such a timer never fires, so it needs no deadline.

@@ -42,7 +42,7 @@ pub(super) fn put(
     let created_wall_ms = entry.head().wall_ms;
     if let Some(key) = &put.attributes.key
         && let Some(task) = tasks::find_by_key(tables, &put.queue, key)?
-        // The existing task may be deleted at this very moment.
+        // Fire the existing task's due timers first, because they may delete it and free the key.
         && let Some(existing) = task_at(tables, task, cluster_time)?
         && (key_reuse == KeyReuse::OnceForgotten || !existing.state.has_failed())
     {

@@ -62,7 +62,8 @@ pub(super) fn begin_term(cluster_time: ClusterTime, tables: &mut Tables) -> Resu
     )
 }
 
-/// Sets the wall clock if the entry has the leader's time. Other ticks add the timers that early delays still lack.
+/// Sets the wall clock if the entry carries the leader's time. Any other tick adds the wall-clock timers that early
+/// delays still lack.
 pub(super) fn follow_leader_clock(entry: &Entry, tables: &mut Tables) -> Result<(), FatalError> {
     if let Some(wall_ms) = wall_clock::of_leader(entry, tables)? {
         set_offset(offset_ns(wall_ms, entry.cluster_time()), tables)?;
@@ -83,7 +84,7 @@ pub(super) fn set_clock(
 ) -> Result<Response, FatalError> {
     let mut offset_ns = offset_ns(wall_ms, cluster_time);
     if tables.group_format()? >= wall_clock::IN_LOG_SINCE {
-        // The command was sent before the upgrade ended, and may have waited for long.
+        // The command was sent before the upgrade finished and may be stale, so it must not set the clock back.
         offset_ns = offset_ns.max(counters::counter(tables, WALL_CLOCK_OFFSET)?);
     }
     set_offset(offset_ns, tables).map(|()| Response::Done)
@@ -93,8 +94,8 @@ const fn offset_ns(wall_ms: u64, cluster_time: ClusterTime) -> u64 {
     wall_ms.saturating_mul(NS_PER_MS).saturating_sub(cluster_time.0)
 }
 
-/// Stores how far the wall clock is ahead, and adds timers for early delays. Delays that have ended by it are found by
-/// the next tick, which follows at once.
+/// Stores how far the wall clock is ahead, and adds timers for early delays. The next tick, which follows at once, ends
+/// the delays that are over by the new wall clock.
 fn set_offset(offset_ns: u64, tables: &mut Tables) -> Result<(), FatalError> {
     counters::set_counter(tables, WALL_CLOCK_OFFSET, offset_ns)?;
     store::time_early_delays(tables, offset_ns)
@@ -115,7 +116,7 @@ fn fire_timer(
         }
         TimerEvent::WallClockDelay(id, until) => {
             timers::remove_by_wall_clock(tables, fires_at, &event)?;
-            // The task may have been kicked or delayed again since then.
+            // The task may have been kicked or delayed again since the timer was set.
             if let Some(task) = task_at(tables, id, cluster_time)?
                 && task.state == (State::Delayed { until })
             {

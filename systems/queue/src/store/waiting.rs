@@ -98,7 +98,7 @@ pub(crate) fn buried_from(
     position: u64,
     limit: usize,
 ) -> Result<Vec<(u64, TaskId)>, FatalError> {
-    // Before the stored bound there are only deleted rows.
+    // Start at the stored lower bound, because only deleted rows precede it.
     let from = position.max(queues::load(view, queue)?.first_buried_position);
     let end = prefix_end(&name_key(queue));
     let rows = view.scan(BURIED, &buried_key(queue, from), end.as_deref(), limit)?;

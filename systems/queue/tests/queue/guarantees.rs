@@ -207,7 +207,8 @@ impl Run {
             let is_empty = input == take_one() && delivery.is_none();
             self.push(process, Event::Ok(output));
             if is_empty {
-                // Completed tasks are deleted after an hour. An earlier timer can make a task ready again.
+                // Advance only to timers that are due soon, because they can make a task ready again. The later timers
+                // just delete completed tasks.
                 match self.store.deadline() {
                     Some(deadline) if deadline.0 < self.store.now.0 + 600_000_000_000 => {
                         self.store.now = deadline.max(self.store.now);

@@ -160,7 +160,7 @@ fn an_overlong_line_causes_a_single_error() {
 fn a_body_must_be_followed_by_crlf() {
     let requests = decode(b"put 1 0 0 3\r\nabcdefg\r\nstats\r\n", 7);
     assert_eq!(requests[0], Err(ParseError::ExpectedCrlf));
-    // The two bytes where CR LF should be belong to the job, and the next line starts after them.
+    // The two bytes in place of the CR LF are consumed with the job, and the next line starts after them.
     assert_eq!(requests[1..], [Err(ParseError::UnknownCommand), Ok(Request::Stats)]);
 }
 
