@@ -62,7 +62,7 @@ pub(crate) fn store_chunk(
     if number == 0 {
         timers::add_chunk_timer(tables, deadline, object)?;
     } else if tables.get(table, &node_key(object, number - 1))?.is_none() {
-        // They have expired.
+        // The earlier chunks have expired.
         return Ok(None);
     }
     tables.put(table, &node_key(object, number), bytes)?;

@@ -57,11 +57,11 @@ pub(crate) const fn refuse_with<T>(text: String) -> Result<T, CommandError> {
     Err(CommandError::Refused(Cow::Owned(text)))
 }
 
-/// Since this format, a command that removes data rejects extra arguments, because the client may have meant something
-/// else.
+/// From this format on, a command that removes data rejects extra arguments, because the client may have meant
+/// something else.
 const REJECTS_EXTRA_ARGS: FormatVersion = FormatVersion(6);
 
-/// Since this format all commands have the results and errors of Redis 7.
+/// From this format on, all commands have the results and errors of Redis 7.
 const FOLLOWS_REDIS_7: FormatVersion = FormatVersion(7);
 
 pub(crate) const SYNTAX: &str = "ERR syntax error";

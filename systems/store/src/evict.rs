@@ -37,7 +37,7 @@ pub(crate) fn make_room(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bo
     let collects_garbage_first = keyspace.tables.collects_garbage_first();
     let mut collected = 0;
     for _ in 0..EVICTED_MAX {
-        // Deleted keys may still have nodes.
+        // Free the tree nodes of deleted keys first, which may make eviction unnecessary.
         while collects_garbage_first
             && collected < GARBAGE_MAX
             && keyspace.tables.metadata.has_garbage()
@@ -80,7 +80,7 @@ pub(crate) fn evict_after_batch(
     if keyspace.tables.metadata.settings.eviction != Eviction::None
         && keyspace.tables.follows_redis_7_4()
     {
-        // These changes are not the client's own.
+        // Begin a new batch, so that the evictions are not attributed to the client as its own writes.
         keyspace.changed_keys.begin_batch(0);
         make_room(keyspace, rng)?;
     }
@@ -126,7 +126,7 @@ fn evict(
             return evict_key(keyspace, &key).map(|()| true);
         }
     }
-    // If few keys have an expiry, the samples may contain none of them.
+    // If few keys have an expiry, the samples may contain none of them. Evict the key that expires next instead.
     if keyspace.tables.follows_redis_7_4()
         && let Some((database, key)) = timers::next_expiring_key(&mut keyspace.tables)?
     {

@@ -18,7 +18,7 @@ use crate::{
 
 const EVENT: &str = "keymiss";
 
-/// Write commands whose key counts as read whenever the call needs read permission for it.
+/// Write commands that also count as reading their key, if the call needs read permission for it.
 const READING_WRITES: [&str; 5] = ["delex", "getdel", "getex", "getset", "set"];
 
 impl Keyspace<'_> {

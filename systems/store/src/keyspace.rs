@@ -20,7 +20,7 @@ use crate::{
     watch::RemovedKeys,
 };
 
-/// Since this format expired and evicted keys are counted.
+/// From this format on, expired and evicted keys are counted.
 pub(crate) const COUNTS_REMOVED_KEYS: FormatVersion = FormatVersion(7);
 
 /// The bytes before the key in the name of its row.
@@ -65,7 +65,7 @@ pub(crate) struct Keyspace<'t> {
     /// How many keys were found by reads, and how many were not.
     pub(crate) lookups: Lookups,
     pub(crate) script_cache: ScriptCache,
-    /// What [`StoreTables::grown`] returned before this entry.
+    /// The result of [`StoreTables::grown`] before this entry began.
     pub(crate) grown_before: i64,
     /// The entry that is being applied, or the last one that was.
     pub(crate) revision: u64,
@@ -285,7 +285,7 @@ impl<'t> Keyspace<'t> {
     ) -> Result<(), FatalError> {
         let mut value = repair::ensure_intact(&mut self.tables, value)?;
         if let Value::Hash(hash) = &mut value {
-            // The hash's timers belonged to another key.
+            // Any timers recorded in the hash were set for its previous key, so this key has none yet.
             hash.timers = [0; 2];
         }
         let previous = match old {

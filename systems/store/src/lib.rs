@@ -85,10 +85,10 @@ mod value;
 mod wall_clock;
 mod watch;
 
-/// Since this format all commands of a batch can be sent in chunks, and not only its long arguments.
+/// From this format on, all commands of a batch can be sent in chunks, and not only its long arguments.
 pub const CHUNKS_WHOLE_BATCHES: kernel::FormatVersion = kernel::FormatVersion(5);
 
-/// Since this format the store has the commands and results of Redis 7.4, and some commands of Redis 8.
+/// From this format on, the store has the commands and results of Redis 7.4, and some commands of Redis 8.
 pub const FOLLOWS_REDIS_7_4: kernel::FormatVersion = kernel::FormatVersion(11);
 
 pub use changes::Invalidations;

@@ -63,7 +63,7 @@ impl EntryChanges<'_> {
         self.keys.hashes()
     }
 
-    /// False if a key that has changed does not exist after the entry.
+    /// True if a changed key may still exist after the entry; false if it certainly does not.
     #[must_use]
     pub fn leaves_key(&self, database: u8, key: &[u8]) -> bool {
         self.tables.may_have_key_row(&row_key(self.tables.metadata.namespaces.of(database), key))

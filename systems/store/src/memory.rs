@@ -14,11 +14,11 @@ use crate::{
     keyspace::Keyspace,
 };
 
-/// Since this format, the memory limit is checked once for a whole transaction or script. Earlier formats check each of
-/// its commands separately.
+/// From this format on, the memory limit is checked once for a whole transaction or script. Earlier formats check each
+/// of its commands separately.
 const CHECKS_MEMORY_ONCE: FormatVersion = FormatVersion(6);
 
-/// Since this format, the store refuses the same writes as Redis when the memory is full.
+/// From this format on, the store refuses the same writes as Redis when the memory is full.
 const REFUSES_AS_REDIS: FormatVersion = FormatVersion(15);
 
 impl CommandSpec {

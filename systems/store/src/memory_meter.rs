@@ -31,7 +31,8 @@ use crate::{
 /// The allowance of a request without any input, in bytes. A script cannot receive a longer reply.
 pub(crate) const BASE_BYTES: u64 = 256 << 20;
 
-/// A result can be larger than its input: a sorted set stores each member of a set twice.
+/// How many bytes of allowance each byte of input adds. A result can be larger than its input: a sorted set stores each
+/// member of a set twice.
 const BYTES_PER_INPUT_BYTE: u64 = 3;
 
 /// The first rows of a request, up to this many bytes, add nothing to its allowance. So most requests need no Bloom

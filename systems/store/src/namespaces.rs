@@ -25,7 +25,7 @@ use crate::{
 /// The first format version in which a database can change its namespace.
 const REPLACES_NAMESPACES: FormatVersion = FormatVersion(8);
 
-/// Up to this many keys are changed one by one, in about a millisecond.
+/// The most keys of a small database, which is changed key by key in about a millisecond.
 const SMALL_KEYS_MAX: u64 = 512;
 
 /// The namespaces of all databases.
@@ -152,7 +152,7 @@ impl StoreTables<'_> {
         self.delete_dropped_row(&name, row)
     }
 
-    /// Clients have already seen the key disappear, so there is no event.
+    /// Deletes the row without a keyspace event, because clients have already seen the key disappear.
     fn delete_dropped_row(&mut self, name: &[u8], row: Bytes) -> Result<(), FatalError> {
         assert!(
             self.metadata.namespaces.database_of(name[0]).is_none(),

@@ -1,4 +1,4 @@
-//! [`Overhead`]: the rows that are no data of users. They do not count towards `maxmemory`, so they never cause an
+//! [`Overhead`]: the rows that are not user data. They do not count towards `maxmemory`, so they never cause an
 //! eviction. Each kind has a limit of its own, and ticks delete the temporary ones. See `docs/deploy/overhead.md`.
 //!
 //! ```text
@@ -27,7 +27,7 @@ use crate::{
     timers::CHUNK_EXPIRY,
 };
 
-/// Since this format the overhead is counted apart from the data, and messages are not stored.
+/// From this format on, the overhead is counted apart from the data, and messages are not stored.
 pub(crate) const SEPARATES_OVERHEAD: FormatVersion = FormatVersion(15);
 
 const ROW: &[u8] = b"overhead";
@@ -62,7 +62,7 @@ const ROWS: [(TableId, &[u8], OverheadKind); 8] = [
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Overhead {
     pub(crate) bytes: BytesByKind,
-    /// By [`ScriptClass`].
+    /// The usage of each [`ScriptClass`].
     pub(crate) scripts: [ClassUsage; 2],
     /// When the latest invalidation expires.
     pub(crate) invalidations_expire_at: ClusterTime,

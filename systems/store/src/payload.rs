@@ -244,7 +244,8 @@ fn decode_stream(
     tables: &mut StoreTables<'_>,
     stream: &rdb::Stream,
 ) -> Result<Stream, PayloadError> {
-    // A payload stores the field names only once for many entries.
+    // Check the memory first: a payload stores field names once for many entries, but the tree repeats them in each
+    // entry.
     let fields = stream.entries.iter().flat_map(|entry| &entry.fields);
     tables.require_room(fields.map(|field| field.len() as u64).sum())?;
     let item =

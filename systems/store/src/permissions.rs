@@ -1,12 +1,12 @@
-//! [`Permissions`]: which keys and channels a user may access. They are logged together with scripts, since only a
-//! script itself knows which keys it uses.
+//! [`Permissions`]: which keys and channels a user may access. They are logged together with scripts, because the keys
+//! that a script uses are known only when it runs.
 
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use kernel::{DecodeError, FormatVersion, Reader, Wire, Writer};
 
-/// Since this format a batch may carry permissions.
+/// From this format on, a batch may carry permissions.
 pub const CARRIES_PERMISSIONS: FormatVersion = FormatVersion(6);
 
 /// How a command uses a key or a channel.

@@ -13,10 +13,10 @@ use crate::{
     tables::KEYS,
 };
 
-/// With fewer keys, too few cache misses overlap to pay for a second search.
+/// The fewest keys that are prefetched. With fewer, too few cache misses overlap to pay for a second search.
 const KEYS_MIN: usize = 4;
 
-/// Hashing a longer key twice costs more than its cache misses.
+/// The longest key that is prefetched. Hashing a longer key twice costs more than its cache misses.
 const KEY_BYTES_MAX: usize = 128;
 
 const USUAL_ROW_KEY_BYTES: usize = 32;

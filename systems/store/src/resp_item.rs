@@ -1,4 +1,4 @@
-//! [`RespItem`]: decodes replies, for scripts and for the fronts of other protocols.
+//! [`RespItem`]: decodes replies, for scripts and for the servers of other protocols.
 
 /// The next element of a reply. The items of a list follow it.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -4,7 +4,7 @@ use kernel::{FatalError, FormatVersion};
 
 use crate::{changes::ChangesMark, keyspace::Keyspace, tables::StoreSavepoint};
 
-/// Since this format, writes that were rolled back neither invalidate caches nor abort transactions that watch them.
+/// From this format on, writes that were rolled back neither invalidate caches nor abort transactions that watch them.
 const FORGETS_UNDONE_CHANGES: FormatVersion = FormatVersion(17);
 
 /// The state to which [`Keyspace::roll_back`] returns.

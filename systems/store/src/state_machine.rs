@@ -54,13 +54,13 @@ const GARBAGE_PER_ENTRY: (usize, usize) = (4, 2048);
 /// How many commands of an entry [`StateMachine::describe`] names.
 const DESCRIBED_COMMANDS_MAX: usize = 20;
 
-/// How many keys a tick checks for damaged sorted sets. No client waits for that.
+/// How many keys a tick checks for damaged sorted sets. Only ticks do this, so no client waits for it.
 const REPAIRED_KEYS_PER_TICK: usize = 512;
 
-/// Since this format keys are evicted as soon as the limit of the memory is lowered.
+/// From this format on, keys are evicted as soon as the limit of the memory is lowered.
 const EVICTS_AT_ONCE: FormatVersion = FormatVersion(7);
 
-/// Since this format the replies to a pipeline are limited.
+/// From this format on, the replies to a pipeline are limited.
 const LIMITS_PIPELINES: FormatVersion = FormatVersion(14);
 
 /// An entry is refused if a pipeline still has commands left after this many bytes of replies. Every replica builds all
@@ -77,7 +77,7 @@ const DAMAGED: &[u8] = b"ERR This value is damaged. If it is a sorted set, it wi
 const CHUNKS_EXPIRED: &[u8] =
     b"ERR The value took too long to arrive, so nothing was done. Send it again.";
 
-/// Since this format, a chunk that exceeds the total limit for chunks gets a specific error.
+/// From this format on, a chunk that exceeds the total limit for chunks gets a specific error.
 const NAMES_CHUNK_LIMIT: FormatVersion = FormatVersion(17);
 const TOO_MANY_CHUNKS: &[u8] =
     b"ERR Too many large requests are arriving, so nothing was done. Send it again later.";
@@ -420,7 +420,7 @@ fn execute_batch(
             reply.error(&[ABORTED, OUT_OF_MEMORY.as_bytes()].concat());
             return Ok(());
         }
-        // Keys that were evicted for the transaction may have been watched.
+        // Check the watched keys after the memory check, which may have evicted some of them.
         if !watch::are_unchanged(keyspace, &batch.watched)? {
             reply.null_list();
             return Ok(());

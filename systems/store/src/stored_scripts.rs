@@ -5,7 +5,7 @@
 //! SCRIPT_USES   class u8 | entry u64, big-endian | digest     nothing: the order of eviction
 //!               255 u8 | digest                               class u8 | entry u64 | bytes u64
 //! ```
-//! Earlier formats than [`SEPARATES_OVERHEAD`](crate::overhead::SEPARATES_OVERHEAD) keep all scripts.
+//! Formats before [`SEPARATES_OVERHEAD`](crate::overhead::SEPARATES_OVERHEAD) keep all scripts.
 
 use alloc::{format, vec::Vec};
 

@@ -7,7 +7,7 @@ use kernel::{
     DurableView, FatalError, FormatVersion, Tables, TablesMeta, Wire as _, format::FORMATS,
 };
 
-/// Nothing is on disk.
+/// A disk without any rows.
 #[derive(Debug)]
 struct EmptyDisk;
 

@@ -16,7 +16,7 @@ use crate::{
     tables::{REMOVALS, StoreTables},
 };
 
-/// Since this format deletions are recorded.
+/// From this format on, deletions are recorded.
 const RECORDS_REMOVALS: FormatVersion = FormatVersion(6);
 
 /// The number of buckets.

@@ -14,7 +14,7 @@ use crate::{
     value::Expiry,
 };
 
-/// Since this format, no key is stored with the expiry date 0. That date means "no timer", so it would hide the other
+/// From this format on, no key is stored with the expiry date 0. That date means "no timer", so it would hide the other
 /// timers.
 const AVOIDS_DATE_ZERO: kernel::FormatVersion = kernel::FormatVersion(15);
 
@@ -131,7 +131,7 @@ pub(super) fn expire(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let now = context.keyspace.now;
     let expiry = match ms {
         None => return invalid_expiry(context),
-        // A time in the past has passed on both clocks, so either clock can represent it.
+        // Store any date in the past as 0. It has passed on both clocks, so the choice of clock does not matter.
         Some(ms) if ms <= 0 => Expiry::Wall { ms: 0 },
         Some(ms) if name.ends_with("at") => Expiry::Wall { ms: ms.unsigned_abs() },
         Some(ms) => add_ms(now.cluster_time, ms)
@@ -160,7 +160,8 @@ fn set_expiry(keyspace: &mut Keyspace<'_>, key: &[u8], expires: Option<Expiry>) 
         keyspace.remove(key)?;
         keyspace.notify(PubSubMessage::GENERIC, "del", key)?;
     } else if let Some(stored) = keyspace.find(key)? {
-        // An import keeps a key whose date has passed.
+        // An import keeps a key whose date has passed, so the date can be 0 here. Store 1 instead, because 0 means "no
+        // timer".
         let expires = match expires {
             Some(Expiry::Wall { ms: 0 }) if keyspace.tables.writes_format(AVOIDS_DATE_ZERO) => {
                 Some(Expiry::Wall { ms: 1 })
@@ -199,7 +200,8 @@ pub(super) fn ttl(context: &mut CommandContext<'_, '_>) -> CommandResult {
     };
     let name = context.name();
     let keyspace = &context.keyspace;
-    // In a stale read, the wall clock of `keyspace.now` is later than its cluster time.
+    // Recompute the time from cluster time alone: in a stale read, the wall clock of `keyspace.now` is ahead of its
+    // cluster time.
     let now = Now::new(keyspace.now.cluster_time, keyspace.tables.metadata.wall_ahead_ns);
     let ms = match (expiry, name.ends_with("time")) {
         (_, false) => context.keyspace.reported_now().ms_until(expiry).max(0),

@@ -350,7 +350,7 @@ fn restore(context: &mut CommandContext<'_, '_>, payload: &Bytes, policy: &[u8])
         return refuse(WRONG_PAYLOAD);
     };
     let limit = usize::try_from(VALUE_BYTES_MAX).expect("a value fits in memory");
-    // The sources may be compressed.
+    // Reserve the budget for decoding first, because the sources may be compressed.
     context.keyspace.tables.budget().reserve(content.len() as u64)?;
     let Ok(sources) = rdb::decode_libraries(&content, limit) else {
         return refuse("ERR given type is not a function");

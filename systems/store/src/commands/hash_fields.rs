@@ -322,7 +322,7 @@ pub(super) fn hsetex(context: &mut CommandContext<'_, '_>) -> CommandResult {
     context.reply.flag(true);
     let keyspace = &mut *context.keyspace;
     let key = &context.args[1];
-    // `del` follows the other events, and `new` precedes them.
+    // The order of keyspace events matters: `new` must precede `hset`, and `del` must follow it.
     if change == Some(Change::Delete) {
         keyspace.notify(PubSubMessage::HASH, "hset", key)?;
         return opened.store(context);

@@ -168,7 +168,7 @@ pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `PFSELFTEST`: adds many elements to sketches and checks the estimates.
 pub(super) fn pfselftest(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    // The self-test takes too long for any budget.
+    // The self-test is too slow for any budget, so it runs only on a thread without one.
     context.keyspace.tables.budget().reserve(u64::MAX)?;
     if !passes_self_test()? {
         return refuse("ERR TESTFAILED An estimate is wrong, or the encodings differ");

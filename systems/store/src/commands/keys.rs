@@ -27,8 +27,8 @@ use crate::{
 /// How many keys or items are read at once.
 const KEYS_PER_STEP: usize = 512;
 
-/// Since this format, a `SCAN` cursor has at most 14 digits, so that a float holds it exactly and `tostring` prints it
-/// in full.
+/// From this format on, a `SCAN` cursor has at most 14 digits, so that a float holds it exactly and `tostring` prints
+/// it in full.
 const SHORT_CURSORS: FormatVersion = FormatVersion(7);
 
 /// The number of bits of a cursor, and how many bits of a scan position it omits.
@@ -352,7 +352,7 @@ pub(super) fn swapdb(context: &mut CommandContext<'_, '_>) -> CommandResult {
         })?;
         let put = |keyspace: &mut Keyspace<'_>, database, key: Bytes, stored: StoredValue| {
             keyspace.database = database;
-            // The database may still have an expired key of this name, with a timer.
+            // Overwrite, because the database may still hold an expired key of this name, whose timer must be removed.
             keyspace.overwrite(&key, stored.value, stored.expires)
         };
         take_keys(keyspace, large, |keyspace, key, stored| put(keyspace, small, key, stored))?;

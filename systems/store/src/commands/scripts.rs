@@ -30,7 +30,7 @@ const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: BASE_BYTES, dep
 /// The budget cost of creating an interpreter.
 const START_COST: u64 = 32;
 
-/// A script that builds a longer string does not fit into any budget.
+/// The longest string that a script may build while it runs under a budget.
 const SHORT_STRING_BYTES_MAX: u64 = 64 << 10;
 
 /// Compiling a script costs one budget unit per this many bytes.
@@ -208,7 +208,8 @@ fn load_script(
     digest: &Digest,
     text: &Bytes,
 ) -> Result<CachedScript, CommandError> {
-    // This must not depend on the cache, which differs between replicas.
+    // Validate the flags before the cache lookup: the result must not depend on the cache, which differs between
+    // replicas.
     if context.keyspace.tables.writes_format(FOLLOWS_REDIS_7)
         && let Err(text) = shebang::script_flags(text)
     {

@@ -214,8 +214,8 @@ pub(super) fn sort(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let by = options.by.map(|pattern| Pattern::parse(pattern));
     let (mut items, is_ordered) = items_of(context, &context.args[1])?;
     match by {
-        // A pattern without an asterisk means that nothing is sorted. A set has no order of its own: where the result
-        // can be stored, it is sorted alphabetically.
+        // A pattern without an asterisk means that nothing is sorted. A set has no order of its own: it is sorted
+        // alphabetically with `STORE` or in a script, where the order could end up in the tables.
         Some(None) if is_ordered => {
             if options.is_descending {
                 items.reverse();

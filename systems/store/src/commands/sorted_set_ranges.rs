@@ -329,7 +329,8 @@ pub(super) fn zrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let format = MemberFormat { with_scores: options.with_scores, nest_pairs: true };
     let tables = &context.keyspace.tables;
     let count = range.end - range.start;
-    // A damaged set may contain fewer members than its stored count says.
+    // Read the range before writing its length if the set may be damaged, because it may then have fewer members than
+    // its stored count says.
     if count > STREAMED_MEMBERS_MAX || !tables.has_repaired_all() {
         let found = sorted.read(tables, range, options.direction)?;
         reply_members(context, &found, format);

@@ -191,7 +191,7 @@ fn trim(
     if let Some(last) = count.checked_sub(1)
         && let Some((key, _)) = stream.entries.item_at(&context.keyspace.tables, last)?
     {
-        // In Redis, only `XDEL` changes `max_deleted_id`.
+        // In Redis, only `XDEL` changes `max_deleted_id`. In earlier formats, trimming changes it too.
         if !context.follows_redis_7() {
             stream.max_deleted_id = stream.max_deleted_id.max(StreamId::of_key(&key));
         }

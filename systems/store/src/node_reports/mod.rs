@@ -26,7 +26,8 @@ use crate::{
     tables::{NODE_REPORTS, StoreTables},
 };
 
-/// Since this format nodes report their addresses and subscriptions, and `PUBLISH` counts the subscribers of all nodes.
+/// From this format on, nodes report their addresses and subscriptions, and `PUBLISH` counts the subscribers of all
+/// nodes.
 pub const NODES_REPORT: FormatVersion = FormatVersion(7);
 
 /// How long a node may go without reporting before its subscribers stop counting, in nanoseconds of cluster time.

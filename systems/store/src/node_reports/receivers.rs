@@ -55,7 +55,8 @@ pub(crate) fn count_receivers(
     channel: &[u8],
     is_sharded: bool,
 ) -> Result<u64, FatalError> {
-    // Every scan begins with this flush, whose work differs from one message to the next.
+    // Flush even if the scans are cached: a real scan begins with this flush, whose work differs from one message to
+    // the next.
     tables.flush_dirty_nodes()?;
     let mut audience = if let Some(audience) = tables.audience.take() {
         audience.nodes.charge_again(tables)?;

@@ -120,10 +120,11 @@ pub(crate) fn without_shebang(text: &[u8]) -> Vec<u8> {
     [comment, text].concat()
 }
 
-/// Since this format scripts follow the rules of Redis 7.0 for flags, blocking commands, random numbers and coroutines.
+/// From this format on, scripts follow the rules of Redis 7.0 for flags, blocking commands, random numbers and
+/// coroutines.
 pub(crate) const FOLLOWS_REDIS_7: FormatVersion = FormatVersion(7);
 
-/// The functions of `redis`. The host knows them by their index.
+/// The functions of `redis`. The host identifies them by their index.
 const FUNCTIONS: [&str; 11] = [
     "call",
     "pcall",
@@ -421,7 +422,7 @@ impl Host for ScriptHost<'_, '_> {
                 (self.steps_at_start - lua.steps_left()) as f64 / STEPS_PER_SECOND,
             ));
         }
-        // The functions copy or hash their arguments, which takes no steps.
+        // Reserve budget for the arguments: the functions copy or hash them, and that is not charged as steps.
         let bytes = arguments.iter().filter_map(|value| lua.bytes(*value)).map(<[u8]>::len).sum();
         let reserved = self.keyspace.tables.budget().reserve(coding_cost(bytes));
         reserved.map_err(|error| self.broken(error))?;

@@ -12,7 +12,7 @@ use super::{
     CLOCK, FOLLOWS_REDIS_7, RedisVersion, library::LibraryHost, prepare_library, set_redis,
 };
 
-/// An interpreter that uses more memory is not cached.
+/// The largest interpreter that is cached, in bytes.
 const CACHED_BYTES_MAX: u64 = 512 << 10;
 
 /// Whether a program is a script or a library.

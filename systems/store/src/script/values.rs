@@ -221,7 +221,8 @@ fn write_table(
             return Ok(());
         }
     }
-    // The items are not collected: a table that contains itself would be copied at each level.
+    // Write the items one by one without collecting them. Otherwise a table that contains itself would be copied at
+    // each level.
     let count =
         (1..u32::MAX).take_while(|item| !lua.item(table, *item).is_nil()).last().unwrap_or(0);
     reply.list(count.into());

@@ -53,10 +53,10 @@ pub(crate) const NODE_REPORTS: TableId = TableId(60);
 pub(crate) const SCRIPT_USES: TableId = TableId(61);
 pub(crate) const CHUNKS: TableId = TableId(62);
 
-/// Since this format garbage is deleted before keys are evicted.
+/// From this format on, garbage is deleted before keys are evicted.
 const COLLECTS_GARBAGE_FIRST: FormatVersion = FormatVersion(4);
 
-/// Deleting a key with its timer is as much work as deleting this many nodes.
+/// The work of deleting a key with its timer, measured in node deletions.
 const NODES_PER_KEY: usize = 4;
 
 /// The work of one tree search, measured in row reads.
@@ -372,7 +372,8 @@ impl<'t> StoreTables<'t> {
         self.add_work(steps / STEPS_PER_WORK)
     }
 
-    /// Limits the reply of the command that begins. The caller of a read has set its `bytes_max`.
+    /// Sets the size limit for the reply of the next command. For a read, the caller has already set the reply's
+    /// `bytes_max`.
     pub(crate) fn begin_reply(&self, reply: &mut Reply) {
         if let Source::Write(tables) = &self.source {
             reply.bytes_max = reply.bytes.len().saturating_add(tables.response_bytes_left());

@@ -145,7 +145,7 @@ impl Tree {
         if let Some(number) = number {
             return tables.edit_node(self.object, number, range, new);
         }
-        // After the first change of a command nothing shares the root, and this copies nothing.
+        // This copies the root only for a command's first change. After that, nothing else shares its buffer.
         let mut root = Vec::from(core::mem::take(&mut self.root));
         replace_range(&mut root, range, new);
         self.root = Bytes::from(root);

@@ -46,11 +46,11 @@ const CHILDREN_MAX: usize = 32;
 /// A changed node with fewer bytes is merged with a neighbour.
 const NODE_BYTES_MIN: usize = NODE_BYTES_MAX / 4;
 
-/// Since this format inner nodes keep several children, however long their keys are.
+/// From this format on, inner nodes keep several children, however long their keys are.
 const KEEPS_SEVERAL_CHILDREN: FormatVersion = FormatVersion(7);
 
-/// Since this format, a change reuses the search for its key and does not rewrite unchanged counts. This needs a format
-/// because it reduces the work, which all replicas must count identically.
+/// From this format on, a change reuses the search for its key and does not rewrite unchanged counts. This needs a
+/// format because it reduces the work, which all replicas must count identically.
 pub(crate) const CHANGES_WITH_ONE_SEARCH: FormatVersion = FormatVersion(13);
 
 /// The maximum height of an intact tree. Inner nodes with several children keep the height below 32. Earlier formats
@@ -90,7 +90,7 @@ impl From<TreeError> for FatalError {
 pub(crate) struct Tree {
     /// The object to which its nodes belong; 0 if there is only a root.
     pub(crate) object: u64,
-    /// The number of the next new node. Once it has reached the maximum, free lower numbers are used again.
+    /// The number of the next new node. Once the counter reaches its maximum, unused lower numbers are reused.
     next: u32,
     /// The number of items.
     count: u64,

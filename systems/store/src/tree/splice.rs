@@ -16,7 +16,7 @@ use super::{
 };
 use crate::tables::StoreTables;
 
-/// Since this format, an empty splice leaves all nodes untouched. In earlier formats it could merge nodes. A caller
+/// From this format on, an empty splice leaves all nodes untouched. In earlier formats it could merge nodes. A caller
 /// that did not store the tree afterwards, because no item had changed, was left with a stale root.
 const SKIPS_EMPTY_SPLICES: FormatVersion = FormatVersion(6);
 

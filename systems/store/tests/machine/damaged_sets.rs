@@ -8,7 +8,7 @@ use crate::replica::{Replica, parse_command};
 /// The last format that could damage sorted sets.
 const DAMAGING_FORMAT: FormatVersion = FormatVersion(5);
 
-/// A sorted set with 130 members. In a group with older members a removal that removes nothing damages it.
+/// A sorted set with 130 members. Up to format 5, the empty range removal at the end damages it.
 fn board(format: FormatVersion) -> Replica {
     let mut replica = Replica::new(format);
     for player in 1..=130 {

@@ -1,4 +1,5 @@
-//! Large databases are emptied and swapped at once, and their rows are deleted later. Clients cannot tell.
+//! Large databases are emptied and swapped at once, and their rows are deleted later. Clients see no difference from
+//! deleting the keys one by one.
 
 use kernel::{ClusterTime, FormatVersion, Rng};
 use store::{Command, Setting};
@@ -84,7 +85,7 @@ fn more_databases_can_be_flushed_than_there_are_namespaces() {
     let mut replica = Replica::new(FormatVersion::LATEST);
     let keys: String = (0..513).map(|number| format!(" {number} v")).collect();
     let round = [parse_command(&format!("mset{keys}")), parse_command("flushdb")];
-    // In one entry, so that nothing is deleted in between.
+    // Run all rounds in one entry, so that no dropped namespace is cleaned up in between.
     replica.run_all(round.iter().cycle().take(2 * 245).cloned().collect());
     assert_eq!(replica.run("keys *"), "*0\r\n");
     replica.run_ticks();

@@ -75,8 +75,8 @@ fn a_reply_that_repeats_a_value_is_refused() {
     assert_eq!(execute(replica, vec![parse_command("set a 1"), parse_command(&command)]), None);
 }
 
-/// Other members may run a version that applies an entry with excessive writes. A single-member cluster refuses the
-/// entry, because it must be able to start.
+/// A replica must apply an entry with excessive writes if other members may run a version that does. A single-member
+/// cluster refuses the entry, because it must be able to start.
 #[test]
 fn in_an_earlier_format_only_a_single_member_cluster_refuses_excessive_writes() {
     let script = "for i = 1, 5 do redis.call('setrange', 'key' .. i, 60e6, 'x') end return 1";

@@ -50,7 +50,7 @@ fn each_message_of_an_entry_is_as_much_work_as_the_first() {
     let messages = ["spublish news x", "publish news x", "publish name x", "publish other x"];
     assert_eq!(replica.run_all(parse_commands(&messages)), ":7\r\n:7\r\n:1\r\n:0\r\n");
     let [none, first, second] = [0, 1, 2].map(|count| {
-        // With a new key, each of these entries writes the metadata.
+        // Set a new key, so that each of these entries writes the metadata and their work is comparable.
         let set = format!("set key{count} x");
         let requests = [vec![&*set], vec!["publish news x"; count]].concat();
         replica.run_all(parse_commands(&requests));

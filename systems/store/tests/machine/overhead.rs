@@ -152,7 +152,7 @@ fn chunks_beyond_their_limit_are_refused_until_earlier_ones_expire() {
     const METADATA: TableId = TableId(54);
     let replica = &mut nearly_full_cache(FormatVersion::LATEST);
     let usage = |replica: &Replica| OverheadUsage::of(&replica.read_view()).unwrap().chunks;
-    // The fifth counter of this row stands in for gigabytes of chunks.
+    // Set the fifth counter of this row, instead of storing gigabytes of chunks.
     let mut row = replica.tables.get(METADATA, b"overhead").unwrap().unwrap().to_vec();
     let other_bytes = usage(replica).1 - 60_000;
     row[32..40].copy_from_slice(&other_bytes.to_le_bytes());
@@ -202,7 +202,8 @@ fn subscriptions_have_a_limit_and_only_those_of_a_silent_node_are_deleted() {
 #[test]
 fn eval_evicts_unused_scripts_but_no_loaded_one_and_no_key() {
     let replica = &mut nearly_full_cache(FormatVersion::LATEST);
-    // A rollback would clear the compiled scripts, which must not outlive their rows.
+    // Turn off the trial run of each entry: its rollback would clear the cache of compiled scripts, and hide a script
+    // that outlives its rows.
     replica.applies_twice = false;
     let scripts = ["return(1)", "return(2)", "return(3)"];
     let [unused, used, loaded] = scripts.map(|script| load(replica, script));

@@ -85,7 +85,7 @@ impl Replica {
         self.0.apply_command(&command.to_bytes()).expect("the tables are whole")
     }
 
-    /// Executes commands of one client, each by itself.
+    /// Executes commands of one client as a pipeline, not as a transaction.
     pub(crate) fn run_all(&mut self, commands: Vec<CommandArgs>) -> Bytes {
         self.apply(&Command::Batch(Batch { commands, ..Batch::default() }))
     }

@@ -9,7 +9,7 @@ use kernel::{
 };
 use store::{Batch, Command, CommandArgs, StoreMachine};
 
-/// Nothing is on disk.
+/// A disk without any rows.
 #[derive(Debug)]
 struct EmptyDisk;
 

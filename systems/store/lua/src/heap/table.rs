@@ -239,7 +239,7 @@ impl Table {
         if is_full {
             self.fields.retain(|field| !field.value.is_nil());
             let slots = ((self.fields.len() + 1) * 3).next_power_of_two();
-            // Only the fields that remain are counted.
+            // Release the capacity of removed fields, because only the remaining fields count towards the memory limit.
             self.fields.shrink_to(slots);
             self.fields.push(field);
             return self.build_index(slots);

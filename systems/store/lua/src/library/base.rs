@@ -49,7 +49,7 @@ pub(super) const FUNCTIONS: &[(&str, Function)] = &[
 pub(super) const UNKNOWN_GLOBAL: LibraryId = LibraryId(2);
 
 fn unknown_global(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
-    // The script itself accessed the global, although the interpreter makes this call.
+    // Report the error at the script's line: the script accessed the global, although the interpreter makes this call.
     call.is_direct = true;
     let Some(name) = call.lua.text(call.get(1)) else {
         return Err(

@@ -9,7 +9,7 @@ use crate::{
     number,
 };
 
-/// A longer string without precision is copied without padding, whatever its width.
+/// A string of at least this many bytes is copied without padding if the format has no precision, whatever the width.
 const PADDED_BYTES_MAX: usize = 100;
 
 /// A format specification such as `%-5.2f`.
@@ -68,7 +68,7 @@ fn format_argument(
     let text = &mut buffer.bytes;
     match kind {
         b'c' => {
-            // In C a string ends at a zero byte.
+            // As in C, a zero byte ends the output of this conversion.
             let byte = call.int(argument)? as u8;
             let start = text.len();
             spec.pad(&[byte], text);

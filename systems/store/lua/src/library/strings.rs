@@ -9,7 +9,7 @@ use crate::{
     value::StringId,
 };
 
-/// The id of the first function is a constant, which `gmatch` uses.
+/// The first function must stay first, because `gmatch` refers to it by a constant id.
 pub(super) const FUNCTIONS: &[(&str, Function)] = &[
     ("(gmatch)", matching::next_match),
     ("byte", byte),

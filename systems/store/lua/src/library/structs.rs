@@ -45,7 +45,7 @@ impl Layout {
     }
 
     fn peek(&self, call: &Call<'_>) -> Option<u8> {
-        // In C a string ends at a zero byte.
+        // As in C, a zero byte ends the format string.
         call.bytes(self.text).get(self.position).copied().filter(|byte| *byte != 0)
     }
 
@@ -207,7 +207,7 @@ fn unpack(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
             return Err(call.error("stack overflow (too many results)"));
         }
         if field.kind == b'c' && field.size == 0 {
-            // The previous value is the length of the string.
+            // For `c0`, the previously unpacked value gives the length of the string.
             let Some(size) = values.pop().and_then(|value| call.lua.number(value)) else {
                 return Err(call.error("format 'c0' needs a previous size"));
             };
