@@ -52,7 +52,7 @@ pub const TICK: Duration = Duration::from_millis(100);
 /// How long a founder listens: twice the longest interval between a member's connection attempts.
 const LISTEN_TICKS: u32 = 10;
 
-/// A conflict is forgotten unless it recurs within this many ticks.
+/// A conflict expires unless it recurs within this many ticks.
 const CONFLICT_TICKS: u32 = 20;
 
 /// The maximum number of nodes that are recorded, so that unknown nodes cannot fill memory and disk.
@@ -247,8 +247,8 @@ impl Admission {
         self.check(&self.implied_hello(node, disk))
     }
 
-    /// Handles an earlier member that was recognized by its handshake, and returns the conflict with it. Only the
-    /// member's `hello` can show that it has been in contact with half of its voters.
+    /// Handles an earlier member that was recognized by its handshake, and returns the conflict with it. Without the
+    /// member's `hello`, there is no evidence that it has been in contact with half of its voters since it started.
     pub fn meet_earlier_member(
         &mut self,
         node: NodeId,
@@ -260,8 +260,8 @@ impl Admission {
             true => Conflict::AnotherDisk(me),
             false => Conflict::TwoClusters { founder: me, earlier: node, later: me },
         };
-        // Earlier members among this node's own voters can outnumber its cluster only while the cluster has no
-        // majority.
+        // One of this node's own voters always counts towards fencing it: such earlier members can outnumber this
+        // node's cluster only while that cluster has no majority.
         let counts = self.is_empty()
             || self.voters.contains(&node)
             || hello.is_some_and(|hello| !hello.may_be_outdated);
@@ -291,7 +291,8 @@ impl Admission {
             let disk = FounderDisk { id: self.me.disk, created_ms: wall_ms.max(1) };
             self.known.founders.insert(self.me.node, disk);
             for (node, disk) in core::mem::take(&mut self.waiting_founders) {
-                // A conflict is recorded, and ends the node's connection at its next message.
+                // The error can be ignored here: the conflict is recorded, and closes that node's connection at its
+                // next message.
                 let _ = self.admit_without_hello(node, disk);
             }
         }
@@ -305,7 +306,7 @@ impl Admission {
             .or_else(|| self.unmet_old_founder(&own, hello))
             .or_else(|| self.unmet_old_founder(hello, &own));
         if let Some(conflict) = conflict {
-            // Nodes that have returned without their majority are no cluster to which a serving one could give way.
+            // A sender that has not reached half of its voters since it started can only fence an empty node.
             let counts = self.is_empty() || !hello.may_be_outdated;
             let is_earlier = counts && hello.known.contradicts(self.me.node, self.me.disk);
             self.record(hello.node, conflict, is_earlier.then_some(hello.disk));
@@ -323,8 +324,8 @@ impl Admission {
         let other = &newcomer.known;
         let are_new = known.is_new_founder(member.node) && other.is_new_founder(newcomer.node);
         let adds_founders = other.founders.keys().any(|node| !known.founders.contains_key(node));
-        // If these voters are a majority, any earlier history would have involved one of them, which would have
-        // recorded that history's disk ids.
+        // If the founders with new disks are a majority, there is no conflict: any earlier history would have involved
+        // one of them, and that founder would have recorded the history's disk ids.
         let new_voters = self.voters.iter().filter(|node| known.is_new_founder(**node)).count();
         if !are_new || !adds_founders || new_voters > self.voters.len() / 2 {
             return None;
@@ -349,7 +350,8 @@ impl Admission {
         let conflicts = self.conflicts.iter();
         let earlier_members: Disks =
             conflicts.filter_map(|(node, recent)| Some((*node, recent.earlier_member?))).collect();
-        // A node that may have acknowledged writes gives way only to a larger group, so a stray node cannot stop it.
+        // A node that may have acknowledged writes is fenced only by a group that is larger than its own, so a stray
+        // node cannot stop it.
         let is_own = |node: &&NodeId| **node != self.me.node && self.known.contains(**node);
         let own_members =
             if self.is_empty() { 0 } else { 1 + self.voters.iter().filter(is_own).count() };

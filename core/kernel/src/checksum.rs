@@ -99,7 +99,7 @@ fn look_up(bytes: [u8; 4], zeros: usize) -> u32 {
 fn extend(mut remainder: u32, data: &[u8]) -> u32 {
     let (chunks, rest) = data.as_chunks::<8>();
     for chunk in chunks {
-        // Only four of the bytes depend on the previous remainder.
+        // Only the first four bytes are combined with the previous remainder.
         let [first, second, third, fourth, later @ ..] = *chunk;
         let mixed = (u32::from_le_bytes([first, second, third, fourth]) ^ remainder).to_le_bytes();
         remainder = look_up(later, 0) ^ look_up(mixed, 4);

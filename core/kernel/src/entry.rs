@@ -50,7 +50,7 @@ pub enum EntryKind {
     Format,
 }
 
-/// Where an entry was requested, and who gets the response: a ticket of one incarnation of a replica.
+/// The origin of an entry: the replica incarnation and the ticket that requested it, and that get the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     /// The replica and its incarnation.

@@ -45,15 +45,16 @@ impl FormatVersion {
     /// 6. The work of an entry is limited. A retry is compared with the first request. Some results of the store and
     ///    the key/value store are corrected.
     /// 7. The store has the other data commands of Redis 7. Chat messages can be edited and deleted. The shop lists the
-    ///    orders of each customer. The work queue ends delays in time that began before it knew the time of day.
+    ///    orders of each customer. The work queue ends a delay on time even if the delay began before the queue had
+    ///    the time of day.
     /// 8. The store empties and swaps large databases in constant time.
     /// 9. The epoch of a new chat room depends on the time of day.
-    /// 10. The store without a leader has pings, checkpoints, objects in parts, and exact and timed deletions.
+    /// 10. The leaderless store has pings, checkpoints, objects in parts, and exact and timed deletions.
     /// 11. The store has the commands of Redis 7.4 and some of Redis 8, among them hash fields that expire.
     /// 12. The store keeps new keys in sorted runs on disk.
     /// 13. No new bytes, but the store changes a member of a collection with less counted work, and a score in place.
     /// 14. Calls that share the key of a lock withdraw from it one by one. An entry is refused if its results take far
-    ///     more memory than its input. Times from an absurd clock are distrusted. A flush may have a journal.
+    ///     more memory than its input. Times from a wrong clock are distrusted. A flush may have a journal.
     /// 15. The first entry of a term sets the time of day, and leases keep their remaining time. Only keys and
     ///     functions count towards `maxmemory`, and published messages are not stored. A closed chat room is deleted
     ///     when its modes lapse. A journal has deletions as bitmaps. A compaction can include the current revision.

@@ -14,8 +14,8 @@ pub const CARRIED_OVER_SINCE: FormatVersion = FormatVersion(15);
 /// The grace period. For a shorter lease, it is the lease's own length.
 pub const GRACE: Duration = Duration::from_secs(3);
 
-/// When a lease of this `length` ends. It lasts until at least one grace period after the start of the current term,
-/// except that all terms together extend it by at most one grace period.
+/// When a lease of this `length` ends. A new term extends the lease until one grace period after the start of the term,
+/// but the extensions of all terms add up to at most one grace period.
 #[must_use]
 pub fn end(deadline: ClusterTime, length: Duration, term_start: ClusterTime) -> ClusterTime {
     deadline.max(term_start.min(deadline).after(length.min(GRACE)))

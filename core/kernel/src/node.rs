@@ -172,10 +172,11 @@ pub enum Input<Message, Request> {
         /// The peer.
         peer: NodeId,
     },
-    /// A reading of the wall clock: before the first other input, and whenever that clock was set or has drifted from
-    /// the monotonic one. It has no effects.
+    /// A reading of the wall clock. The host passes one before any other input, and again whenever the wall clock was
+    /// set or has drifted from the monotonic clock. This input produces no effects.
     WallClock {
-        /// The time of day at `Instant(0)`, in nanoseconds since 1970. It may be absurd.
+        /// The time of day at `Instant(0)`, in nanoseconds since 1970. It is implausible if the machine's clock is
+        /// wrong.
         start_ns: u64,
     },
 }

@@ -133,7 +133,8 @@ pub enum FatalError {
     },
     /// An entry exceeds its work limit. The applier rolls it back and refuses the command, and does not stop.
     TooMuchWork,
-    /// The view was revoked, because it kept old data on a disk that is nearly full. Only its reader fails.
+    /// The read view was revoked, because it kept old data on a nearly full disk. Only the view's reader fails; the
+    /// node does not stop.
     ViewRevoked,
 }
 

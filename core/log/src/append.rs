@@ -215,8 +215,8 @@ impl Log {
         self.batch_index.state().base
     }
 
-    /// Set if the replica may lack entries that it has acknowledged. Until its last entry is this one or a later one,
-    /// it neither votes nor starts elections.
+    /// Set if the replica may lack entries that it has acknowledged. The replica neither votes nor starts elections
+    /// until its log reaches this entry.
     #[must_use]
     pub const fn uncertain_until(&self) -> Option<EntryId> {
         self.batch_index.state().uncertain_until

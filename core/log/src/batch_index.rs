@@ -251,7 +251,8 @@ impl BatchIndex {
         Ok(())
     }
 
-    /// Ends the uncertainty once a leader has brought the log at least as far as it can ever have been before the loss.
+    /// Clears the uncertainty once a leader has extended the log to the last entry that the replica may have
+    /// acknowledged before the loss.
     fn clear_ended_uncertainty(&mut self) {
         if self.state.uncertain_until.is_some() && self.last() >= self.state.uncertain_until {
             self.state.uncertain_until = None;

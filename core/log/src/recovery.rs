@@ -208,7 +208,8 @@ impl Recovery {
                 self.replay.start_segment(segment, header);
                 self.read_batches(segment, &scan, bytes)
             }
-            // A segment that was created in advance and is not all zeros contains nothing, but cannot be used.
+            // A segment that was created in advance but is not all zeros holds no batch. It is not safe to write to, so
+            // it is treated as torn.
             (HeaderRead::Zero, ScanResult::End) if !sector::is_zero(bytes) => {
                 self.record_empty_segment(segment, found, &header, ScanResult::Torn)
             }
@@ -287,10 +288,12 @@ impl Recovery {
         scan_result: ScanResult,
     ) -> Result<(), RecoveryError> {
         let scan_result = match (header, scan_result) {
-            // The header and the first batch are flushed together, so neither was ever durable alone.
+            // The header and the first batch are flushed together, so a batch without its header was never
+            // acknowledged.
             (HeaderRead::Zero, ScanResult::Whole(..)) => ScanResult::Torn,
-            // To continue, the segment would have to be created again. Its head, which bounds the uncertainty, would be
-            // lost before the next incarnation is durable. It may also be the only record of an earlier uncertainty.
+            // The batch's head is discarded, even if it is intact. Continuing would require creating the segment again,
+            // which would destroy the head before the next incarnation is durable. The head bounds the uncertainty, and
+            // may also be the only record of an earlier uncertainty.
             (HeaderRead::Garbage, ScanResult::Whole(..) | ScanResult::End | ScanResult::Torn)
             | (_, ScanResult::Garbled(_)) => ScanResult::Garbled(None),
             (HeaderRead::Value(_), ScanResult::End) => ScanResult::Torn,

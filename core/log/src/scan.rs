@@ -75,7 +75,7 @@ impl Scan<'_> {
         if torn {
             return ScanResult::Torn;
         }
-        // A torn write cannot leave sectors that are all intact but do not match each other.
+        // If all sectors are intact but do not match each other, the batch is garbled: a torn write cannot cause that.
         batch::read_chained_body(&head, whole, link.chain)
             .map_or(ScanResult::Garbled(Some(head)), |(body, after)| {
                 ScanResult::Whole(head, body, after)

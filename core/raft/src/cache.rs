@@ -16,7 +16,7 @@ use kernel::{DecodeError, Entry, Index, Reader, Wire, Writer};
 use crate::image::ImageField;
 
 /// A chunk is full when it has this many entries or bytes. Its memory is freed when all of its entries have been
-/// dropped; the limit on bytes keeps that small.
+/// dropped; the byte limit bounds the memory that dropped entries hold until then.
 const CHUNK_ENTRIES_MAX: usize = 256;
 const CHUNK_BYTES_MAX: u64 = 64 * 1024;
 

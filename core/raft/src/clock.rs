@@ -1,13 +1,14 @@
-//! The leader's clocks in the log, so that no request is decided with an outdated time.
+//! Records the leader's clocks in the log, so that no request is decided with an outdated time.
 //!
-//! Cluster time stands still without a leader, so its distance to the time of day changes with each term. The first
-//! entry of a term therefore has both. If the wall clock is set or the machine was suspended, a tick has them again.
-//! Commands come after such an entry, and reads wait until it is applied.
+//! Cluster time stands still without a leader, so its offset from the time of day changes with each term. The first
+//! entry of a term therefore carries both times. If the wall clock is set or the machine was suspended, a tick records
+//! both again. Commands are appended after such an entry, and reads wait until it is applied.
 //!
 //! A read sees the time of the last applied entry. If a tick is overdue, as after a pause of the process, the read
-//! would see what has expired, so it waits for a recent entry.
+//! would see expired data, so it waits for a recent entry.
 //!
-//! A replica that gets no [`Input::WallClock`](kernel::Input::WallClock), as in a figure, does none of this.
+//! A replica that gets no [`Input::WallClock`](kernel::Input::WallClock), such as one in a figure of the book, does
+//! none of this.
 
 use alloc::vec;
 use core::time::Duration;
@@ -28,7 +29,7 @@ pub const READ_LAG_MAX: Duration = Duration::from_millis(100);
 pub(crate) struct WallClock {
     /// The last reading.
     start_ns: Option<u64>,
-    /// The last reading that this replica has put into the log as a leader, and that entry.
+    /// The last reading that this replica has logged as a leader, and the index of the entry that carries it.
     logged_ns: u64,
     pub(crate) logged_at: Index,
     /// The last tick with the time of day, from any leader.
@@ -56,8 +57,8 @@ impl Raft {
         }
     }
 
-    /// The time of day in milliseconds; 0 if it is unknown or absurd. An absurd time would end all delays and expire
-    /// all keys with a date, so the state machine goes on from the last plausible one.
+    /// The time of day in milliseconds; 0 if it is unknown or implausible. An implausible time could end all delays and
+    /// expire all keys that have an expiry date, so the state machine continues from the last plausible time instead.
     pub(crate) fn wall_ms(&self) -> u64 {
         let wall_ms = self.wall_clock.start_ns.map(|ns| ns.saturating_add(self.now.0) / 1_000_000);
         wall_ms.filter(|wall_ms| is_plausible(*wall_ms)).unwrap_or(0)
@@ -70,7 +71,7 @@ impl Raft {
             && self.wall_ms() > 0
     }
 
-    /// Records that the last entry of the log has the time of day.
+    /// Records that the last entry of the log carries the time of day.
     pub(crate) const fn mark_clock_logged(&mut self) {
         if let Some(start_ns) = self.wall_clock.start_ns {
             self.wall_clock.logged_ns = start_ns;
@@ -78,13 +79,13 @@ impl Raft {
         }
     }
 
-    /// Appends a tick with the time of day, if that in the log is no longer right.
+    /// Appends a tick with the time of day, if the time of day in the log is no longer accurate.
     pub(crate) fn log_moved_clock(&mut self) {
         if self.has_clock_moved() {
             self.append_time_of_day();
             self.mark_clock_logged();
         }
-        // Delays and dates may have come due during a stall.
+        // Delays and expiry dates may have come due during a stall, so the state machine needs the current time of day.
         if self.next_deadline.is_some() && !self.is_stalled() {
             self.log_stalled_time();
         }
@@ -106,8 +107,8 @@ impl Raft {
         self.append(None, vec![tick]);
     }
 
-    /// The entry that reads need for the right time: 0 if the committed ones are enough. Appends a tick if the log has
-    /// no recent entry. `None` if no read can start yet.
+    /// The index that reads must wait for to see an up-to-date time, or 0 if the committed entries are recent enough.
+    /// Appends a tick if the log has no recent entry. `None` if no read can start yet.
     pub(crate) fn prepare_time_for_reads(&mut self) -> Option<Index> {
         if !self.has_wall_clock() || self.lacks_space_for_ticks() {
             return Some(Index(0));
@@ -139,7 +140,8 @@ impl Raft {
         Some(self.log.last().index)
     }
 
-    /// True if a tick may never be committed. Reads must go on while disks are full, so they do not wait for one.
+    /// True if disks are so full that a tick may never be committed. Reads must still be served then, so they do not
+    /// wait for a tick.
     pub(crate) fn lacks_space_for_ticks(&self) -> bool {
         self.disk_full || self.effective_space() == DiskSpace::Scarce
     }

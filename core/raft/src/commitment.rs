@@ -114,7 +114,7 @@ impl Raft {
         self.schedule_work();
     }
 
-    /// Handles how far the state machine has applied and flushed entries.
+    /// Handles the state machine's report of how far it has applied and flushed entries.
     pub(crate) fn on_applied(
         &mut self,
         index: Index,
@@ -126,7 +126,8 @@ impl Raft {
             .as_ref()
             .is_some_and(|pending_snapshot| pending_snapshot.covers(index))
         {
-            // The tables are already those of the snapshot. `SnapshotInstalled` will follow.
+            // The applier has already switched to the snapshot's tables, so this report is ignored. `SnapshotInstalled`
+            // will follow.
             return;
         }
         assert!(
@@ -203,8 +204,8 @@ impl Raft {
         self.persist(LogChange::default(), alloc::vec![record]);
     }
 
-    /// The entries after this one are needed by members that are receiving a snapshot, or have just received one.
-    /// Without them, a member would need another snapshot again and again.
+    /// The entries after this one are needed by members that are receiving a snapshot, or have just received one. If
+    /// they were compacted, such a member would need one snapshot after another.
     fn log_needed_after(&self) -> Index {
         let peers =
             self.leader_state().into_iter().flat_map(|leader_state| leader_state.peers.values());

@@ -64,7 +64,8 @@ impl Raft {
     fn on_earlier_term(&mut self, from: PeerId, body: MessageBody) {
         let to_incarnation = from.incarnation;
         match body {
-            // The sender has asked again in the current term, and would take a rejection for the response to that.
+            // The sender already has this replica's vote in the current term. It would mistake a rejection for the
+            // response to its newer request, so none is sent.
             MessageBody::Vote { .. } if self.hard_state.vote == Some(from.node) => {}
             MessageBody::Vote { .. } => {
                 self.send_after_persist(
@@ -84,8 +85,8 @@ impl Raft {
                 self.on_pre_vote_reply(to_incarnation, request_term, from.node, granted);
             }
             MessageBody::Append { previous, .. } => self.reject_append(from, previous),
-            // Round 0 confirms no read: the sender may lead again in a later term, which counts its rounds from 1
-            // again.
+            // The reply carries round 0, which confirms no read. The sender may lead again in a later term and number
+            // its rounds from 1 again, so echoing the real round could confirm one of its reads by mistake.
             MessageBody::Heartbeat { .. } => {
                 let round = 0;
                 let received = Index(0);
@@ -96,7 +97,7 @@ impl Raft {
             MessageBody::Forward { to_incarnation, number, proposals } => {
                 self.on_forward(from, to_incarnation, number, proposals, true);
             }
-            // The outcome of a request holds in every term.
+            // The outcome of a forwarded request is valid whatever term it was sent in.
             MessageBody::ForwardReply { to_incarnation, ticket, outcome }
                 if to_incarnation == self.me.incarnation =>
             {
@@ -336,7 +337,7 @@ impl Raft {
         let RoleState::PreCandidate(votes) = &mut self.role_state else {
             return;
         };
-        // Vote requests are sent only after the candidate's own vote is durable.
+        // The own vote counts here, because vote requests are sent only after it is durable.
         votes.earlier_votes.extend([(me, true), (from, granted)]);
         let earlier_votes = &votes.earlier_votes;
         let result =

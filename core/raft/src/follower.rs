@@ -28,7 +28,7 @@ impl FollowerState {
 }
 
 impl Raft {
-    /// Handles that the leader of the current term was heard from, and restarts the election timer.
+    /// Records contact with the leader of the current term, and restarts the election timer.
     fn follow(&mut self, from: PeerId) {
         assert!(
             !matches!(self.role_state, RoleState::Leader(_)),
@@ -79,7 +79,8 @@ impl Raft {
             self.reject_append(from, previous);
             return;
         }
-        // The last room on a full disk is reserved for votes and terms.
+        // An overloaded follower accepts no entries. Nor does one with a full disk, whose remaining space is reserved
+        // for votes and terms.
         if self.is_overloaded() || self.disk_full {
             entries.clear();
         }
@@ -89,7 +90,7 @@ impl Raft {
         let outcome = AppendOutcome::Accepted { matched };
         let body = MessageBody::AppendReply { to_incarnation: from.incarnation, outcome };
         self.send_after_persist(from.node, body);
-        // Not beyond the last entry that this append has shown to match.
+        // The commit index must not pass the last entry that this append has shown to match.
         self.commit_to(commit.min(matched));
     }
 
@@ -175,8 +176,9 @@ impl Raft {
         }
     }
 
-    /// Handles that the disk of this replica has lost entries which it had acknowledged. If the end of its log was
-    /// already uncertain, the replica now knows how far. Otherwise it must stop (B15).
+    /// Handles the leader's report that this replica has lost entries which it had acknowledged. If the end of the log
+    /// was already uncertain, the uncertainty now extends at least to `acknowledged`. Otherwise the replica must stop
+    /// (B15).
     pub(crate) fn on_lost(&mut self, acknowledged: Index) {
         let last_index = self.log.last().index;
         if last_index >= acknowledged {

@@ -34,7 +34,7 @@ pub(crate) struct LeaderState {
     pub(crate) transfer: Option<LeadershipTransfer>,
     /// When the leader transfers leadership, if its disk is still full and a quorum still has room.
     pub(crate) full_transfer_at: Option<Instant>,
-    /// The request that ends when the joint configuration does.
+    /// The request that gets its response when the joint configuration ends.
     pub(crate) change_origin: Option<Origin>,
     /// The last tick that was appended to the log.
     pub(crate) last_tick: Index,
@@ -187,7 +187,8 @@ impl Raft {
             cluster_time: leader_state.cluster_time(self.now),
             wall_ms: match new_entry.kind {
                 EntryKind::Command | EntryKind::Tick => new_entry.wall_ms,
-                // The last two can raise the group's format to one in which the state machine uses this time.
+                // A configuration or format entry can raise the group's format to one in which the state machine uses
+                // this time, so these entries carry it too.
                 EntryKind::Noop | EntryKind::Configuration | EntryKind::Format => self.wall_ms(),
             },
             origin: new_entry.origin,
@@ -197,7 +198,7 @@ impl Raft {
     }
 
     /// When the state machine next needs a tick, by the leader's own clock. `None` while the last tick has not been
-    /// applied, or if cluster time stops before.
+    /// applied, or if cluster time stops before the deadline.
     pub(crate) fn next_tick_at(&self) -> Option<Instant> {
         let leader_state = self.leader_state()?;
         if leader_state.last_tick > self.applied {

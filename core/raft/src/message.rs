@@ -101,7 +101,7 @@ pub enum MessageBody {
         /// The requests.
         proposals: Vec<Proposal>,
     },
-    /// The outcome of a forwarded request, if the log does not tell it.
+    /// The outcome of a forwarded request, if the receiver cannot learn it from the log.
     ForwardReply {
         /// The incarnation that sent the request.
         to_incarnation: Incarnation,
@@ -124,8 +124,8 @@ pub enum MessageBody {
         /// The read index.
         index: Index,
     },
-    /// Tells the receiver that it lacks entries which it has acknowledged. Its disk has lost data, and it must stop,
-    /// unless it knows that the end of its log is uncertain (B15).
+    /// Tells the receiver that it lacks entries which it has acknowledged. The receiver's disk has lost data, so the
+    /// receiver must stop, unless recovery has already marked the end of its log as uncertain (B15).
     Lost {
         /// The last entry that it acknowledged.
         acknowledged: Index,

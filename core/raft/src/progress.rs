@@ -38,8 +38,8 @@ pub(crate) struct Progress {
     pub(crate) incarnation: Option<Incarnation>,
     /// Entries for the member that are being read back from the log.
     pub(crate) fetching: Option<FetchId>,
-    /// The log is kept after this entry: a snapshot that covers at least this entry is in flight, or has arrived and
-    /// the member has not caught up since.
+    /// The log must not be compacted beyond this entry, because a snapshot that covers it is in flight, or has arrived
+    /// and the member has not caught up since.
     pub(crate) log_kept_after: Option<Index>,
     /// The last commit index sent to it.
     pub(crate) sent_commit: Index,
@@ -144,7 +144,7 @@ impl Progress {
                     *bytes -= size;
                 }
             }
-            // The end of the snapshot decides how to continue.
+            // `SnapshotSent` decides how replication continues.
             ProgressState::Snapshot => {}
         }
         is_new

@@ -256,7 +256,8 @@ impl Raft {
         let mut bytes = 0;
         for (from, proposal) in self.proposal_queue.take() {
             if from != self.me {
-                // The member's own process sends it again, or responds to the client.
+                // Another member forwarded this request. After the refusal, that member sends it again or responds to
+                // its client.
                 self.refuse(
                     Origin { peer: from, ticket: proposal.ticket },
                     Refusal::LeadershipLost,
@@ -288,8 +289,8 @@ impl Raft {
         forwarded.push_back((self.hard_state.term, ticket));
     }
 
-    /// Refuses the commands that were forwarded to leaders before `term` and are not in the log. An entry of `term` is
-    /// applied, so they never will be.
+    /// Refuses the commands that were forwarded to leaders before `term` and are not in the log. An entry of `term` has
+    /// been applied, so these commands can no longer be committed.
     pub(crate) fn end_lost_requests(&mut self, term: Term) {
         while let Some((_, ticket)) =
             self.proposal_queue.forwarded.pop_front_if(|(forwarded_in, _)| *forwarded_in < term)
@@ -366,7 +367,8 @@ impl Raft {
         self.end_request(origin, ForwardOutcome::Refused(refusal));
     }
 
-    /// Ends a request that does not end through the log, here or at the member that forwarded it.
+    /// Ends a request whose outcome does not come from the log: locally, or with a reply to the member that forwarded
+    /// it.
     pub(crate) fn end_request(&mut self, origin: Origin, outcome: ForwardOutcome) {
         let Origin { peer, ticket } = origin;
         if peer == self.me {

@@ -49,7 +49,7 @@ enum PendingRead {
 struct ReadBatch {
     number: u64,
     index: Index,
-    /// The entry that the reads need for the right time (`clock.rs`). It may not be committed yet.
+    /// The entry that the reads must wait for to see an up-to-date time (`clock.rs`). It may not be committed yet.
     time_index: Index,
     reads: Vec<PendingRead>,
 }
@@ -213,7 +213,7 @@ impl Raft {
         }
     }
 
-    /// Requests a read index for the waiting reads. The response is good for those of earlier requests, too.
+    /// Requests a read index for the waiting reads. The response also serves the reads of earlier requests.
     fn send_read_index(&mut self, leader: NodeId) {
         assert!(self.reads.batches.is_empty(), "read batches end with the leadership");
         let waiting = core::mem::take(&mut self.reads.waiting);

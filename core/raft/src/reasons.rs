@@ -1,5 +1,5 @@
-//! The status of a replica, why it grants or refuses a vote, and why a leader steps down, for people. Nothing here
-//! takes part in a decision. The functions for reasons are called before the input is handled, and the simulator
+//! Diagnostics: the status of a replica, why it grants or refuses a vote, and why a leader steps down. Nothing here
+//! affects a decision. The functions that give reasons are called before the input is handled, and the simulator
 //! compares their results with what the replica then does.
 
 use alloc::{collections::BTreeMap, vec::Vec};

@@ -57,7 +57,7 @@ impl MembershipHistory {
             membership.check();
             assert!(entry.index() > self.index(), "configurations are in the order of the log");
             // The first configuration entry contains the founders' addresses as its leader knew them. Each founder
-            // keeps its own.
+            // keeps the addresses that it was configured with instead.
             let founders = self.current();
             let matches_founders =
                 self.index() == Index(0) && founders.has_same_members(&membership);
@@ -101,7 +101,8 @@ impl Raft {
                 if origin.peer == self.me {
                     self.tickets.mark_proposed(origin.ticket);
                 }
-                // The request for a joint change ends with the second configuration.
+                // A request for a joint change gets its response from the second configuration entry, not from the
+                // joint one.
                 let entry_origin = (!next.is_joint()).then_some(origin);
                 if next.is_joint()
                     && let Some(leader_state) = self.leader_state_mut()
@@ -143,8 +144,8 @@ impl Raft {
         for newcomer in next.voters.difference(&self.membership().voters) {
             self.check_caught_up(*newcomer)?;
         }
-        // A quorum of the new voters must be active. Otherwise nothing could be committed any more, not even the way
-        // back.
+        // A quorum of the new voters must be active. Otherwise nothing could be committed any more, not even a change
+        // that undoes this one.
         if !self.hears_from_quorum(&next) {
             return Err(Refusal::TooFewVoters);
         }

@@ -96,8 +96,8 @@ impl Raft {
     }
 
     /// Reads back as many entries as fit into the free part of the member's window, once half of the window is free.
-    /// The other half is in flight meanwhile. Each read waits for the disk, so many small reads would be slower than
-    /// the writes that go on.
+    /// The other half is in flight meanwhile. Each read waits for the disk, so many small reads would be unable to keep
+    /// up with new writes.
     fn fetch_for(&self, progress: &Progress) -> SendAction {
         let first = progress.next;
         let window = self.config.window_bytes;
@@ -235,8 +235,9 @@ impl Raft {
                 ProgressState::Replicate { .. } => previous > progress.matched,
                 ProgressState::Snapshot => false,
             };
-            // The member's log is shorter than what it acknowledged, or has another entry there. A rejection of an
-            // append that was sent before the acknowledgement is only late, and means nothing.
+            // The member has lost entries if its log is shorter than what it acknowledged, or has a different entry
+            // there. But a rejection of an append that was sent before the acknowledgement is merely late, and proves
+            // no loss.
             let lacks_it = last < progress.matched || hint.index < progress.matched;
             if lacks_it && previous >= progress.matched {
                 lost = Some(progress.matched);
@@ -272,7 +273,7 @@ impl Raft {
         self.schedule_work_for(from.node);
     }
 
-    /// Handles that the connection to a member is broken: everything in flight to it may be lost.
+    /// Handles a broken connection to a member: everything in flight to it may be lost.
     pub(crate) fn on_unreachable(&mut self, peer: NodeId) {
         self.update_progress(peer, |progress| {
             if matches!(progress.state, ProgressState::Replicate { .. }) {
@@ -334,7 +335,8 @@ impl Raft {
         self.on_configuration_committed();
     }
 
-    /// Responds to members that have removed themselves. They no longer receive the log that would tell them.
+    /// Responds to members that have removed themselves. They no longer receive the log, so they cannot learn the
+    /// outcome from it.
     fn respond_to_removed_members(&mut self, first: Index, last: Index) {
         let committed = self.log.cached_range(first, last).into_iter().flatten();
         let changes = committed.filter(|entry| entry.kind() == EntryKind::Configuration);

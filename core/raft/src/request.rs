@@ -29,14 +29,15 @@ pub enum Request {
     /// Tells the group which format this node can read. Ends with the id of the entry that contains it.
     AnnounceFormat(FormatVersion),
     /// Asks the leader for the last entry on the disk of each voter. Ends with a response for [`decode_match_indexes`].
-    /// Only systems that are younger than this request use it, so every member knows it.
+    /// It needs no format check: only systems that were added after this request use it, so all their members support
+    /// it.
     MatchIndexes,
-    /// Asks the leader whether cluster time stands still because nothing can be committed. Ends with a [`Stall`] if
-    /// so, and otherwise with an empty response. The group must write [`READ_STALL_SINCE`].
+    /// Asks the leader whether cluster time stands still because nothing can be committed. Ends with a [`Stall`] if so,
+    /// and otherwise with an empty response. The group's format must be at least [`READ_STALL_SINCE`].
     ReadStall,
 }
 
-/// The first format whose members all know [`Request::ReadStall`].
+/// The first format in which all members support [`Request::ReadStall`].
 pub const READ_STALL_SINCE: FormatVersion = FormatVersion(17);
 
 /// Where the log and the clock of the current leader have stopped.
@@ -44,7 +45,7 @@ pub const READ_STALL_SINCE: FormatVersion = FormatVersion(17);
 pub struct Stall {
     /// The last committed entry.
     pub commit: Index,
-    /// No entry that may still be committed has a later time yet.
+    /// The cluster time at which the clock has stopped. So far, no entry that may still be committed has a later time.
     pub cluster_time: ClusterTime,
 }
 

@@ -46,11 +46,11 @@ impl Raft {
             return;
         }
         if self.log.contains(meta.last) {
-            // The log contains all of the snapshot, and perhaps acknowledged entries after it, so it stays (B18).
+            // The log already has the snapshot's last entry, and maybe acknowledged ones after it, so it is kept (B18).
             self.commit_to(meta.last.index);
             return;
         }
-        // The log has another entry where the snapshot ends, so nothing after it is committed.
+        // The log lacks the snapshot's last entry, so none of its later entries is committed and it can be discarded.
         self.log.reset(meta.last, meta.cluster_time);
         self.history.reset(meta.last.index, meta.membership.clone());
         self.hard_state.commit = meta.last.index;

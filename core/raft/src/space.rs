@@ -1,8 +1,10 @@
-//! Disk space: a group refuses growth while its leader, or so many members that the rest is no quorum, are short of it.
+//! Disk space: a group refuses commands that add data while its leader is short of space, or while the members with
+//! enough space are not a quorum.
 //!
-//! A follower cannot refuse single entries. If it took growth until its disk was full, it could not take the deletions
-//! that follow. So members that are short of space say so with each heartbeat or its response, and the member that a
-//! client calls refuses the command ([`Node::limited_command`](kernel::Node::limited_command)).
+//! A follower cannot refuse individual entries. If it accepted new data until its disk was full, it could not store the
+//! deletions that follow. So a member that is short of space sends a *notice* with each heartbeat or heartbeat
+//! response, and the member that a client calls refuses the command
+//! ([`Node::limited_command`](kernel::Node::limited_command)).
 //!
 //! A leader without room transfers leadership if the members with room are a quorum. A full node may still be elected,
 //! because it can be the only one with all committed entries.
@@ -27,14 +29,14 @@ use crate::{
     quorum,
 };
 
-/// The receiver of a notice.
+/// The incarnation to which space notices are addressed. No process has it.
 pub(crate) const NOTICE: Incarnation = Incarnation(0);
 
-/// The tickets of the notices.
+/// A notice encodes its space level as one of these tickets.
 const LOW: Ticket = Ticket(0);
 const SCARCE: Ticket = Ticket(1);
 
-/// The most bytes of entries that a follower with little space keeps, for the case that it becomes the leader.
+/// The most bytes of entries that a follower with little space keeps, in case it becomes the leader.
 const SHORT_RETAIN_BYTES_MAX: u64 = 4 << 20;
 
 /// The space on the disks of the group.
@@ -44,7 +46,7 @@ pub(crate) struct GroupSpace {
     notices: BTreeMap<NodeId, Notice>,
     /// The limits of this replica's disk.
     pub(crate) limits: Option<DiskLimits>,
-    /// The last limits that it has put into the log, and the term in which it did.
+    /// The last limits that this replica has logged, and the term in which it logged them.
     logged_limits: Option<(Term, DiskLimits)>,
 }
 
@@ -72,7 +74,7 @@ impl Raft {
         self.space.own.max(of_others.unwrap_or_default())
     }
 
-    /// The level in the notice of another member, until that expires.
+    /// The space level that another member has reported; ample once its notice has expired.
     fn reported_space(&self, node: NodeId) -> DiskSpace {
         let notice = self.space.notices.get(&node).filter(|notice| self.now < notice.expires_at);
         notice.map_or(DiskSpace::Ample, |notice| notice.level)
@@ -88,8 +90,9 @@ impl Raft {
         if self.disk_full { self.space.own.max(DiskSpace::Low) } else { self.space.own }
     }
 
-    /// Transfers leadership once there has been a successor with room for an election timeout. By then the notices of
-    /// other full members have arrived, and the requests that a failed transfer has delayed are served.
+    /// Transfers leadership from a leader without room, once a successor with room has been available for a whole
+    /// election timeout. The wait lets the notices of other full members arrive, and lets the leader serve the requests
+    /// that a failed transfer has delayed.
     pub(crate) fn transfer_if_full(&mut self) {
         let successor = self.successor_with_room();
         let now = self.now;
@@ -103,7 +106,7 @@ impl Raft {
         }
     }
 
-    /// The voter that should lead instead: if this leader has no room, and a quorum responds and has room.
+    /// The voter that should take over, if this leader has no room and a quorum of voters is active and has room.
     fn successor_with_room(&self) -> Option<NodeId> {
         let leader_state = self.leader_state()?;
         if self.own_space() < DiskSpace::Low || leader_state.transfer.is_some() {
@@ -133,12 +136,13 @@ impl Raft {
         }
     }
 
-    /// Has the limits logged again after an entry that may raise the group's format. Earlier formats ignore them.
+    /// Makes the leader log its limits again. This is needed after an entry that may raise the group's format, because
+    /// earlier formats ignore limits.
     pub(crate) const fn forget_logged_limits(&mut self) {
         self.space.logged_limits = None;
     }
 
-    /// Tells a member if space is short: a leader that of the group, a follower its own.
+    /// Sends a notice to a member if space is short. A leader reports the group's level, and a follower its own.
     pub(crate) fn send_space_notice(&mut self, to: NodeId) {
         let is_leader = self.leader_state().is_some();
         let ticket = match if is_leader { self.effective_space() } else { self.own_space() } {
@@ -156,8 +160,9 @@ impl Raft {
         self.space.notices.insert(from, Notice { level, expires_at });
     }
 
-    /// Where a log with little space is cut: the last entry that may go, and the bytes of entries that must stay. A
-    /// leader keeps what its members lack as long as it can, because they may have no space for a snapshot.
+    /// How far to compact the log while space is short: the last entry that may be removed, and how many bytes of
+    /// entries must be kept. A leader keeps the entries that its members lack for as long as it can, because they may
+    /// have no space for a snapshot.
     pub(crate) fn short_log_limits(&self) -> Option<(Index, u64)> {
         if self.space.own == DiskSpace::Ample {
             return None;

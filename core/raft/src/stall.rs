@@ -6,11 +6,12 @@
 //!     ▲                 │   ▲                                      │
 //!     └─ all committed ─┘   └────────────── any commit ────────────┘
 //! ```
-//! Dates must not move with cluster time, so a tick has the time of day again before the next command. A replica
-//! without a wall clock cannot write that tick, and never stops its clock.
+//! Expiry dates must not be postponed by a stall, so a tick records the time of day again before the next command. A
+//! replica without a wall clock cannot write that tick, and never stops its clock.
 //!
-//! Cluster time never runs faster than a leader's clock. So whatever fails later, a lease lasts for the time that it
-//! has left at the stopped clock. [`Request::ReadStall`](crate::Request::ReadStall) reads that clock without a disk.
+//! Cluster time never runs faster than a leader's clock. So whatever fails later, a lease lasts at least as long as it
+//! had left when the clock stopped. [`Request::ReadStall`](crate::Request::ReadStall) reads the stopped clock without
+//! writing to disk.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
@@ -36,9 +37,9 @@ pub(crate) struct LeaderClock {
     stops_at: Option<Instant>,
     /// The length of the stalls that have ended.
     past_stalls: Duration,
-    /// The last tick that has the time of day because of a stall, and the length of all stalls until then.
+    /// The last tick that logged the time of day after a stall, and the total length of all stalls up to that tick.
     logged: (Index, Duration),
-    /// That length for an earlier tick, which is applied.
+    /// The total length of the stalls up to an earlier such tick, which has been applied.
     applied_stalls: Duration,
     /// When the disks of the other voters were last found to be stalled too.
     shared_stall_at: Instant,
@@ -72,7 +73,7 @@ impl LeaderClock {
         cluster_time.after(now.since(since).saturating_sub(self.stalls(now)))
     }
 
-    /// When the clock reaches `time`; `None` if it stops before.
+    /// When the clock reaches `time`; `None` if it stops earlier.
     pub(crate) fn instant_of(&self, time: ClusterTime) -> Option<Instant> {
         let (cluster_time, since) = self.start;
         let running = Duration::from_nanos(time.0.saturating_sub(cluster_time.0));
@@ -80,7 +81,7 @@ impl LeaderClock {
         self.stops_at.is_none_or(|stops_at| at <= stops_at).then_some(at)
     }
 
-    /// By how much stalls have left the time of day behind in tables that contain the entry `applied`, at most.
+    /// An upper bound on how far stalls have made the state machine's time of day lag, once `applied` is applied.
     pub(crate) fn wall_lag(&self, now: Instant, applied: Index) -> Duration {
         self.stalls(now).saturating_sub(self.stalls_in_tables(applied))
     }
@@ -103,7 +104,7 @@ impl Raft {
         stops_at.is_some_and(|at| at <= self.now)
     }
 
-    /// Starts to wait for a commit, if entries need one and the leader does not wait already.
+    /// Starts the stall timer if there are uncommitted entries and the timer is not running yet.
     pub(crate) fn start_stall_timer(&mut self) {
         let is_waiting = self.hard_state.commit < self.log.last().index && self.has_wall_clock();
         let stops_at = self.now.after(STALL_AFTER);
@@ -112,7 +113,8 @@ impl Raft {
         }
     }
 
-    /// Lets the clock run after a commit. A log that is only long or far away therefore never stops it.
+    /// Restarts the stall timer after a commit, and resumes the clock. So a long backlog or a slow link does not stop
+    /// the clock as long as commits keep coming.
     pub(crate) fn reset_stall_timer(&mut self) {
         let now = self.now;
         if let Some(leader_state) = self.leader_state_mut() {
@@ -136,8 +138,9 @@ impl Raft {
         }
     }
 
-    /// Notes if the other voters could not elect a leader, because their disks are stalled too: they have received the
-    /// next entry and do not acknowledge it. The leader then stays, if the holder of a lease may need it.
+    /// Records when the other voters could not elect a leader because their disks are stalled too: they have received
+    /// the next entry but do not acknowledge it. In that case the leader does not step down, provided that a deadline
+    /// is pending, because the holder of a lease may need to read the stopped clock.
     pub(crate) fn note_shared_stall(&mut self) {
         let Some(leader_state) = self.leader_state() else { return };
         if !self.is_stalled() {
@@ -159,13 +162,13 @@ impl Raft {
         }
     }
 
-    /// Since when the leader waits for its disk while others could take its place.
+    /// Since when the leader has been waiting for its disk while other voters could have taken over.
     pub(crate) fn own_stall_start(&self) -> Option<Instant> {
         Some(self.durability.oldest_write_at()?.max(self.leader_state()?.clock.shared_stall_at))
     }
 
     /// Handles [`Request::ReadStall`](crate::Request::ReadStall). As for a read, the leader must have committed in its
-    /// term, and the next heartbeat must confirm it: the clock of a later leader could be running.
+    /// term, and a quorum must answer its next heartbeat. Otherwise a later leader could exist, whose clock is running.
     pub(crate) fn read_stall(&mut self, origin: Origin) {
         let now = self.now;
         let commit = self.hard_state.commit;
@@ -201,7 +204,7 @@ impl Raft {
         self.leader_state_mut()?.clock.reads.pop_front_if(|_| is_confirmed)
     }
 
-    /// Refuses the reads of a clock whose leader has stepped down.
+    /// Refuses the pending stall reads after the leader has stepped down.
     pub(crate) fn refuse_stall_reads(&mut self, clock: LeaderClock) {
         for StallRead { origin, .. } in clock.reads {
             self.refuse(origin, Refusal::LeadershipLost);

@@ -1,4 +1,4 @@
-//! What a replica tells people and metrics about itself. `reasons` computes it.
+//! The status that a replica reports to operators and metrics. The module `reasons` computes it.
 
 use alloc::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ pub enum VoteDecision {
     },
 }
 
-/// Why a leader steps down without another leader.
+/// Why a leader steps down although it has not heard of a newer leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StepDownReason {
     /// No quorum has responded within an election timeout.

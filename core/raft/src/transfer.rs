@@ -110,7 +110,8 @@ impl Raft {
 
     /// Ends the transfer, because the leader has stepped down or gives up.
     pub(crate) fn finish_transfer(&mut self, transfer: LeadershipTransfer) {
-        // A leader that steps down within its own term has lost its quorum or its disk.
+        // Only a later term means success: a leader that steps down within its own term has lost its quorum or its
+        // disk.
         let has_succeeded = self.hard_state.term > transfer.term;
         let outcome = match (transfer.has_sent_timeout_now, has_succeeded) {
             (true, true) => ForwardOutcome::Done(Bytes::new()),

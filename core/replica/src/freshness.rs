@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   Linearizable  ask the leader for a read index, apply that entry, read
-//!   MaxStaleness  the same, unless the last read index is younger
+//!   MaxStaleness  the same, unless the last read index is recent enough
 //!   AtLeast       apply that entry, read
 //! ```
 //! No clocks are compared. The age of the tables is counted from the moment at which their own node requested the last
@@ -36,8 +36,8 @@ pub enum ReadPath {
     WaitForIndex(Index),
 }
 
-/// When the replica last requested a read index that it also received and applied. Earlier incarnations do not count,
-/// because a crash takes the tables back to the last flush.
+/// The time at which the replica requested the latest read index that it has since received and applied. Earlier
+/// incarnations do not count, because a crash takes the tables back to the last flush.
 #[derive(Debug, Default)]
 pub struct LastReadIndex(AtomicU64);
 

@@ -13,8 +13,8 @@
 //! slot of its remainder, until a later one replaces it. The rows are part of the tables, so a retry is also detected
 //! after a restart and after a snapshot. A client without a session has no rows. Table 1 belonged to earlier builds.
 //!
-//! If a client uses a serial number for two different requests, it must not take the response to the first one for that
-//! to the second. So the row contains the fingerprint of the first request, and a request with another fingerprint is
+//! If a client uses a serial number for two different requests, it must not get the first request's response for the
+//! second request. So the row contains the fingerprint of the first request, and a request with another fingerprint is
 //! refused. If either has no fingerprint, as in earlier formats, only the serial number counts.
 //!
 //! A client expires after [`LIFETIME`] of cluster time without a command. A retry after that is executed again. A
@@ -50,7 +50,8 @@ pub const EXPIRIES: TableId = TableId(2);
 /// The size of all sessions.
 const SIZE: TableId = TableId(6);
 
-/// Up to this size the sessions are counted at a start, which saves a write for each command.
+/// Up to this total size, the size of the sessions is recomputed at startup instead of being stored, which saves a
+/// write for each command.
 const COUNTED_BYTES_MAX: u64 = 1 << 20;
 
 /// The cluster time after which a client without new commands expires.
@@ -63,7 +64,7 @@ pub const WINDOW: u64 = 32;
 /// response.
 pub const RESPONSE_BYTES_MAX: usize = 4096;
 
-/// Since this format some commands may exceed the limit of all sessions.
+/// From this format on, some commands may exceed the size limit of all sessions.
 pub(crate) const HEADROOM_SINCE: FormatVersion = FormatVersion(17);
 
 /// The largest response that is stored in the headroom, in bytes. Longer ones would soon use it up.
@@ -75,14 +76,15 @@ const POOL_PREFIX: u128 = u64::from_be_bytes(*b"nodepool") as u128;
 /// The most clients that are checked for each entry.
 const EXPIRIES_PER_ENTRY: usize = 8;
 
-/// How long an expired client waits for an entry before a tick is requested. A busy group then needs none.
+/// How long the removal of an expired client waits for an ordinary entry before a tick is requested. So a busy group
+/// needs no such ticks.
 const TICK_DELAY: Duration = Duration::from_secs(60);
 
 const VERSION: u8 = 1;
 const VERSION_WITH_FINGERPRINT: u8 = 2;
 
 /// The session of an authenticated user. Different users with the same client name have different sessions. Otherwise,
-/// a user could determine the response to another one.
+/// one user could control the response that another user gets.
 #[must_use]
 pub fn session_of_user(session: Session, user: &str) -> Session {
     // A cryptographic hash, so that nobody can construct a collision.
@@ -92,13 +94,15 @@ pub fn session_of_user(session: Session, user: &str) -> Session {
     Session { client: ClientId(u128::from_le_bytes(*half)), ..session }
 }
 
-/// A client id for the keys that a node makes itself, and whose slots it reuses.
+/// A client id from a node's pool, for idempotency keys that the node generates itself. The node reuses the slots of
+/// these clients.
 #[must_use]
 pub fn pooled_client(number: u64) -> ClientId {
     ClientId((POOL_PREFIX << 64) | u128::from(number))
 }
 
-/// True if a node has made this key. A client could choose a name with such a hash, but its key has a fingerprint.
+/// True if a node generated this idempotency key. A client could choose a name whose hash has the pool's prefix, but a
+/// client's key has a fingerprint.
 #[must_use]
 pub const fn is_pooled(session: Session) -> bool {
     session.client.0 >> 64 == POOL_PREFIX && session.fingerprint.is_none()
@@ -177,7 +181,7 @@ impl Sessions {
         self.bytes
     }
 
-    /// Stores the size if it has changed, and is too large to be counted at a start.
+    /// Stores the total size if it has changed and is too large to be recomputed at startup.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -339,7 +343,8 @@ impl Sessions {
         let Some(next) = self.next_expiry.filter(|next| *next <= now) else {
             return Ok(());
         };
-        // A scan from the beginning would pass all rows that were deleted since the last flush.
+        // The scan starts at the next expiry, because a scan from the beginning would have to skip all rows that were
+        // deleted since the last flush.
         let from = next.0.to_be_bytes();
         let growth_before = tables.growth_bytes();
         let rows = tables.scan(EXPIRIES, &from, None, EXPIRIES_PER_ENTRY)?;

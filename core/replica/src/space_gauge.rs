@@ -94,7 +94,8 @@ impl SpaceGauge {
         let room = spare
             .saturating_sub(fixed)
             .saturating_sub(scaled.min(fixed.saturating_mul(SCALED_RESERVES_MAX)));
-        // Hysteresis: the few pages that a flush leaves unused must not end a refusal, which would begin again at once.
+        // Hysteresis: once growth is refused, more room is needed to accept it again. Otherwise the few pages that a
+        // flush frees would end the refusal, and it would begin again at once.
         let room_min = match self.level {
             DiskSpace::Ample | DiskSpace::Tight => 1,
             _ if disk.data_bytes + fixed / 32 < self.data_bytes_max => fixed / 8,
@@ -161,10 +162,12 @@ impl SpaceGauge {
         self.missing_log_bytes + self.reserve_bytes / 8 * 3
     }
 
-    /// The bytes that a new segment must leave available. Without a flush, the log could never be compacted.
+    /// The bytes that a new segment must leave available for a flush of the tables. Without that flush, the log could
+    /// never be compacted.
     #[must_use]
     pub const fn kept_for_tables(&self) -> u64 {
-        // A quota can exhaust the space without warning, while flushes are still large.
+        // The whole reserve is kept even while space seems ample, because a quota can exhaust the space without
+        // warning, while flushes are still large.
         if matches!(self.level, DiskSpace::Ample) {
             self.reserve_bytes
         } else {

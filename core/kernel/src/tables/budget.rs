@@ -9,7 +9,7 @@
 //!   rows, responses, scripts          yes         yes
 //!   deleted rows that a scan skips    no          yes
 //!   what other replicas have cached   no          yes
-//!   reads that are no entries         no          yes
+//!   reads outside of entries          no          yes
 //!   belongs to                        an entry    a turn of the thread, with all its entries and reads
 //! ```
 //! An operation that exhausts a budget has no effect, and is retried without a budget.

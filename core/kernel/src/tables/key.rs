@@ -1,4 +1,4 @@
-//! [`Key`]: a key that is compared by its first bytes first, without following a pointer.
+//! [`Key`]: a key that stores its first bytes inline, so that most comparisons need not follow a pointer.
 
 use core::cmp::Ordering;
 

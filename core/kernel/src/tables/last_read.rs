@@ -1,4 +1,4 @@
-//! [`LastRead`]: the last value that was found below the active writes.
+//! [`LastRead`]: caches the last value that was read from the layers below the active writes.
 //!
 //! Most commands read a key and then write or delete it, and the digest needs the old value. Without this, the
 //! storage would be searched twice.

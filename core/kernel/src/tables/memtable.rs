@@ -29,7 +29,7 @@ pub struct MemTable {
     bytes: u64,
 }
 
-/// Identifies the writes of a [`MemTable`] without keeping them in memory. Each write changes it.
+/// Identifies the writes of a [`MemTable`] without keeping them in memory. The id changes with each write.
 #[derive(Debug)]
 pub(super) struct MemTableId(Weak<Vec<(u8, Tree)>>);
 
@@ -178,7 +178,7 @@ impl MemTable {
         })
     }
 
-    /// Moves all hot rows into their writes. Returns what that adds to the digest.
+    /// Writes all hot rows back as ordinary writes. Returns what their edits add to the digest.
     pub(super) fn write_back(&mut self) -> u128 {
         core::mem::take(&mut self.hot).iter().fold(0, |sum: u128, row| {
             let key = row.key.full_key();

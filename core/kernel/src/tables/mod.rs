@@ -290,7 +290,7 @@ impl Tables {
         Ok(value.map(|value| PairTotals::of(full_key, &value)))
     }
 
-    /// Counts that the old pair was read and hashed.
+    /// Counts the work of reading and hashing the pair that a write replaces.
     fn count_replaced(&self, old: Option<PairTotals>) {
         let bytes = old.map_or(0, |old| old.bytes.unsigned_abs());
         self.budget.count(bytes / COPIED_BYTES_PER_UNIT as u64);
@@ -306,8 +306,7 @@ impl Tables {
         self.growth_bytes += new.map_or(0, bytes) - old.map_or(0, bytes);
     }
 
-    /// By how many bytes all keys and values together have grown since these tables were opened. Negative if they have
-    /// shrunk.
+    /// The net growth of all keys and values since these tables were opened, in bytes. Negative if they have shrunk.
     #[must_use]
     pub const fn growth_bytes(&self) -> i64 {
         self.growth_bytes

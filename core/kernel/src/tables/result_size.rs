@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The storage overhead of a row, on top of its key and value, in bytes.
 const ROW_OVERHEAD_BYTES: u64 = 16;
 
-/// Up to this size a row counts each time it is written. Most entries then need no map.
+/// Until the result exceeds this size, a row counts each time it is written, so most entries need no map of rows.
 const UNTRACKED_BYTES: u64 = 32 << 10;
 
 /// The size of the rows that an entry has written. A script that writes one row again and again has a small result.

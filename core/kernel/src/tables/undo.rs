@@ -5,8 +5,8 @@ use core::ops::Range;
 
 use super::{HotKey, memtable::MemTable, write::Write};
 
-/// After this many steps, a clone of the layer is stored instead. It shares all that does not change, so an entry with
-/// many writes does not fill the memory with undo steps.
+/// After this many steps, the log stores a clone of the layer instead of further steps. The clone shares all unchanged
+/// data, so an entry with many writes does not fill the memory with undo steps.
 const STEPS_MAX: usize = 4096;
 
 /// A clone of the layer is also stored once the steps hold this many bytes of replaced writes.

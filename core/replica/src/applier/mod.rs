@@ -151,8 +151,8 @@ pub struct Applier<S> {
     flushing: Option<(Index, i64)>,
     /// The growth of the tables until the last durable entry, in bytes.
     durable_growth_bytes: i64,
-    /// True from a canceled flush until the next successful flush. The log cannot be compacted meanwhile, so
-    /// checkpoints would use up the space that is reserved for deletions.
+    /// True from a canceled flush until the next successful flush. The log cannot be compacted meanwhile, so no
+    /// checkpoint ticks are requested: they would use up the space that is reserved for deletions.
     lacks_flush_space: bool,
     stopped: Option<FatalError>,
 }

@@ -1,4 +1,4 @@
-//! Applies short entries on a thread that must not be busy for long. The others are left to [`Applier::apply`].
+//! Applies short entries on a thread that must not be busy for long. Longer entries are left to [`Applier::apply`].
 
 use alloc::vec::Vec;
 
@@ -92,7 +92,8 @@ impl<S: StateMachine> Applier<S> {
     }
 }
 
-/// What an entry costs whatever the state machine does: it is checked and decoded, and may have a session.
+/// The fixed cost of an entry, apart from the state machine's work: checking it, decoding it, and updating its session
+/// if it has one.
 fn fixed_cost(entry: &Entry) -> u64 {
     ENTRY_COST + coding_cost(entry.data().len()) + entry.session().map_or(0, |_| SESSION_COST)
 }

@@ -1,4 +1,4 @@
-//! [`Cursor`]: walks through the writes of a tree, and marks the nodes in whose keys a scan has found no row.
+//! [`Cursor`]: walks through the writes of a tree, and marks a node as vacant if a scan finds no row in its key range.
 //!
 //! Each node covers an interval of keys, which ends where the next node begins. A node is vacant if its interval
 //! contains no row: all its writes are deletions, and they hide every row of the lower layers in that interval. Those
@@ -16,7 +16,7 @@ use super::{Child, Node, SLOT_IS_USED, Slots, Tree, WIDTH, Write, child, child_s
 #[derive(Debug, Default)]
 pub(super) struct Vacancy(AtomicBool);
 
-/// A copy of a node is made for a write, so it is not known to be vacant.
+/// A node is cloned only to be written to, so the clone does not inherit the vacant mark.
 impl Clone for Vacancy {
     fn clone(&self) -> Self {
         Self::default()

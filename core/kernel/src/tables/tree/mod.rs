@@ -249,8 +249,8 @@ impl Node {
             self.insert_at(slot, item);
             return None;
         }
-        // Ascending keys leave nearly full nodes behind. One item moves to the new node, so that a smaller key finds
-        // room there.
+        // When keys are inserted in ascending order, an uneven split leaves the left node nearly full instead of half
+        // empty. One item moves to the new node, so that the left node still has room for a smaller key.
         let left_count = if slot == WIDTH { WIDTH - 1 } else { WIDTH / 2 };
         let mut right = self.split(left_count);
         if slot > left_count {
