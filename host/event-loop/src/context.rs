@@ -14,7 +14,7 @@ use kernel::Budget;
 
 use super::{Inbox, Task};
 
-/// Some systems reject a poll timeout of several years.
+/// The longest sleep, because some systems reject a poll timeout of several years.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
 
 thread_local! {
@@ -51,7 +51,8 @@ pub(super) struct RunningTask {
     pub(super) number: usize,
     pub(super) deadline: Option<Instant>,
     pub(super) readiness: Readiness,
-    /// A task reads once each time that it reaches the head of the queue of readable sockets.
+    /// True if the task may read its socket. It may read once each time that it reaches the head of the queue of
+    /// readable sockets.
     pub(super) may_read: bool,
     pub(super) awaits_input: bool,
     pub(super) is_leaving: bool,
@@ -72,7 +73,7 @@ pub(super) fn with<T>(action: impl FnOnce(&mut LoopContext) -> T) -> T {
     CURRENT.with_borrow_mut(action)
 }
 
-/// `None` if the caller is not a task on a loop. A waker may be called while its thread ends.
+/// `None` if the caller is not a task on a loop, or if the thread is exiting: a waker may still be called then.
 #[inline]
 pub(super) fn with_current<T>(action: impl FnOnce(&mut LoopContext) -> T) -> Option<T> {
     let if_in_turn = |context: &RefCell<LoopContext>| {

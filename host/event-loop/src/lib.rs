@@ -1,5 +1,5 @@
 //! [`EventLoop`]: an executor that serves many connections on one thread, as Redis does. The first loop runs on the
-//! thread of the node: a write there wakes one other thread, which has the log, and a read wakes none.
+//! thread of the node: a write there wakes only the log thread, and a read wakes no other thread.
 //!
 //! ```text
 //!   tokio's threads ── Socket::enter_event_loop ──▶ event loop
@@ -50,7 +50,7 @@ pub struct EventLoop {
     waker: Waker,
 }
 
-/// What a loop is told outside of its turns.
+/// What a loop receives between its turns.
 #[derive(Default)]
 struct Inbox {
     arrived: Vec<(Task, Connection)>,

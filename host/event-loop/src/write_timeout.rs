@@ -1,4 +1,4 @@
-//! [`WriteTimeout`]: ends the connection of a client that reads nothing, where the system does not.
+//! [`WriteTimeout`]: closes the connection of a client that reads nothing, on systems whose kernel does not do so.
 //!
 //! Linux closes such a connection itself, and more precisely: the kernel sees each byte that the client accepts,
 //! whereas a blocked write resumes only when a third of the send buffer is free.

@@ -14,11 +14,11 @@ use crate::clock::Clock;
 /// How long the thread polls: a round trip to a near client, or a flush of a fast disk.
 const POLL_TIME: Duration = Duration::from_micros(300);
 
-/// After this many consecutive waits within `POLL_TIME`, the next wait is probably short too.
+/// After this many consecutive waits that were shorter than `POLL_TIME`, the next wait is probably short too.
 const SHORT_WAITS_MIN: u32 = 8;
 
-/// If polling takes this long, other threads need the CPU. A thread that has yielded gets the CPU back later than a
-/// thread that is woken from sleep.
+/// If polling takes this long, other threads need the CPU. Polling then does harm, because a thread that has yielded
+/// gets the CPU back later than a thread that is woken from sleep.
 const CONTENDED_TIME: Duration = Duration::from_millis(2);
 
 /// How long polling is suspended after contention is detected.

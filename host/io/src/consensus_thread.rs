@@ -46,7 +46,8 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_millis(100);
 /// timeout is suspended as well, because it must not count their silence as a failure.
 const BACKLOG_BYTES_MAX: u64 = 256 << 20;
 
-/// How long a request waits for a node that does not serve. A new node listens for earlier members for half as long.
+/// How long a request waits for a node that does not serve. This is twice the time for which a new node listens for
+/// earlier members.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(2);
 
 const EVENTS_MAX: usize = 256;
@@ -165,8 +166,8 @@ impl<N: Hosted> ConsensusThread<N> {
             self.handle_requests(&turn, &mut arrivals);
             self.copy_recording(&mut arrivals);
             self.report_unreachable(now);
-            // A timer that expired during the poll may be a timeout for silent nodes, whose messages may have arrived
-            // since. So it fires only after another poll. Work that the node has just scheduled need not wait.
+            // A timer that expired during the poll fires only after another poll: it may be a timeout for silent nodes
+            // whose messages have arrived in the meantime. Work that the node has just scheduled need not wait.
             let has_run_out = earlier_deadline.is_some_and(|at| loop_start < at && at <= now);
             let due_by = if has_run_out { loop_start } else { now };
             let is_due = self.node_deadline().is_some_and(|deadline| deadline <= due_by);
@@ -475,7 +476,7 @@ impl<N: Hosted> ConsensusThread<N> {
     fn finish_iteration(&mut self, turn: &Turn) -> Option<End> {
         let now = turn.start;
         if self.transport.take_unwritten_mark() {
-            // The node is fenced from now on, so this write delays no heartbeat.
+            // This blocking write is harmless: the node is fenced from now on, so it has no heartbeats to send.
             mark_old_copy(&self.shared.layout, &self.shared.notices);
         }
         if let Some(end) = self.state.end.take() {

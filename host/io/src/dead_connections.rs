@@ -10,7 +10,7 @@ use socket2::{SockRef, TcpKeepalive};
 /// True if `set_silence_timeout` also closes a connection whose other side is alive but reads nothing.
 pub const DETECTS_STALLED_READERS: bool = cfg!(target_os = "linux");
 
-/// Keepalive counts in whole seconds.
+/// The shortest keepalive time, because the socket options count in whole seconds.
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Closes the connection if sent data is not acknowledged within `timeout`.
@@ -29,10 +29,11 @@ pub(crate) fn set_silence_timeout(socket: &SockRef<'_>, timeout: Duration) -> io
 }
 
 /// Closes the connection of a client that acknowledges no data for `client_timeout`, or that has disappeared while it
-/// was idle: no client may occupy memory and a connection slot for as long as it likes.
+/// was idle. Otherwise such a client would hold memory and a connection slot indefinitely.
 pub fn set_idle_timeouts<'a>(socket: impl Into<SockRef<'a>>, client_timeout: Duration) {
     let socket = socket.into();
-    // If an option fails, such a client keeps its slot. That is no reason to refuse it.
+    // Errors are ignored: without these options a dead client keeps its slot, which is no reason to refuse a
+    // connection.
     let _ = socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(client_timeout.max(SECOND)));
     let _ = set_silence_timeout(&socket, client_timeout);
 }

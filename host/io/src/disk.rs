@@ -100,7 +100,7 @@ pub(crate) fn create_segment(
         .and_then(|()| fs::rename(&temporary, layout.segment(segment)))
         .and_then(|()| flush_folder(&layout.log()));
     if result.is_err() {
-        // A partial file only takes up space, so the first error is returned.
+        // Removing the partial file only frees space, so an error here is ignored and the original error is returned.
         let _ = fs::remove_file(&temporary);
     }
     result

@@ -70,7 +70,7 @@ pub(crate) fn overwrites_in_place(path: &Path) -> bool {
     })
 }
 
-/// APFS copies a block that a snapshot or a clone shares, and Time Machine takes snapshots at any time.
+/// Always false: APFS copies a block that a snapshot or a clone shares, and Time Machine takes snapshots at any time.
 #[cfg(not(target_os = "linux"))]
 pub(crate) const fn overwrites_in_place(_: &Path) -> bool {
     false

@@ -207,7 +207,7 @@ impl Folder {
         create_private_folder(&root).map_err(|error| StartError::cannot_write(&root, error))?;
         check_writable(&root)?;
         let lock = lock_folder(&root)?;
-        // The process that held the lock until now may have completed the folder.
+        // The identity is read again, because the process that held the lock until now may have completed the folder.
         let found = read_identity_file(&root)?;
         if let Some(file) = found.as_ref().filter(|file| file.is_complete) {
             check_identity(&root, &file.identity, config)?;
@@ -420,7 +420,8 @@ fn remove_contents(folder: &Path) -> Result<(), StartError> {
         // Deletes a symbolic link, not its target.
         let is_folder = path.is_dir() && !path.is_symlink();
         let removed = if is_folder { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
-        // On some disks macOS keeps a file's attributes in `._NAME`, and removes that with the file.
+        // A missing file is no error: on some disks macOS keeps a file's attributes in `._NAME`, and removes that
+        // together with the file.
         if let Some(error) = removed.err().filter(|error| error.kind() != io::ErrorKind::NotFound) {
             return Err(StartError::cannot_write(&path, error));
         }

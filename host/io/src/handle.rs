@@ -218,7 +218,8 @@ impl<N: Hosted> Handle<N> {
         self.shared.metrics.tables_used_bytes()
     }
 
-    /// The part of [`Handle::tables_used_bytes`] that the responses to requests with idempotency keys take.
+    /// The part of [`Handle::tables_used_bytes`] that is used by the stored responses to requests with idempotency
+    /// keys.
     #[must_use]
     pub fn session_bytes(&self) -> u64 {
         self.shared.space.applied().session_bytes
@@ -231,7 +232,7 @@ impl<N: Hosted> Handle<N> {
     }
 
     /// Rewrites the database file without unused space, with the next flush. Returns the previous value of
-    /// [`Handle::tables_rewritten`]; the work is done once that is larger.
+    /// [`Handle::tables_rewritten`]; the rewrite is complete once that counter has increased.
     pub fn rewrite_tables(&self) -> u64 {
         let before = self.tables_rewritten();
         self.shared.queues.applier.push(ApplierWork::Rewrite);

@@ -59,13 +59,13 @@ pub(crate) struct LogState {
     waiting: VecDeque<(PersistNumber, u64)>,
     unflushed_spans: UnflushedSpans,
     is_segment_thread_busy: bool,
-    /// There is no space for another segment.
+    /// True while there is no space for another segment.
     lacks_segment: bool,
     /// A batch that did not fit on the disk. No part of it was acknowledged, so it is written again from the start.
     postponed_batch: Option<Vec<DiskOperation>>,
     /// The new content of the file `founders`.
     unwritten_founders: Option<String>,
-    /// There is no space for the file `founders`.
+    /// True while there is no space for the file `founders`.
     lacks_founders: bool,
     free_space: FreeSpace,
     is_full: bool,
@@ -254,8 +254,8 @@ impl<N: Node> LogThread<N> {
         }
     }
 
-    /// If every write needs new space, the node must stop accepting entries while there is still space for terms and
-    /// votes.
+    /// On file systems where every write needs new space, makes the node stop accepting entries while there is still
+    /// space for terms and votes.
     fn check_free_space(&mut self) {
         let LogState { free_space: space, .. } = &mut self.state;
         if !self.allocates_on_write

@@ -1,14 +1,15 @@
 //! [`PacedSync`]: decides when a background thread flushes the file that it writes.
 //!
-//! The log's flushes wait behind those of other files, so these should be short. But each flush also costs the latency
-//! of the disk, so a slow disk needs larger portions to make progress.
+//! The log's flushes queue behind those of other files, so background flushes should be short. But each flush also
+//! costs the latency of the disk, so a slow disk needs larger portions to make progress.
 
 use std::time::{Duration, Instant};
 
 const PORTION_BYTES_MIN: usize = 128 << 10;
 const PORTION_BYTES_MAX: usize = 1 << 20;
 
-/// The rate at which a file is written if each flush takes as long as the fastest one, in bytes per microsecond.
+/// The target write rate in bytes per microsecond. The size of a portion is this rate times the duration of the fastest
+/// flush so far.
 const BYTES_PER_US: u128 = 256;
 
 /// The bytes since the last flush of a file, and the latency of its disk.
@@ -43,7 +44,7 @@ impl PacedSync {
     }
 
     fn record_flush(&mut self, time: Duration) {
-        // A flush without data may return without reaching the disk.
+        // A flush without data is not measured, because it may return without reaching the disk.
         if std::mem::take(&mut self.unflushed_bytes) > 0 {
             self.fastest_flush = Some(self.fastest_flush.map_or(time, |fastest| fastest.min(time)));
         }

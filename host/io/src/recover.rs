@@ -158,7 +158,7 @@ pub(crate) fn create_with_tables(
     };
     if let Err(error) = fill_all() {
         let error = tables_error(error, layout);
-        // The incomplete tables may be large.
+        // The incomplete tables are deleted, because they may be large.
         let _ = std::fs::remove_file(&path);
         return Err(error);
     }
@@ -351,7 +351,7 @@ fn open_tables(
     if folder.is_read_only {
         return Ok((tables, meta));
     }
-    // A process may have stopped while it was rewriting the file.
+    // Deletes the partial copy that a process leaves if it stops while rewriting the file.
     let _ = std::fs::remove_file(database::copy_path(&path));
     for generation in layout.generations()? {
         if generation != current {

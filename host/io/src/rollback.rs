@@ -34,8 +34,8 @@ pub(crate) const INCARNATIONS: &str = "incarnations";
 const INCARNATIONS_HEADER: &str = "archipel incarnations 1";
 const MARK: &str = "old-copy";
 
-/// Follows the name of a node in each refusal that concerns an old copy. Refusals travel between nodes of different
-/// versions, so this text must not change.
+/// The text that follows the node's name in each refusal of an old copy. Nodes of different versions exchange refusals,
+/// so this text must not change.
 pub const OLD_COPY: &str = "was started from an old copy of its data folder";
 
 /// What this node knows about rollbacks: its own, and those of other nodes.

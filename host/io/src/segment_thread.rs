@@ -80,7 +80,8 @@ impl<N: Node> SegmentThread<N> {
         };
         match result {
             Ok(()) => SegmentOutcome::Done,
-            // A flush of the tables may have taken the space first.
+            // A flush of the tables may have taken the space first, so some ballast is released and the operation is
+            // retried.
             Err(error) if is_full(&error) && self.shared.space.release_ballast(0) => {
                 self.execute(operation)
             }

@@ -17,8 +17,8 @@ use crate::{
     clock::Clock,
 };
 
-/// If the log's disk has not responded for this long, reading the tables may take as long. The consensus thread must
-/// not wait for it, or a leader would neither send heartbeats nor step down.
+/// If the log's disk has not responded for this long, a read of the tables may be just as slow. The consensus thread
+/// then leaves the work to the applier's thread, because a blocked leader would neither send heartbeats nor step down.
 const DISK_RESPONSE_MAX: Duration = Duration::from_millis(50);
 
 /// The applier, as other threads use it.

@@ -110,7 +110,7 @@ fn apply_all<S: StateMachine>(
     let is_before_stop = |index| fatal.is_none_or(|fatal| index < fatal);
     entries.retain(|entry| entry.index() > meta.applied.index && is_before_stop(entry.index()));
     let tables = Tables::new(tables.begin_read()?, meta);
-    // No process had this incarnation, so nobody waits for responses.
+    // No process ever has incarnation 0, so the applier produces no responses.
     let me = PeerId { node, incarnation: Incarnation(0) };
     let mut applier = Applier::new(me, machine, tables)?;
     applier.refuse(refused);

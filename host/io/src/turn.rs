@@ -20,7 +20,8 @@ use crate::{clock::Clock, metrics::Metrics};
 /// A budget also ends after this time, because rows that come from the disk cost much more than others.
 const TURN_TIME_MAX: Duration = Duration::from_millis(10);
 
-/// Requests get this much of each turn even if the budget is exhausted: no other thread can pass them to the node.
+/// Requests get this much work in each turn even if the budget is exhausted, because no other thread can pass them to
+/// the node.
 const REQUESTS_WORK_MAX: u64 = TURN_WORK_MAX / 4;
 
 /// The cost of a request besides its bytes.

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-/// How long to wait after writing `written_bytes`, if `room_bytes` of memory were available before. At the resulting
-/// rate, the room would last for `flush_time`. The rate falls as the room shrinks, so the room actually lasts several
-/// times as long.
+/// How long to wait after writing `written_bytes`, if `room_bytes` of memory were available before the write. At the
+/// resulting write rate, that room would last for `flush_time`. The rate falls as the room shrinks, so the room
+/// actually lasts several times as long.
 pub(crate) fn write_delay(written_bytes: u64, room_bytes: u64, flush_time: Duration) -> Duration {
     flush_time.mul_f64(written_bytes.min(room_bytes) as f64 / room_bytes.max(1) as f64)
 }

@@ -1,6 +1,6 @@
 //! Durations as people write them: `500ms`, `2.5s`, `2sec`, `1h30m`, `1 day`.
 //!
-//! The arithmetic uses integers. They are exact, and keep the float parser out of the modules that are built for
+//! The arithmetic uses integers. Integers are exact, and keep the float parser out of the modules that are built for
 //! browsers.
 
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub fn ceil_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
 }
 
-/// An `e` belongs to the number, as in `1e3ms`.
+/// True if a character begins the unit. An `e` does not: it belongs to the number, as in `1e3ms`.
 const fn begins_unit(byte: u8) -> bool {
     byte.is_ascii_alphabetic() && !matches!(byte, b'e' | b'E')
 }

@@ -84,7 +84,7 @@ pub fn size_bytes(file: &str, name: &str) -> Option<u64> {
     Some(number.parse::<u64>().ok()? * unit)
 }
 
-/// The name of a process need not be UTF-8.
+/// Reads a file lossily, because the name of a process need not be UTF-8.
 fn read(file: &str) -> Option<String> {
     Some(String::from_utf8_lossy(&fs::read(format!("/proc/{file}")).ok()?).into_owned())
 }

@@ -49,7 +49,7 @@ fn run(selection: &[&str], columns: &[&str]) -> Option<(u32, String)> {
     std::os::unix::process::CommandExt::process_group(&mut ps, 0);
     let ps = ps.spawn().ok()?;
     let own_id = ps.id();
-    // An exit code other than 0 can mean that a selected process does not exist.
+    // An exit code other than 0 is accepted, because it can just mean that a selected process does not exist.
     let output = ps.wait_with_output().ok().filter(|output| output.status.code().is_some())?;
     Some((own_id, String::from_utf8_lossy(&output.stdout).into_owned()))
 }

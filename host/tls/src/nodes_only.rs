@@ -1,4 +1,5 @@
-//! [`NodesOnly`]: accepts only certificates of nodes. Clients have certificates of the same authority.
+//! [`NodesOnly`]: accepts only certificates of nodes. Checking the issuer is not enough, because the same authority
+//! issues the certificates of clients.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! [`Ballast`]: a file without content that keeps the node's reserve from other programs on the same disk.
+//! [`Ballast`]: a file without content that holds the node's reserve of disk space, so that other programs cannot use
+//! it up.
 //!
 //! The node shrinks the ballast when it needs the space, and extends it when there is plenty again. Errors are ignored:
 //! without a ballast, the node merely depends on the space that other programs leave free.
@@ -46,7 +47,7 @@ impl Ballast {
     pub(crate) fn release(&self, bytes: u64) -> bool {
         let released = bytes.min(self.releasable_bytes());
         let length = self.bytes().saturating_sub(released);
-        // Some file systems reuse the blocks only after a flush.
+        // The file is flushed, because some file systems reuse its freed blocks only after a flush.
         let shorten = |file: File| file.set_len(length).and_then(|()| file.sync_all());
         released > 0 && self.open().and_then(shorten).is_ok()
     }

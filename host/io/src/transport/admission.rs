@@ -140,8 +140,8 @@ impl Transport {
             .map_err(|conflict| conflict.to_string())
     }
 
-    /// True if a handshake is meant for the member that ran at this address before this founder, under another id. That
-    /// member had rejoined, or its cluster had a restored or random id.
+    /// True if a handshake is meant for the member that ran at this address before this founder, under another id. The
+    /// ids differ if that member had rejoined, or if its cluster's id was random or came from a restore.
     fn is_for_predecessor(&self, Handshake { identity: peer, to, .. }: &Handshake) -> bool {
         let AdmissionState { hello, name, varying_cluster_bits, .. } = &self.admission;
         let has_same_options = match *varying_cluster_bits {
@@ -209,7 +209,8 @@ impl Transport {
         }
         let result = self.admission.admit(&sender.identity, sender.hello.as_ref());
         self.apply_admission(now);
-        // The sender connects again, and finds the reason in this node's hello.
+        // The connection is closed without a reason. The sender reconnects, and learns the reason from this node's
+        // hello.
         sender.is_admitted = result.map_err(|_| End::Closed)?;
         Ok(is_message && sender.is_admitted)
     }

@@ -196,7 +196,8 @@ impl Transport {
         Arc::clone(&self.status)
     }
 
-    /// A node that does not serve yet reports no members, so the transport connects to the `stored` ones.
+    /// Starts the transport. A node that does not serve yet reports no members, so the transport connects to the
+    /// `stored` ones.
     pub(crate) fn start(&mut self, stored: &Membership, now: Instant) {
         if self.is_serving() { self.apply_admission(now) } else { self.members(stored, now) }
     }
@@ -556,7 +557,8 @@ impl Transport {
             return false;
         }
         let from = PeerId { node: peer.node, incarnation: peer.incarnation };
-        // A node uses its newest connection. An older one may be stuck in a broken network.
+        // The sender's older connections are closed: it uses only its newest one, and an older one may be stuck in a
+        // broken network.
         self.incoming.retain(|_, other| other.peer().is_none_or(|peer| peer.node != from.node));
         link.open(peer.clone());
         if !self.members.contains(&from.node) && !peer.address.is_empty() {
@@ -566,7 +568,8 @@ impl Transport {
             // The other node is running, so there is no reason to wait for the backoff.
             outgoing.reconnect_now(now);
             // An earlier member closes its connection without a hello, and a node that has detected a rollback closes
-            // it without a reason. Both send what is missing in their response to a handshake.
+            // it without a reason. Both include the missing information in their response to a handshake, so this node
+            // connects to get it.
             outgoing.probe();
         }
         true

@@ -240,7 +240,7 @@ impl Outgoing {
     ) -> io::Result<()> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        // An idle link must notice too that the other machine has restarted, perhaps with an empty disk.
+        // With keepalive, even an idle link detects that the other machine has restarted, perhaps with an empty disk.
         SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENCE_MAX))?;
         set_silence_timeout(&SockRef::from(&stream), SILENCE_MAX)?;
         registry.register(&mut stream, token, Interest::READABLE | Interest::WRITABLE)?;

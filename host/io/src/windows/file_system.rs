@@ -48,7 +48,7 @@ pub fn flush_folder(path: &Path) -> io::Result<()> {
     folder.and_then(|folder| folder.sync_all()).or_else(|_| path.metadata().map(drop))
 }
 
-/// A file has holes only if it is marked as sparse.
+/// The file's length: on Windows a file has holes only if it is marked as sparse.
 pub(crate) fn allocated_bytes(metadata: &Metadata) -> u64 {
     metadata.len()
 }
@@ -65,17 +65,17 @@ pub(crate) const fn overwrites_in_place(_: &Path) -> bool {
     false
 }
 
-/// Only a node needs this.
+/// A stub: only a node needs this, and nodes do not run on Windows.
 pub(crate) fn disk_bytes(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Only a node needs this.
+/// A stub: only a node needs this, and nodes do not run on Windows.
 pub(crate) fn free_bytes(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Only a node needs this function. Its error keeps a node from starting on Windows.
+/// A stub that always fails, which keeps a node from starting on Windows.
 pub(crate) fn settle_failed_flush(_: &File) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }

@@ -31,7 +31,7 @@ pub fn private_options() -> OpenOptions {
     File::options()
 }
 
-/// Only a node needs this.
+/// A stub: only a node needs this, and nodes do not run on Windows.
 ///
 /// # Errors
 /// Always.

@@ -73,7 +73,7 @@ fn child_with_a_failing_disk() {
                 Err(error) => return error,
             }
             if acknowledged == 100 {
-                // The segment already exists and is larger than this.
+                // The segment already exists and is larger than this limit, so writes further into it fail.
                 limit_file_size(Some(200 << 10));
             }
             assert!(acknowledged < 1 << 20, "the limit is never reached");
