@@ -59,7 +59,7 @@ fn check_fixed_bug(path: &Path, bug: &Bug) {
 
 #[test]
 fn open_bugs_are_still_found() {
-    // A run that never ends would also hang this test.
+    // Bugs whose run never ends are skipped, because they would hang this test.
     let is_run = |bug: &Bug| !bug.is_fixed && bug.found_bug.kind != BugKind::Endless;
     for (path, bug) in base().iter().filter(|(_, bug)| is_run(bug)) {
         let found = bug.scenario.run(None).bug;

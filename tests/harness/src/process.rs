@@ -46,7 +46,7 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// A started process. When this value is dropped, the process is killed with everything that it has started.
+/// A started process. When this value is dropped, the process and all its descendants are killed.
 #[derive(Debug)]
 pub struct Process {
     child: Child,

@@ -9,7 +9,7 @@ use crate::{
     http::{Response, exchange, text_of},
 };
 
-/// A paused node accepts connections and never responds.
+/// The timeout for a status request. It is needed because a paused node accepts connections and never responds.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The status of the node with this HTTP port; nothing if it does not respond.

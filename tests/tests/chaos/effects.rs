@@ -1,4 +1,4 @@
-//! A pass means that the faults took effect. A response that is not understood does not count as a violation.
+//! A run passes only if its faults took effect. A response that is not understood does not count as a violation.
 
 use serde_json::Value;
 
@@ -91,7 +91,7 @@ fn a_node_that_fills_the_proxies_is_named() {
 fn the_random_scenario_passes_only_after_injecting_each_kind_of_fault() {
     let keys = "failover = false\nfaults = ['pause', 'partition', 'delay', 'lose-response']";
     let briefly = ["--scenario", "random", "--time", "6s"];
-    // A long `recovery` lets the run exceed its time.
+    // With a long `recovery`, the run may continue past `--time` until all faults have been injected.
     let result = cluster(keys).run(&briefly);
     assert_says(&result, 0, "1 pause, 1 partition, 1 delay, 1 lose-response");
     assert_says(&Setup::new(&format!("{keys}\n{CLUSTER}")).run(&briefly), 4, "Time ran out");
@@ -191,7 +191,7 @@ fn a_fault_that_has_no_effect_moves_on_to_the_next_node() {
 #[cfg(target_os = "linux")]
 #[ignore = "needs seccomp: the full level runs it"]
 fn nodes_that_interception_does_not_reach_get_the_addresses_of_proxies() {
-    // Under a seccomp filter, the first script fails as sudo does. The second then shows no traffic between nodes.
+    // Under a seccomp filter, the first script fails as sudo does, and the second one shows no traffic between nodes.
     for reaction in
         ["echo 'sudo: The \"no new privileges\" flag is set'; exit 1", "set -- $1 $2 127.0.0.1:$2"]
     {

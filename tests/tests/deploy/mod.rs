@@ -1,8 +1,10 @@
 //! Follows the pages in `docs/deploy`: runs each command as written, on simulated hosts.
 //!
 //! ```text
-//! page: its blocks, each with the hosts that it is for ─▶ hosts: bash, folders, a unit's process ─▶ it ends well
-//! typed_pages: the README, the pages about systems and the course ─▶ typed: one machine ─▶ it says what they promise
+//! page          parses a page into blocks of commands, each with the hosts that it is for
+//! hosts         runs a block with bash on a simulated host; every command must succeed
+//! typed_pages   one test each for the README, the pages about the systems, and the course
+//! typed         runs the commands of such a page on one machine, and compares their output with the page
 //! ```
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 

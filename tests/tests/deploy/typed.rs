@@ -2,9 +2,9 @@
 //! order.
 //!
 //! ~~~text
-//! ```sh          commands that end well            archipel up, and the like: left running until the page ends
-//! ```console     $ a command, then what it says     … stands for anything in a line; alone, for any lines
-//! ```            what a reader has to fill in      not typed
+//! ```sh          commands that must succeed        archipel up, and the like: left running until the page ends
+//! ```console     $ a command, then its output       … stands for anything in a line; alone, for any lines
+//! ```            what a reader has to fill in      not run
 //! ~~~
 //! The pages name the default ports, so each reader has a network namespace of their own.
 
@@ -36,7 +36,7 @@ const BACKGROUND_COMMANDS: [(&str, &str); 9] = [
 ];
 /// Commands that a reader runs only once, such as builds.
 const SKIPPED: [&str; 2] = ["cargo ", "sudo "];
-/// Commands that only look at a state. After a `sleep` they are repeated until they print what the page says, because a
+/// Commands that only inspect state. After a `sleep`, they are repeated until their output matches the page, because a
 /// busy machine needs more time than the page allows.
 const OBSERVATIONS: [&str; 10] = [
     "archipel kv get ",
@@ -89,7 +89,7 @@ struct Reader {
     keyboard: ChildStdin,
     /// The length of the shell's output that was read.
     read_bytes: usize,
-    /// Whether the last command that was no observation has a `sleep`.
+    /// Whether the last command that is not one of the `OBSERVATIONS` contains a `sleep`.
     has_slept: bool,
     folder: Folder,
 }

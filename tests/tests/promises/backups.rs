@@ -46,7 +46,7 @@ fn restore(kind: &Kind, packed: &Path) {
             &folder.join(format!("from-{name}")),
             &["--restore", &file, "--restore-bump", "0"],
         );
-        // A snapshot of etcd has no sessions.
+        // An etcd snapshot contains no sessions, so the retried writes are checked only for our own backup format.
         for (line, stored) in
             stored.iter().filter(|(line, _)| *name == "backup" || !line.starts_with("SERIAL"))
         {

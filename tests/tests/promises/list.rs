@@ -1,11 +1,11 @@
 //! Text lists of everything that users' programs rely on. The current program is checked against them.
 //!
 //! ```text
-//! POST /kv                                     a thing to ask for, and what is so of it:
-//!   takes body.value as string                 what may be said: whoever says it goes on to
-//!   needs body.key                             what must be said: nothing is added, or old programs are refused
-//!   gives 200.value as string                  what is answered: whoever reads it finds it, of these kinds alone
-//!   always gives 200.value                     ... and need not look whether it is there
+//! POST /kv                                     a subject, followed by the promises about it:
+//!   takes body.value as string                 an accepted input: it must stay accepted
+//!   needs body.key                             a required input: a new one would break old programs
+//!   gives 200.value as string                  an output: it must stay, and may have only the listed types
+//!   always gives 200.value                     an output that is never omitted
 //! ```
 
 use std::{

@@ -1,12 +1,15 @@
 //! Compatibility tests: existing data stays readable, and existing programs continue to work.
 //!
 //! ```text
-//! stored     folders that earlier builds wrote, opened     packed   a folder in a small file
-//! commands   the command line       ┐                      made     what a new format's folder holds
-//! http       routes and fields      ├─ held to list        requests each written as one line
-//! library    the Rust client        ┘
-//! backups    backups that earlier builds wrote, restored
-//! recorded   requests and commands, with the outcomes that each release gave
+//! stored        opens the folders that earlier builds wrote
+//! packed        packs such a folder into a small file
+//! sample_data   the data in the folder of a new format
+//! requests      sends requests, each written as one line
+//! commands      checks the command line against a `list` of promises
+//! http          checks routes and fields against a `list` of promises
+//! library       a program that uses the Rust client, and must keep compiling
+//! backups       restores the backups that earlier builds wrote
+//! recorded      requests and commands, with the outcomes that each release gave
 //! ```
 //! `ARCHIPEL_PROMISE=1` adds everything new to the promises; `tests/promises/README.md` explains when to do that.
 

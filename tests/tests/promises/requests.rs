@@ -98,7 +98,7 @@ fn request_from_room(address: &str, line: &str) -> Value {
 pub(crate) fn request(address: &str, line: &str) -> Value {
     if let Some(command) = line.strip_prefix("REDIS ") {
         let output = talk(address, REDIS, &format!("{command}\r\n"));
-        // The last reply begins with its length.
+        // The echoed last word is preceded by its length, which is removed here.
         let reply = output.strip_suffix(&format!("${}\n", LAST.len())).expect("it was echoed");
         return reply.lines().collect();
     }

@@ -219,8 +219,8 @@ pub(crate) fn fill_chat(address: &str) -> Vec<&'static str> {
             json!({ "type": "ban", "room": "edits", "range": "192.0.2.0/24" }),
         ],
     );
-    // A message that is hidden from the second visitor, and that an account keeps. The room records that it was taken
-    // over, and the visits of these guests.
+    // A message that is hidden from the second visitor, but that an account can still read. The room records that it
+    // was taken over, and the visits of these guests.
     take_over("MODE #open +iII visitor*!*@* web!*@*\r\nPRIVMSG #open :hidden");
     take_over("MODE #open -i");
     vec![

@@ -48,7 +48,7 @@ fn debug_returns_exactly_the_fields_shown_in_the_chapter() {
     cluster.client(leader).put("foo", "bar").unwrap();
     cluster.wait_until_replicas_agree();
     for index in 0..3 {
-        // A follower that gets a heartbeat late has no leader for a moment.
+        // The request is retried, because a follower that gets a heartbeat late has no leader for a moment.
         let debug = wait_for("a node with a leader", || {
             Some(cluster.client(index).get("/debug").unwrap().json())
                 .filter(|debug| debug["leaderId"].is_string())

@@ -80,7 +80,8 @@ impl SmallCluster {
         archipel(&["doctor", "--cluster", &self.cluster.addresses()]).stdout
     }
 
-    /// The metric changes when the disk is measured. The node refuses writes until it has handled that measurement.
+    /// Waits until all nodes accept writes again. The metric changes as soon as the disk is measured, but a node
+    /// refuses writes until it has handled that measurement.
     pub(super) fn wait_for_room(&self) {
         for index in 0..self.disks.len() {
             wait_for_flushes("the node has room again", || self.cluster.metric(index, ROOM) > 0);

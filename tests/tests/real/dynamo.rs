@@ -170,7 +170,8 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
 #[test]
 fn a_replacement_waits_until_the_old_member_is_silent() {
     let mut cluster = Cluster::start("dynamo-replacement", 2, &["--system", "dynamo"]);
-    // The first node is asked first, and never considers itself silent.
+    // The node to be replaced is asked first and never considers itself silent, so the replacement is refused while
+    // that node runs.
     let mut new = joiner(&cluster, "new", &["--system", "dynamo", "--replace", "node1"]);
     new.start();
     wait_until("a refusal", || new.lines().contains("node1 still responds"));
@@ -229,7 +230,8 @@ impl Faults {
         let victims = pick();
         let fault = random.below(5);
         if fault == 2 {
-            // A signal that comes while the process begins to listen for signals can be lost.
+            // The node must be ready first, because a signal can be lost if it arrives while the process installs its
+            // signal handlers.
             cluster.wait_until_nodes_are_ready(&victims[..1]);
         }
         if random.ratio(1, 3) {

@@ -141,7 +141,8 @@ fn the_doctor_reports_a_node_that_has_joined_the_wrong_cluster() {
     let id = wait_for("the node runs", || Some(node.status()?["node"]["id"].as_str()?.to_owned()));
     node.kill();
     drop(wrong);
-    // In this state, nodes of earlier versions went on to add themselves to the correct cluster.
+    // The node is added to the correct cluster by hand, which nodes of earlier versions did by themselves in this
+    // state.
     let peer = format!("127.0.0.1:{}", node.peer_port);
     let add = [
         "member",

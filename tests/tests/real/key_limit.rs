@@ -21,7 +21,7 @@ fn the_idempotency_key_limit_is_reported_and_blocks_neither_deletions_nor_the_co
         let key = [("X-Client-Id", name), ("X-Serial", "1")];
         client.request(method, path, &key, body.to_string().as_bytes()).unwrap()
     };
-    // Each response contains the previous value of the key "a".
+    // Each stored response contains the previous value of the key "a", so large values soon reach the limit.
     let swap = json!({ "key": "YQ==", "value": "x".repeat(5200), "prev_kv": true });
     let mut responses = (0..3000).map(|id| send_as(&id.to_string(), "POST", "/v3/kv/put", &swap));
     let refused = responses.find(|response| response.status == 429).expect("the keys have a limit");

@@ -302,7 +302,7 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
     let all = BURST / REQUESTS_PER_SECOND - 1;
     let least = Duration::from_secs(u64::try_from(all).unwrap()).mul_f64(0.8);
     match protocol.over_limit {
-        // Earlier requests may have used up the limit, and a slow node may not reach it.
+        // The burst is retried, because earlier requests may have used up the limit, and a slow node may not reach it.
         OverLimit::Refused(refusal) => wait_until("a part of a burst is refused", || {
             let begin = Instant::now();
             let received = burst(&|text| text.contains(refusal));

@@ -226,7 +226,8 @@ fn event_of(call: &OpInput, outcome: http::Outcome) -> EventKind {
         (OpInput::Delete, 200) => {
             EventKind::Ok(OpOutput::Deleted(response.json()["deleted"] == Value::Bool(true)))
         }
-        // A mismatch reports the current revision and not the value, which the checker would need.
+        // A mismatch is recorded as a failed operation, because its response contains the current revision and not the
+        // value, which the checker would need.
         (OpInput::CompareAndSet { .. }, 409) | (_, 503 | 507) => EventKind::Fail,
         (_, 504) if *call != OpInput::Read => EventKind::Info,
         _ => panic!("an answer that no client should get to {call:?}: {}", response.text),

@@ -88,7 +88,7 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
     assert_eq!(cluster.client(3).put("a", "1").unwrap().status, 200);
     let remove = |cluster: &Cluster| {
         let addresses = cluster.nodes[..3].iter().map(Node::address).collect::<Vec<_>>().join(",");
-        // The entry that makes the node a voter may not be committed yet.
+        // The removal is retried, because the entry that makes the node a voter may not be committed yet.
         wait_for("the removal", || {
             let removed = archipel(&["member", "remove", "node4", "--cluster", &addresses]);
             let is_early =

@@ -20,7 +20,7 @@ const COMMON_PATHS: &str = "^/($|openapi|status|health|livez|ready|metrics|clust
 fn check_against_document(system: &str) {
     let mut schemathesis = command(foreign("python-schemathesis/bin/schemathesis"));
     let name = format!("interface-{system}");
-    // The timings of the leaderless store are fixed.
+    // The leaderless store has fixed timeouts, so it cannot be started with the steady ones.
     let start = if system == "dynamo" { Cluster::start } else { Cluster::start_steady };
     let cluster = start(&name, 1, &["--system", system]);
     // The phase `coverage` tries the limits of every field, which takes most of the time.

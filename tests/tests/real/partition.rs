@@ -117,7 +117,7 @@ fn put(cluster: &Cluster, index: usize, key: &str, value: &str) {
 fn a_follower_that_was_cut_off_does_not_disturb_the_leader() {
     let mut cluster = Cluster::with_network("return", 3);
     cluster.start_all_steady(&SHORT_REQUEST_TIMEOUT);
-    // The first node has the short election timeout.
+    // The first node is the follower that is cut off, because only it has a short election timeout.
     let leader = cluster.wait_for_leader();
     let follower = 0;
     put(&cluster, leader, "a", "1");

@@ -8,7 +8,8 @@ use std::{
 
 use harness::{Cluster, TIMEOUT, free_port, wait_until};
 
-/// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
+/// The most requests that may be served between two probes. If clients did not take turns, the node would serve a
+/// thousand pipelined requests or more before it polled other sockets.
 const REQUESTS_PER_TURN_MAX: u64 = 300;
 
 /// Pipelines `request` on several connections, and sends it repeatedly as a probe on another connection. In the
@@ -36,7 +37,7 @@ fn assert_clients_take_turns(port: u16, request: &str, counter: &str) {
     // On a busy machine this thread is often late, so only the shortest gap says something about the node.
     wait_until("few requests are served between two probes", || {
         let probes = [(); 10].map(|()| served());
-        // One of the requests is a probe.
+        // The probe itself is one of the served requests, so it is subtracted.
         let mut gaps = probes.windows(2).map(|pair| pair[1] - pair[0] - 1);
         gaps.any(|gap| (1..REQUESTS_PER_TURN_MAX).contains(&gap))
     });

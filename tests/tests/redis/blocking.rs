@@ -110,7 +110,7 @@ fn a_blocked_pop_writes_no_log_entry_and_the_push_that_serves_it_wakes_no_thread
         std::mem::swap(&mut first, &mut idle);
     }
     let after = counts(&mut other);
-    // The node occasionally writes a log entry to update its clock.
+    // The bound has some slack, because the node occasionally writes a log entry to update its clock.
     assert!(after[0] - before[0] < 2 * ROUNDS, "{before:?} {after:?}");
     assert_eq!(after[1], before[1]);
 }

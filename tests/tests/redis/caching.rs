@@ -1,4 +1,4 @@
-//! Client-side caching: which clients are told of which changes.
+//! Client-side caching: which clients get an invalidation for which changes.
 
 use crate::redis::{
     resp::{Connection, Reply, ok, text},
@@ -80,7 +80,7 @@ fn the_invalidation_of_an_evicted_key_precedes_the_next_reply() {
     client
         .execute(&["config", "set", "maxmemory", "100000", "maxmemory-policy", "volatile-random"])
         .unwrap();
-    // The only key that may be evicted is one among many.
+    // Of all these keys, only `a` has a time to live, so it is the only one that may be evicted.
     client.execute(&["eval", "for i = 1, 500 do redis.call('set', i, i) end", "0"]).unwrap();
     client.execute(&["setex", "a", "9999", "1"]).unwrap();
     client.execute(&["get", "a"]).unwrap();

@@ -176,7 +176,7 @@ fn long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn() {
 
     let port = server.cluster().client_ports()[0];
     let work = metric(port, "archipel_consensus_turn_work_max").unwrap();
-    // The step that exhausts the budget counts too.
+    // The bound is above the budget, because the step that exhausts the budget counts too.
     assert!(0.0 < work && work <= 3.0 * TURN_WORK_MAX as f64, "{work}");
     assert!(metric(port, "archipel_consensus_longest_turn_seconds").unwrap() > 0.0);
 }

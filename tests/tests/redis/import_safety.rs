@@ -88,7 +88,7 @@ fn writes_after_the_switch_survive_and_are_not_reported_as_differences() {
             "fcall mine 0",
         ];
         let written = replies(&mut target, &reads);
-        // Redis replicates the expiry of a key as a deletion like these.
+        // These deletions stand in for expiries, which Redis replicates as deletions.
         execute_all(&mut source, &["del set extended", "unlink kept unused hash"]);
         wait_for_changes(&mut source, &mut target);
         let (code, output) = finish(import);

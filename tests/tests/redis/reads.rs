@@ -93,7 +93,8 @@ fn a_cursor_is_exact_as_a_float_and_valid_on_every_node() {
         };
         let [Reply::Bulk(next), Reply::List(keys)] = &page[..] else { panic!("{page:?}") };
         found.extend(keys.iter().cloned());
-        // JavaScript has doubles, and Lua prints them with 14 digits.
+        // A cursor must have at most 14 digits, because JavaScript stores numbers as doubles, and Lua prints only 14
+        // digits.
         assert!(next.len() <= 14, "{next}");
         cursor.clone_from(next);
         if cursor == "0" {

@@ -97,7 +97,7 @@ fn a_loading_node_does_not_refuse_newer_commands_as_unsupported() {
     assert!(commands.iter().all(|args| is_loading(&mut client, args) == Some(true)));
     server.cluster().nodes[1].start();
     wait_until("the commands are executed", || {
-        // A write with an unknown outcome closes its connection.
+        // Each command gets a new connection, because a write with an unknown outcome closes its connection.
         commands.iter().all(|args| is_loading(&mut server.open(0), args) == Some(false))
     });
 }

@@ -2,7 +2,7 @@
 
 use bbolt::{ReadError, Reader};
 
-/// Reads everything. Keys ascend, so this ends whatever the pages contain.
+/// Reads the whole snapshot. Keys must ascend, so the walk terminates whatever the pages contain.
 fn walk(data: &[u8]) -> Result<(), ReadError<core::convert::Infallible>> {
     let reader = Reader::open(data)?;
     let mut buckets = reader.buckets()?;

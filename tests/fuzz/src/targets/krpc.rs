@@ -3,7 +3,7 @@
 use dht::{Dht, Id, Scope, Settings, bencode::Raw};
 use kernel::{Datagram, Effect, Endpoint, Incarnation, Input, Instant, Node, PeerId};
 
-/// Networks fragment longer datagrams.
+/// The longest datagram that is expected, because networks fragment longer ones.
 const DATAGRAM_BYTES_MAX: usize = 1500;
 
 fn node() -> Dht {

@@ -60,7 +60,7 @@ pub static TARGETS: &[Target] = &[
     target("recording", recording::run),
     target("resp", resp::run),
     target("snapshot", snapshot::run),
-    // A script alone may use 256 MiB.
+    // This target needs a higher limit, because a script alone may use 256 MiB.
     Target { memory_bytes_max: 1 << 30, ..target("store", store::run) },
     target("text", text::run),
     target("torrent", torrent::run),

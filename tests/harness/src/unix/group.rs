@@ -52,7 +52,7 @@ impl Group {
             signal(*child, Signal::KILL);
         }
         let _ = self.guard.wait();
-        // Until the children have exited, they hold their ports and write to their folders.
+        // The wait is needed because the children hold their ports and write to their folders until they have exited.
         poll_until(TIMEOUT, || children.iter().all(|child| !is_running(*child)));
     }
 }

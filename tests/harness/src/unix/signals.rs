@@ -11,8 +11,8 @@ use super::{process_state::is_paused, without_starts};
 use crate::{Process, wait_until};
 
 const GNU_ENV: &[&str] = &["env", "--default-signal"];
-/// The `env` of macOS cannot reset signals, but macOS comes with Perl. A shell cannot restore a signal that was ignored
-/// when it started.
+/// A Perl command that resets ignored signals. The `env` of macOS cannot do that, and a shell cannot restore a signal
+/// that was ignored when it started, but macOS comes with Perl.
 const PERL: &[&str] = &[
     "env",
     // Perl would warn about a locale that is not installed.

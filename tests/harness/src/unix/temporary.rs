@@ -15,13 +15,13 @@ const NO_PROGRAMS: StatVfsMountFlags = StatVfsMountFlags::NOEXEC;
 const NO_PROGRAMS: StatVfsMountFlags = StatVfsMountFlags::empty();
 
 pub(crate) fn temporary_folder() -> PathBuf {
-    // Some tests write programs and run them.
+    // The folder must allow execution, because some tests write programs and run them.
     let is_usable = statvfs(MEMORY).is_ok_and(|memory| {
         memory.f_bavail * memory.f_frsize >= MEMORY_BYTES_MIN
             && !memory.f_flag.intersects(StatVfsMountFlags::RDONLY | NO_PROGRAMS)
     });
     let folder =
         if is_usable && env::var_os("TMPDIR").is_none() { MEMORY.into() } else { env::temp_dir() };
-    // On macOS the path contains a symbolic link, whereas programs print the resolved path.
+    // On macOS the path contains a symbolic link. It is resolved here, because programs print the resolved path.
     folder.canonicalize().expect("the system's temporary folder exists")
 }

@@ -43,7 +43,7 @@ const JUNK: [(&str, usize); 30] = [
 /// Returns a script of `count` steps.
 pub(super) fn script(seed: u64, count: usize) -> Vec<Step> {
     let mut draw = Draw { random: Rng::new(seed), puts: 0 };
-    // A tube that a connection uses is not deleted, and keeps its counters.
+    // One connection watches all tubes, so that no tube is deleted and loses its counters.
     let mut steps: Vec<Step> =
         TUBES.iter().map(|tube| send(CONNECTIONS - 1, format!("watch {tube}"))).collect();
     steps.extend((0..count).map(|_| draw.step()));

@@ -119,7 +119,8 @@ fn a_watch_at_a_fenced_node_ends_with_an_error_after_which_clients_reconnect() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn a_candidate_without_a_lease_keeps_its_place_during_an_outage() {
-    /// The node renews the candidate's lease every 20 seconds.
+    /// Longer than the 20 seconds between two renewals of the candidate's lease, so that a renewal falls into the
+    /// outage.
     const OUTAGE: Duration = Duration::from_secs(25);
     let mut cluster = Cluster::start_steady("etcd-candidate", 2, &["--request-timeout-ms", "3000"]);
     call(&cluster, "lease/grant", &json!({ "ID": 7, "TTL": 3600 }));

@@ -50,7 +50,8 @@ async fn connections_without_a_session_share_the_idempotency_keys_of_their_node(
             assert_eq!(bot.send_until(message, "ack").await["sequence"], 2 * visitor + sequence);
         }
     }
-    // A client id with one idempotency key takes more than 90 bytes.
+    // A client id with one idempotency key takes more than 90 bytes, so a lower total shows that the visitors share
+    // client ids.
     let bytes = cluster.metric(0, r#"archipel_limit_used{limit="idempotency_key_bytes"}"#);
     assert!(bytes < VISITORS * 90, "{bytes}");
 }

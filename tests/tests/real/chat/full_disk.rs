@@ -54,7 +54,8 @@ async fn a_full_chat_deletes_a_room_and_accepts_messages_again() {
     let nodes = SmallCluster::start("chat", &[100], &OPTIONS);
     let port = nodes.cluster.client_ports()[0];
     drop(connect_owner(port, "register").await);
-    // The disk is completely full for a moment. A node that noticed this would refuse the first message.
+    // The node is paused because `fill_except` fills the disk completely for a moment. A node that noticed this would
+    // refuse the first message.
     nodes.cluster.nodes[0].pause();
     nodes.disks[0].fill_except(16);
     nodes.cluster.nodes[0].resume();

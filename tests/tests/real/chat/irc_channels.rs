@@ -35,7 +35,7 @@ impl IrcClient {
 /// Three users on three nodes, all in `#den`, which `anna` has created.
 fn three_users(test: &str) -> (Cluster, [IrcClient; 3]) {
     let (cluster, ports) = start(test);
-    // Until all nodes have said which format they support, the addresses of users are not stored.
+    // The addresses of users are stored only once all nodes have announced which format they support.
     cluster.wait_for_latest_format();
     let mut users = [(0, "anna"), (1, "bo"), (2, "vic")]
         .map(|(node, name)| IrcClient::connect_as(ports[node], name));
@@ -45,7 +45,8 @@ fn three_users(test: &str) -> (Cluster, [IrcClient; 3]) {
     let [anna, bo, _] = &mut users;
     anna.read_line_with(":vic!vic@user-vic JOIN");
     bo.read_line_with(":vic!vic@user-vic JOIN");
-    // Each node reports its users a moment after they have joined. Only users who were reported stay when modes change.
+    // Each node reports its users a moment after they have joined. A mode change keeps only reported users in the
+    // channel, so the test waits for the reports.
     for user in &mut users {
         wait_until("all users are reported", || {
             let list = user.ask("WHO #den");
@@ -280,7 +281,7 @@ fn a_client_of_a_restarted_node_keeps_its_real_name() {
     cluster.start_all();
     cluster.wait_for_latest_format();
     cluster.kill_all();
-    // After many failed attempts to read the group's format, the node backs off between attempts.
+    // The short timeout causes many failed attempts to read the group's format, after which the node backs off.
     cluster.nodes[0].add_options(&["--request-timeout-ms", "100"]);
     cluster.nodes[0].start();
     let port = cluster.nodes[0].client_port;

@@ -1,4 +1,5 @@
-//! A lapse frees a name and hides messages, and deletes nothing. All protocols show a user the same history.
+//! When the modes of a room or the claim to a nickname lapse, the name is freed and messages are hidden, but nothing is
+//! deleted. All protocols show a user the same history.
 
 use harness::{Cluster, Folder, wait_until};
 use serde_json::{Value, json};
@@ -284,7 +285,8 @@ async fn a_guest_who_keeps_their_nickname_keeps_the_history_of_a_channel_with_a_
     let mut next_vic = node.quit(vic, "vic");
     node.wait_for_lapse();
     assert_eq!(irc_history(&mut connect_with_pass()), ["public!", "secret!"]);
-    // Nothing shows that this is the same person, and the key has lapsed.
+    // The new vic sees only the public message: nothing shows that this is the same person, and the channel key has
+    // lapsed.
     next_vic.ask("JOIN #general sesame");
     assert_eq!(irc_history(&mut next_vic), ["public!"]);
 }

@@ -44,7 +44,8 @@ fn a_node_with_an_uncertain_log_tail_does_not_vote_until_it_has_caught_up() {
     assert_eq!(cluster.client(0).put("a", "1").unwrap().status, 200);
     cluster.wait_until_replicas_agree();
     cluster.kill_all();
-    // This does not look like a torn write, and nothing proves that the entry was not durable.
+    // A garbled sector does not look like a torn write, so recovery must assume that the entry may have been
+    // acknowledged.
     die_writing(&cluster.nodes[0].folder, |bytes| {
         bytes[3 * SECTOR_BYTES..4 * SECTOR_BYTES].fill(0x55);
     });

@@ -1,5 +1,5 @@
-//! The property that ends every full disk: whatever has filled it, and whenever the node is killed, an operator who
-//! follows docs/deploy/disks.md can write half the disk again.
+//! A node can always recover from a full disk. Whatever has filled the disk, and whenever the node is killed, an
+//! operator who follows docs/deploy/disks.md can free enough space to fill half the disk again.
 //!
 //! `ARCHIPEL_SEED` is the first seed, and `ARCHIPEL_DISK_SEEDS` their number. The tests need permission to mount a file
 //! system.
@@ -27,7 +27,7 @@ const HALF_BYTES: u64 = (DISK_MIB << 20) / 2;
 /// The size of the values that are written at the end. The tables store them with little overhead.
 const VALUE_BYTES: u64 = 64_000;
 
-/// The disk counts as full after so many refusals. Commands that add little go on between them.
+/// The disk counts as full after this many refusals. Commands that add little data still succeed between them.
 const REFUSALS: u64 = 30;
 
 /// The node has refused a command because its disk is full.
@@ -37,7 +37,7 @@ struct DiskFull;
 /// The clients and the operator of a system.
 trait Workload {
     const SYSTEM: &str;
-    /// While the disk fills, the node is killed after one in so many steps.
+    /// While the disk fills, the node is killed after one in this many steps.
     const STEPS_PER_KILL: u64;
 
     fn new(trial: &mut Trial) -> Self;
@@ -81,7 +81,7 @@ impl Trial {
     /// In one of `one_in` calls, kills the node and starts it again.
     fn kill_sometimes(&mut self, one_in: u64) {
         if self.rng.ratio(1, one_in) {
-            // Meanwhile the node goes on with its flush, so the kill can hit any part of that.
+            // The node continues its flush during these polls, so the kill can hit any part of the flush.
             let mut polls = 0..self.size(100);
             wait_until("the moment of the kill", || polls.next().is_none());
             self.node.restart();
@@ -110,7 +110,8 @@ impl Trial {
         }
     }
 
-    /// Waits until the node accepts a command. It returns the space of deleted data in the background.
+    /// Waits until the node accepts a command. The wait is needed because the node reclaims the space of deleted data
+    /// in the background.
     fn when_accepted<T>(
         &mut self,
         what: &str,
@@ -119,7 +120,7 @@ impl Trial {
         wait_for_within(FLUSH_WAIT_MAX, what, || send(self).ok())
     }
 
-    /// Waits until the disk has all that is applied now.
+    /// Waits until everything that is applied now has been flushed to the disk.
     fn wait_until_flushed(&self) {
         let applied = self.node.cluster.status(0).unwrap()["applied"].as_u64().unwrap();
         let is_flushed = || self.node.cluster.metric(0, "archipel_tables_durable_index") >= applied;
@@ -165,7 +166,8 @@ fn recover<W: Workload>(trial: &mut Trial, workload: &mut W) {
         let what = format!("seed {}: a write after {written_bytes} bytes", trial.seed);
         written_bytes += trial.when_accepted(&what, |trial| workload.write(trial));
     }
-    // Writes that are only in memory prove nothing about the disk. The second flush from now has all of them.
+    // Writes that are only in memory prove nothing about the disk. So the test waits for two more flushes, the second
+    // of which is sure to include all these writes.
     let flushes = |trial: &Trial| trial.node.cluster.metric(0, "archipel_tables_flushes_total");
     let before = flushes(trial);
     while flushes(trial) < before + 2 {

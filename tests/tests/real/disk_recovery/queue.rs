@@ -54,7 +54,7 @@ impl Workload for Queue {
                 let response = trial.client().delete(&format!("/task/{id}")).unwrap();
                 if response.status == 507 { Err(DiskFull) } else { Ok(response) }
             });
-            // The dead letters are gone already.
+            // A 404 is for a dead letter, which the purge has already deleted.
             assert!([200, 404].contains(&response.status), "{}", response.text);
             trial.kill_sometimes(Self::STEPS_PER_KILL);
         }

@@ -26,7 +26,7 @@ fn start(system: &str, port_option: Option<&str>) -> (Cluster, u16) {
         Some(option) => cluster.add_ports(option)[0],
         None => cluster.client_ports()[0],
     };
-    // The timings of the leaderless store are fixed.
+    // The leaderless store has fixed timeouts, so it cannot be started with the steady ones.
     if system == "dynamo" {
         cluster.add_options(&["--system", system]);
         cluster.start_all();

@@ -93,7 +93,7 @@ fn dead_letters_are_retried_or_deleted_in_bulk() {
         assert_eq!(end(&mut client, "fail", &task, json!({ "error": "no" })), 200);
     }
     assert_eq!(client.get("/stats").unwrap().json()["failed"], COUNT);
-    // The client's serial covers all steps of such a request.
+    // This request takes several log entries, and one serial covers all of them.
     let session = [("X-Client-Id", "me"), ("X-Serial", "1")];
     let retried = client.request("POST", "/dead/retry", &session, b"").unwrap().json();
     assert_eq!(retried["retried"], COUNT);

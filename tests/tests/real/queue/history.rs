@@ -186,7 +186,8 @@ impl<C: HttpClient> RecordedClient<'_, C> {
         let outcome = self.client.request(method, path, body.as_bytes());
         let result = read_outcome(outcome);
         let event = match &result {
-            // An empty response after a wait does not prove that the queue was empty at any one moment.
+            // An empty response is recorded as a failed operation: after a wait, it does not prove that the queue was
+            // empty at any one moment.
             Ok(Value::Null) => Event::Fail,
             Ok(result) => Event::Ok(response(result)),
             Err(NoResult::NotDone) => Event::Fail,

@@ -10,7 +10,7 @@ fn keys_can_be_put_read_and_deleted() {
     assert_eq!(etcdctl.ok(&["put", "a", "2", "--prev-kv"]), "OK\na\n1\n");
     assert_eq!(etcdctl.ok(&["get", "a"]), "a\n2\n");
     assert_eq!(etcdctl.ok(&["get", "a", "--print-value-only"]), "2\n");
-    // A serializable read at a lagging member returns an older value.
+    // All members must catch up first, because a serializable read at a lagging member returns an older value.
     etcdctl.cluster.wait_until_ready();
     assert_eq!(etcdctl.ok(&["get", "a", "--consistency", "s"]), "a\n2\n");
     assert_eq!(etcdctl.ok(&["get", "b"]), "");

@@ -17,7 +17,7 @@ fn a_snapshot_contains_the_keys_and_can_be_restored() {
     etcdctl.ok(&["del", "c"]);
     let folder = &etcdctl.cluster.folder;
     let file = folder.join("saved.db").display().to_string();
-    // A snapshot contains what its member has applied.
+    // All members must catch up first, because a snapshot contains only what its member has applied.
     etcdctl.cluster.wait_until_ready();
     let saved = etcdctl.ok_at(0, &["snapshot", "save", &file]);
     assert!(saved.ends_with(&format!("Snapshot saved at {file}\n")), "{saved}");

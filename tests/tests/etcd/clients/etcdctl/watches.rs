@@ -37,7 +37,7 @@ fn a_watch_of_a_compacted_revision_is_cancelled() {
         etcdctl.ok(&["put", "a", value]);
     }
     etcdctl.ok(&["compaction", "4"]);
-    // A lagging member would still have the history.
+    // All members must apply the compaction first, because a lagging member would still have the history.
     etcdctl.cluster.wait_until_ready();
     let error = etcdctl.run_failing(&["watch", "a", "--rev=2"]);
     assert!(
@@ -56,7 +56,7 @@ fn a_deletion_at_the_compacted_revision_is_seen() {
     etcdctl.ok(&["put", "a", "1"]);
     etcdctl.ok(&["del", "a"]);
     etcdctl.ok(&["compaction", "3", "--physical"]);
-    // A lagging member would still have the history.
+    // All members must apply the compaction first, because a lagging member would still have the history.
     etcdctl.cluster.wait_until_ready();
     let watch = BackgroundCommand::start(&etcdctl, &["watch", "a", "--rev=3"]);
     assert_eq!(watch.take(3), ["DELETE", "a", ""]);
