@@ -32,7 +32,8 @@ pub(crate) fn install(root: &Path) -> Result<(), String> {
 pub(crate) fn run(root: &Path) -> Result<(), String> {
     install(root)?;
     nextest::list(root)?;
-    // `book.toml` names `cargo run`, which would build the simulator again, with other features.
+    // The preprocessor that was built with the tests is used, because the `cargo run` in `book.toml` would build the
+    // simulator again with other features.
     let preprocessor = nextest::tested_program(root).with_file_name("mdbook-archipel");
     let site = crate::target_folder(root).join("book");
     for (language, title) in LANGUAGES {

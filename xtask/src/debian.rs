@@ -66,7 +66,7 @@ pub(crate) fn source_from_bookworm(folder: &Path, package: &str) -> Result<PathB
         &["source", "--download-only", package],
         ".orig.tar",
     )?;
-    // The archive's signature may be found first.
+    // The file that was found may be the archive's signature, `ARCHIVE.asc`.
     Ok(if archive.extension().is_some_and(|end| end == "asc") {
         archive.with_extension("")
     } else {

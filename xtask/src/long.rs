@@ -70,7 +70,7 @@ pub(crate) fn needs_models(root: &Path) -> Result<(), String> {
 pub(crate) fn models(root: &Path) -> Result<Command, String> {
     let mut tests =
         nextest::command(root, Tests::Ignored, &format!("{MODELS} - {NOT_IN_CI}"), cores::count())?;
-    // At the lowest priority, a test may get no processor for a long time.
+    // This profile has longer timeouts, because at the lowest priority a test may get no processor for a long time.
     tests.args(["--profile", "unhurried"]);
     Ok(tests)
 }

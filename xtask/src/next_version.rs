@@ -24,7 +24,8 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
     let mut cargo = crate::cargo();
     // Building an example too makes Cargo enable the same features as for tests.
     cargo.args(["build", "--bin", "archipel-next", "--example", "place"]);
-    // Inside the copy, Cargo would read both `.cargo/config.toml`, join their flags, and so build all packages again.
+    // Cargo runs in the root folder. Inside the copy, it would read both `.cargo/config.toml` files, join their flags,
+    // and so build all packages again.
     cargo.arg("--manifest-path").arg(code.join("Cargo.toml")).current_dir(root);
     succeed(cargo.arg("--target-dir").arg(target))
 }

@@ -68,7 +68,7 @@ pub(crate) fn command(
     nextest.env("PATH", python::path_with_system_python(root)?);
     // Otherwise the tests would keep their data in memory.
     nextest.env("TMPDIR", env::temp_dir());
-    // Python would compile third-party libraries at every start.
+    // Without cached bytecode, Python would compile third-party libraries at every start.
     nextest.env_remove("PYTHONDONTWRITEBYTECODE");
     // `MALLOC_CONF` is meant for the compiler, but Redis would read it too.
     nextest.env_remove("MALLOC_CONF");

@@ -71,7 +71,8 @@ fn build_modules(root: &Path, target: &Path) -> Result<(), String> {
     for (name, features, bytes_max) in MODULES {
         let mut cargo = cargo_with_target(root)?;
         cargo.args(["rustc", "--locked", "--release", "--target", TARGET]).args(features);
-        // By default, the linker pads each address and each index of a function to five bytes.
+        // This option shrinks the module: by default, the linker pads each address and each function index to five
+        // bytes.
         cargo.args(["--", "-Clink-arg=--compress-relocations"]);
         succeed(cargo.current_dir(root.join(PACKAGE)).env("CARGO_TARGET_DIR", target))?;
         let packed = pack(&target.join(TARGET).join("release/archipel_browser_module.wasm"))?;

@@ -9,7 +9,8 @@ use crate::{
     python,
 };
 
-/// Packages of conda-forge: the oldest version that gets a shim, the oldest for the labs, and the newest for both.
+/// Packages of conda-forge: the oldest version that the shims support, the oldest that the labs support, and the newest
+/// version.
 const PYTHONS: [&str; 3] = ["python=3.7", "python=3.9", "python=3.15"];
 const NODES: [&str; 3] = ["nodejs=14.18", "nodejs=22.6", "nodejs=26"];
 

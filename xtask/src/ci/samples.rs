@@ -23,7 +23,7 @@ pub(super) const LABS: &[&str] = &[
     "wrong_list_transactions_are_caught",
     "wrong_register_transactions_are_caught",
     "python_waits_in_virtual_time_in_every_style",
-    // What a learner is told after a slip
+    // The advice that a learner gets after a small mistake
     "slips_in_python_get_their_advice",
     "slips_in_typescript_get_their_advice",
     "a_compiler_error_and_a_panic_show_the_learners_line",

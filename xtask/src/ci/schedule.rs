@@ -40,11 +40,12 @@ pub(super) fn run(
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let log = |step: &Step| folder.join(format!("{}.log", step.name));
     println!("The output of running steps is in {}.", folder.display());
-    // Once Cargo has built this program again, Linux reports its path as deleted.
+    // The path is looked up now, because Linux reports it as deleted once Cargo has rebuilt this program.
     let xtask =
         &env::current_exe().map_err(|error| format!("xtask cannot find its own file: {error}"))?;
     let start = Instant::now();
-    // A third-party program may have been removed since the step passed, even though the sources are unchanged.
+    // The step `tools` always runs: a third-party program may have been removed since the step passed, even though the
+    // sources are unchanged.
     let has_passed = |step: &&Step| {
         step.name != TOOLS && passed_steps.is_some_and(|steps| steps.has_passed(step.name))
     };

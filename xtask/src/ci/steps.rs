@@ -99,7 +99,7 @@ pub(super) const STEPS: &[Step] = &[
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::format) },
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
-    // This step waits for an installation, during which the tests can be built.
+    // This step is not in the first lane, because it waits for an installation, during which the tests can be built.
     Step { name: "scripts", holds: "linters and type checkers accept all Python, TypeScript, JavaScript and Go",
         levels: BOTH, lane: Builds, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
     Step { name: TOOLS, holds: "third-party programs are installed",
@@ -133,7 +133,8 @@ pub(super) const STEPS: &[Step] = &[
         work: Check(|root| release::program(root).map(drop)) },
     Step { name: "clients", holds: "third-party clients in Rust are built",
         levels: FULL, lane: Builds, after: &[TOOLS], needs: foreign::install, work: Check(foreign::build_clients) },
-    // These two also run their programs, which would time out at the lowest priority. They share Cargo's lock.
+    // These two steps also run the programs that they build, which would time out in the idle lane. They run one after
+    // the other, because they share Cargo's lock.
     Step { name: "arm", holds: "the program for Linux on ARM runs a lab and a cluster under qemu",
         levels: FULL, lane: Builds, after: &[TOOLS, "release"], needs: cross::steps::needs_arm,
         work: Check(cross::steps::arm) },
@@ -144,7 +145,8 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Builds, after: &[TEST, TOOLS, "release"], needs: nextest::needs,
         work: Check(next_version::build) },
 
-    // At the lowest priority, its Python programs would wait for a processor beyond the harness's timeout.
+    // This step is not in the idle lane, where its Python programs would wait for a processor beyond the harness's
+    // timeout.
     Step { name: "lab-mutants", holds: "mutants of each lab's solution are rejected, or are listed as correct",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: nextest::needs, work: Tests(long::lab_mutants) },
     Step { name: "real", holds: "the long tests, with kills, cuts and bad disks, and the examples in all languages",
@@ -155,11 +157,12 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "course", holds: "the released program accepts solutions of the labs, and grades a class",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: samples::needs_languages,
         work: Tests(long::course) },
-    // Chromium aborts its requests when a network interface appears or disappears, as container interfaces do.
+    // This step runs after the browser tests, because Chromium aborts its requests when a network interface appears or
+    // disappears, as container interfaces do.
     Step { name: "compose", holds: "the images and the compose files work, also with the book's PowerShell",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release", "browser", "play"], needs: compose::needs,
         work: Check(compose::run_here) },
-    // The other tests leave the processors to `release`, for which the longest steps wait.
+    // Most other tests start after `release` to leave it the processors, because the longest steps wait for it.
     Step { name: "foreign", holds: "third-party clients work, and we respond like etcd, Redis and beanstalkd",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release", "clients"], needs: foreign::install,
         work: Tests(foreign::short_tests) },

@@ -76,7 +76,7 @@ pub(super) fn verdict(reports: &[Report], is_on_github: bool) -> Result<(), Stri
 fn failures(Report { name, outcome, .. }: &Report) -> Vec<String> {
     let step = format!("cargo xtask ci --only {name}");
     let repeat_test = |test: &String| {
-        // The name of an example in the documentation contains spaces, and rustdoc cannot select it.
+        // A doctest has spaces in its name and cannot be selected by it, so all doctests are repeated.
         let is_example = test.contains(' ');
         let command = if is_example { "cargo test --doc".into() } else { format!("{step} {test}") };
         format!("The test {test} has failed. Repeat it with:\n    {command}")

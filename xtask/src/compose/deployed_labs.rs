@@ -24,7 +24,7 @@ pub(super) fn follow(learner: &Learner, page: &str, [_, lab, language, mode]: [&
     let type_in = |commands: &str| {
         learner.run(&folder, &format!("$PSNativeCommandArgumentPassing = '{mode}'\n{commands}"))
     };
-    // The last section of the store's page is about another lab.
+    // The last section of the store's page is left out, because it is about another lab.
     let page = page.split("id=\"lose-one-node-then-two\"").next().unwrap_or(page);
     let transcripts = blocks(page, "shell");
     assert!(transcripts.len() > 3, "{page}");
@@ -43,7 +43,7 @@ pub(super) fn follow(learner: &Learner, page: &str, [_, lab, language, mode]: [&
         let output = type_in(&commands);
         let mut rest = output.as_str();
         let replies = transcript.lines().filter(|line| line.starts_with('{'));
-        // The page says that another node may lead.
+        // The reply that names the leader is not compared, because the page says that another node may lead.
         let replies = replies.filter(|reply| !reply.contains("who_leads_ok"));
         for part in replies.flat_map(|reply| reply.split('…')) {
             rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} is not in {output}")).1;

@@ -2,7 +2,7 @@
 //! course's exercises on them.
 //!
 //! ```text
-//! engine: what is at hand ─▶ image: the program in it ─▶ cluster: a compose file, started ─▶ exercises
+//! engine: finds Docker ─▶ image: builds the images ─▶ cluster: starts a compose file ─▶ exercises
 //! ```
 
 mod chat;
@@ -54,7 +54,8 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// As [`run`].
 pub(crate) fn run_here(root: &Path) -> Result<(), String> {
     run(root, ProgramSource::LocalCargo)?;
-    // Compose compresses the program for each service that it builds, and most of its size is debug information.
+    // The program is stripped, because Compose compresses it for each service that it builds, and most of its size is
+    // debug information.
     let folder = Folder::new("stripped");
     course::check(root, &package::stripped(&release::program(root)?, &folder)?)
 }

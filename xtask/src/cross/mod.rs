@@ -112,7 +112,7 @@ pub(crate) fn cargo(
         Err(reason) => cargo_of_conda_forge(root, action, target)
             .map_err(|error| format!("{reason}\n{error}"))?,
     };
-    // The variable replaces the flags in `.cargo/config.toml`.
+    // This variable replaces the flags in `.cargo/config.toml`, so it must contain all flags.
     let flags: Vec<&str> = flags.iter().map(String::as_str).chain(own_flags.to_vec()).collect();
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
     Ok(cargo)
@@ -158,7 +158,8 @@ fn with_c_compiler(
         command = Command::new(programs.join("cargo-zigbuild"));
         command.env("CARGO", cargo);
         command.env("CARGO_ZIGBUILD_PYTHON_PATH", programs.join("python"));
-        // `.cargo/config.toml` names the machine's own compiler, which cargo-zigbuild would not replace.
+        // The variable is removed because `.cargo/config.toml` sets it to the machine's own compiler, which
+        // cargo-zigbuild would not replace.
         command.env_remove(target.variable("CC"));
         if target.is_mac() {
             let headers = format!("-I{}", root.join(MACOS_HEADERS).display());

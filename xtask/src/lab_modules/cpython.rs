@@ -72,7 +72,8 @@ pub(super) fn build(root: &Path) -> Result<Python, String> {
         link.args(MODULE_OPTIONS.split_whitespace()).arg("-o").arg(&module).current_dir(&sources),
     )?;
     let mut pack = Command::new(BUILD_PYTHON);
-    // The order of a set in compiled code follows the hashes of its strings.
+    // A fixed seed makes the build reproducible: the order of a set in compiled code depends on the hashes of its
+    // strings.
     pack.env("PYTHONHASHSEED", "0");
     succeed(pack.arg(ours.join("pack_library.py")).arg(sources.join("Lib")).arg(&library))?;
     Ok(Python { folder, module, library, licence: sources.join("Doc/license.rst") })
@@ -97,7 +98,7 @@ fn compile(folder: &Path, sources: &Path) -> Result<(), String> {
     succeed(configure.current_dir(sources).stdout(Stdio::null()))?;
     let jobs = thread::available_parallelism().map_or(1, usize::from);
     let mut make = Command::new("make");
-    // The interpreter contains the time of its build.
+    // A fixed date makes the build reproducible: the interpreter contains the time of its build.
     make.env("SOURCE_DATE_EPOCH", "0");
     succeed(
         make.args(["--silent", &format!("--jobs={jobs}"), "libpython3.11.a"]).current_dir(sources),

@@ -88,7 +88,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     Ok(())
 }
 
-/// The program, with a folder and a progress of its own.
+/// The program under test, with its own folder and its own course progress.
 struct Learner {
     program: PathBuf,
     folder: Folder,

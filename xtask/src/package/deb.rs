@@ -34,7 +34,8 @@ pub(super) fn write(
     fs::write(work.join("debian-binary"), "2.0\n").map_err(wrong)?;
     pack::tar(&control, ".", time, &work.join("control.tar.gz"))?;
     pack::tar(&data, ".", time, &work.join("data.tar.gz"))?;
-    // `ar` would add to an existing archive.
+    // The archive is created in `work` and then copied, because `ar` would add to an existing package instead of
+    // replacing it.
     let deb = work.join("deb");
     let mut ar = Command::new("ar");
     ar.arg("rcD").arg(&deb).args(["debian-binary", "control.tar.gz", "data.tar.gz"]);

@@ -2,13 +2,13 @@
 //! package.
 //!
 //! ```text
-//!   program         where a built program runs, by its header
+//!   program         reads a program's platform from its header
 //!   learners        wheels and npm packages
 //!   content         the files of the archive, as they are below /usr/local
-//!   deb             the same in Debian's folders, with its metadata
-//!   pack            tar: the same sources give the same bytes
-//!   learners_test   each way to install leads to a lab's verdict
-//!   smoke_test      what is installed starts a cluster from an empty folder
+//!   deb             the same files in Debian's folders, with package metadata
+//!   pack            reproducible tar archives
+//!   learners_test   installs in each documented way, and checks a lab
+//!   smoke_test      starts a cluster from an empty folder with the installed program
 //!   steps           the step of the full level
 //! ```
 

@@ -24,6 +24,6 @@ pub(super) fn run(archipel: &dyn Fn() -> Command) {
         response
     };
     with_cluster(&["--port", &port], &["kv", "put", "greeting", "hello"]);
-    // The cluster's folder stores its ports.
+    // No port is needed this time, because the cluster's folder stores its ports.
     assert_eq!(with_cluster(&[], &["kv", "get", "greeting"]), "hello\n");
 }

@@ -134,7 +134,7 @@ impl Checks<'_> {
             let mut mypy = self.command("python-checks", "mypy");
             // The solutions of the labs import `node`, and the examples `library.node`.
             mypy.env("MYPYPATH", format!("{0}/course/library:{0}/course", self.root.display()));
-            // Exempt files may be imported.
+            // Findings in imported files are silenced, because those files may be exempt.
             mypy.args(["--strict", "--follow-imports", "silent", "--cache-dir"]);
             !passes(mypy.arg(crate::target_folder(self.root).join("mypy")).args(*paths))
         };

@@ -62,7 +62,7 @@ fn may_be_wide(file: &File, line: &str) -> bool {
 }
 
 fn names_this_machine(line: &str, root: &str) -> bool {
-    // A root with a single part, such as `/app`, might also be the path of a URL.
+    // A root with a single component, such as `/app`, is not searched for, because it might also be the path of a URL.
     let is_telling = root.matches('/').count() > 1;
     let roots = if is_telling { Some(root) } else { None };
     HOMES.iter().copied().chain(roots).any(|folder| {
