@@ -24,7 +24,7 @@ use crate::learn;
 const SEND_ATTEMPTS: usize = 10;
 const SEND_PAUSE: Duration = Duration::from_secs(3);
 
-/// Show a teacher who is stuck, count votes, and collect programs.
+/// Run a class board for teachers: see who is stuck, count votes, and collect programs.
 ///
 /// Learners join from their book, or with `archipel lab join`. Their results are self-reported, and this server never
 /// runs their code. `archipel learn teachers` shows how to use it in a session.
@@ -92,7 +92,8 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
         ]);
         eprintln!("{effect} {}", error.explain(language));
     }
-    // Many terminals are in English whatever their user speaks, so the browser's language is the better guess.
+    // Many terminals are set to English whatever their user speaks, so in that case the page uses the browser's
+    // language.
     let query = if options.lang.is_none() && language == Language::English {
         String::new()
     } else {

@@ -17,10 +17,15 @@ const CUT_BYTES: usize = 100;
 pub enum Party {
     /// The node with this index.
     Node(usize),
-    /// The client with this number. Client 0 sends `init`, and the others the requests of the workload.
+    /// The client with this number. Client 0 sends `init`, and the other clients send the workload's requests.
     Client(usize),
     /// A service, or the disk.
     Service(&'static str),
+}
+
+impl Party {
+    /// The client that sends the startup requests, such as `init`.
+    pub(crate) const SETUP_CLIENT: Self = Self::Client(0);
 }
 
 impl fmt::Display for Party {

@@ -74,7 +74,7 @@ impl<'s> Records<'s> {
             return Err(self.error("is damaged: its checksum does not match its content."));
         }
 
-        // `redis-cli --rdb -` also prints the mark that ends the transfer.
+        // Accept an EOF marker after the snapshot, because `redis-cli --rdb -` includes the marker in its output.
         self.fill(MARK_BYTES + 1).await?;
         let is_mark =
             self.buffer.len() == MARK_BYTES && self.buffer.iter().all(u8::is_ascii_hexdigit);
@@ -114,8 +114,8 @@ impl<'s> Records<'s> {
         self.error(&match error {
             rdb::Error::Incomplete => format!("is truncated or damaged: the record at byte {offset} is incomplete."),
             rdb::Error::Unsupported(_) => format!(
-                "(RDB version {version}) cannot be read from byte {offset} on: {error}. Unless it is damaged, \
-                 --method scan copies the other keys from the running server."
+                "(RDB version {version}) cannot be read from byte {offset} on: {error}. If the snapshot is not \
+                 damaged, use --method scan to copy the other keys from the running server."
             ),
             _ => format!("is damaged at byte {offset}: {error}."),
         })

@@ -62,8 +62,8 @@ Examples:
 pub(crate) struct BackupOptions {
     /// The file to write, which must not exist yet, or - for standard output. With --keep, a folder.
     file: PathBuf,
-    /// Write SYSTEM-TIME.backup into the folder FILE. Then keep only this many of the cluster's newest backups in that
-    /// folder. Backups of other clusters are never deleted.
+    /// Treat FILE as a folder, and write the backup there as SYSTEM-TIME.backup. Then keep only this many of the
+    /// cluster's newest backups in that folder. Backups of other clusters are never deleted.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..))]
     keep: Option<u16>,
     /// Read one node's own copy, without asking a majority. The last acknowledged writes may be missing. A node that
@@ -141,7 +141,8 @@ pub(crate) async fn run(options: &BackupOptions) -> CommandResult {
     let backup = if options.dir.is_empty() {
         live::back_up(&options.cluster.cluster()?, options, watchdog).await?
     } else {
-        // Writing a snapshot of etcd waits for a channel, which the thread of an event loop must not do.
+        // Writing an etcd snapshot blocks on a channel, which is not allowed on the event loop's thread. So the backup
+        // runs on another thread.
         let result =
             std::thread::scope(|scope| scope.spawn(|| folders::back_up(options, watchdog)).join());
         result.expect("reading folders does not panic")?

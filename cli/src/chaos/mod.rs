@@ -71,7 +71,7 @@ pub(crate) struct ChaosOptions {
         value_parser = scenario_parser()
     )]
     scenario: Vec<Scenario>,
-    // It comes first, because clap takes `time` out of the matches when it fills that field.
+    // This field must come before `time`, because clap removes that option from the matches when it fills its field.
     #[command(flatten)]
     is_time_given: IsTimeGiven,
     /// The time limit for all scenarios together. `power-cut` and `random` use the time that the other scenarios leave.
@@ -188,7 +188,10 @@ impl<'a> Printer<'a> {
             format!("{sentence}\nThe logs, requests and timelines are in {}.", folder.display());
         println!("\n{}", escape_lines(&end));
         if !self.caveats.is_empty() {
-            println!("{} If that is by design, add failover = false.", self.caveats.join(" "));
+            println!(
+                "{} If that is by design, add failover = false to the file that describes the server.",
+                self.caveats.join(" ")
+            );
         }
     }
 }
@@ -230,7 +233,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     write_junit(options, &[TestCase::of_run("The run has not finished. Its output says why.")])?;
     let config = read_config(&options.file)?;
     let warnings = warn(&options.file, &config);
-    // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
+    // Each connection has threads that allocate only a few bytes. Huge pages would multiply their memory use, so they
+    // are disabled.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     let is_chosen = |candidate: &Scenario| {
@@ -275,7 +279,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     printer.test_cases.extend(ran.as_ref().err().map(|error| TestCase::of_run(error)));
     write_junit(options, &printer.test_cases)?;
     match ran {
-        // A server that has failed in one scenario may not even start in the next.
+        // A server that has failed one scenario may not even start in the next. Report that error as a detail, so that
+        // the failed check still decides the exit code.
         Err(error) if exit == Exit::CHECK_FAILED => printer.details.push(error),
         ran => ran.map_err(CommandError::usage)?,
     }
@@ -301,10 +306,11 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
 
 fn write_junit(options: &ChaosOptions, cases: &[TestCase]) -> CommandResult<()> {
     let Some(path) = &options.junit else { return Ok(()) };
-    // In `archipel chaos --junit etcd.toml`, the report's name was forgotten.
+    // Catches `archipel chaos --junit etcd.toml`, where the user forgot the report's name, so that the report would
+    // overwrite the configuration.
     if path.extension() == Some("toml".as_ref()) || *path == options.file {
         return Err(CommandError::usage(format!(
-            "The report would replace {}. Write --junit report.xml, for example.",
+            "The report would replace {}. Give the report its own name, as in --junit report.xml.",
             path.display()
         )));
     }
@@ -325,8 +331,10 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
             quote(&file.to_string_lossy()),
             scenario.name()
         );
-        let sentence =
-            format!("The server has failed. To try one scenario again: {}", adapt(&command));
+        let sentence = format!(
+            "The server has failed the test. To rerun a failed scenario: {}",
+            adapt(&command)
+        );
         return ("violated", Exit::CHECK_FAILED, sentence);
     }
     if has(|verdict| matches!(verdict, ScenarioVerdict::Undecided(_))).is_some()

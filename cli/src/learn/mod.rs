@@ -81,7 +81,7 @@ pub(crate) struct LearnOptions {
     /// The language: en or fr. Default: the terminal's language.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
-    /// Write the course to this folder, for any web server.
+    /// Write the course to this folder as a static website.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "lang"])]
     out: Option<PathBuf>,
     /// Write the book's example programs to this folder. Existing files are kept.
@@ -177,7 +177,7 @@ fn adapt_page(page: &str, mut invocation: Invocation) -> String {
     const KINDS: [&str; 6] = ["sh", "bash", "shell", "console", "powershell", "text"];
     invocation.words = notation::html::escape(&invocation.words);
     if cfg!(windows) {
-        // On Windows, all other commands are typed inside the course's container.
+        // On Windows, only these commands are rewritten. All others are typed inside the course's container.
         invocation.subcommands.retain(|name| book::WINDOWS_COMMANDS.contains(&name.as_str()));
     }
     let adapt = |part: &str| {

@@ -71,10 +71,10 @@ pub(crate) struct PlayOptions {
     /// Only print the address of the page.
     #[arg(long)]
     no_open: bool,
-    /// Run the cluster in this program instead of the browser, for browsers without WebAssembly.
+    /// Run the simulation in this process instead of in the browser, for browsers without WebAssembly.
     #[arg(long)]
     native: bool,
-    /// Write the page to this folder, for any web server.
+    /// Write the page to this folder as a static website.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "native"])]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -169,7 +169,7 @@ fn address(options: &ScenarioOptions) -> CommandResult<String> {
     }
     let mut scenario = options.scenario()?;
     if !options.has("seed") {
-        // Without a seed, the reader causes all faults.
+        // Without a seed, no random faults are injected: the reader causes all faults.
         scenario.seed = 7;
         scenario.is_fault_free = true;
         scenario

@@ -21,7 +21,7 @@ fn wait_for_parts(browser: &mut Browser, ids: &str) {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
+fn a_session_is_read_part_by_part_and_the_table_of_contents_shows_the_progress() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "en/sessions/06.html#exercise");
@@ -33,7 +33,7 @@ fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
     browser.evaluate("document.querySelector('.turn').scrollIntoView()");
     let progress = "document.querySelector('.session > [open] .progress').textContent";
     browser.wait_for(&format!("{progress} === '1/7'"));
-    // The exercise and the test were read too, but they need the check.
+    // The exercise and the test were read too, but they count only once the check has passed.
     browser.evaluate(
         "document.dispatchEvent(new CustomEvent('archipel-solved', { detail: 'broadcast' }))",
     );

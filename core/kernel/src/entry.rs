@@ -50,7 +50,7 @@ pub enum EntryKind {
     Format,
 }
 
-/// Where an entry was requested, and who gets the response: a ticket of one incarnation of a replica.
+/// The origin of an entry: the replica incarnation and the ticket that requested it, and that get the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     /// The replica and its incarnation.
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fingerprint_takes_eight_bytes_and_no_space_if_absent() {
+    fn a_fingerprint_adds_eight_bytes_to_a_frame_only_if_it_is_present() {
         let plain = full();
         let session = plain.session().map(|session| Session { fingerprint: Some(11), ..session });
         let entry = Entry::new(EntryHead { session, ..*plain.head() }, plain.data());

@@ -72,7 +72,9 @@ impl Answers {
             |choice: &&Choice| choice.is.as_deref().is_some_and(|part| result.contains(part));
         match choices.iter().filter(is_right).count() {
             1 => Ok(choices.iter().position(|choice| is_right(&choice)).expect("there is one")),
-            count => Err(format!("the run gives `{result}`, which {count} choices describe")),
+            count => Err(format!(
+                "the run gives `{result}`, which matches {count} choices instead of exactly one"
+            )),
         }
     }
 }
@@ -162,7 +164,7 @@ fn in_both_languages(table: &toml::Table) -> Result<Translated, TomlError> {
 
 pub(crate) fn text(table: &toml::Table, name: &str) -> Result<String, TomlError> {
     let value = table.get(name).and_then(toml::Value::as_str);
-    // A long text has several lines.
+    // A long text is wrapped over several lines in the file, so collapse its whitespace.
     let text = value.map(|text| text.split_whitespace().collect::<Vec<_>>().join(" "));
     text.ok_or_else(|| format!("`{name}` is missing"))
 }

@@ -229,7 +229,7 @@ fn group_by_name(assignments: &[GradedAssignment]) -> BTreeMap<String, Vec<Place
             {
                 key.clone_from(full);
             }
-            // A student may change their name during the term.
+            // Group rows with the same id together, because a student may change their name during the term.
             if let Some(id) = lasting_id(row) {
                 key = key_of_id.entry(id).or_insert(key).clone();
             }
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_merged_across_platforms_and_a_missing_score_prevents_a_total() {
+    fn rows_from_all_platforms_are_merged_but_totalled_only_if_no_score_is_missing() {
         let assignments = [
             graded(
                 Layout::Moodle,

@@ -19,7 +19,8 @@ use framework::{
     response::ApiResponse,
 };
 
-/// The purpose for which the proof in a payment number is made.
+/// The kind of the proof (message authentication code) in a payment number. A proof of one kind is not valid for
+/// another.
 const PAYMENT_PROOF: &str = "payment";
 
 /// `PUT /bank`.
@@ -40,16 +41,18 @@ pub(super) async fn set(
     Ok(ApiResponse::ok(&body))
 }
 
-/// `DELETE /bank`. An order and the bank's address are read from one view, so no later order reaches the bank. Backups
-/// of the shop and of the bank then agree.
+/// `DELETE /bank`. An order and the bank's address are always read from the same view, so no order that is placed after
+/// this request reaches the bank. Backups of the shop and of the bank that are taken afterwards therefore agree.
 pub(super) async fn remove(server: &ShopServer) -> Result<ApiResponse, ApiError> {
     let no_bank = BankEndpoint { addresses: Bytes::new(), uses_dispatcher: false };
     execute(server, &Command::SetBank(no_bank), None).await?;
     Ok(ApiResponse::ok(&Empty {}))
 }
 
-/// `POST /verdicts`: a callback with which the bank reports a payment's result after its initial response. The proof in
-/// the payment's number shows that the sender has received the payment message, or may read the bank's payments.
+/// `POST /verdicts`: a callback with which the bank reports a payment's result after its initial response. The
+/// payment's number authenticates the sender: it contains a code that only this shop can compute (see
+/// `payment_number`). The sender must therefore have received the payment message, or have permission to read the
+/// bank's payments.
 pub(super) async fn payment_result(
     server: &ShopServer,
     request: &ApiRequest,
@@ -73,7 +76,7 @@ pub(super) fn order_body(request: &ApiRequest) -> Result<NewOrder, ApiError> {
                        \"animals\" and \"patienceMs\".";
         ApiError::bad_request("bad_field", message)
     })?;
-    // Only the bank validates the card number, and a retried order needs no card number.
+    // Accept a missing card number: only the bank validates it, and a retried order needs none.
     if object.get("cardNumber").is_none_or(Value::is_null) {
         object.insert("cardNumber".to_owned(), "".into());
     }

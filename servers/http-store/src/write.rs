@@ -72,7 +72,7 @@ pub(super) async fn delete(
     }
 }
 
-/// The database and the key of a request that names its key in the path.
+/// The key that a request names in its path.
 fn key_in_path(request: &ApiRequest) -> Bytes {
     Bytes::copy_from_slice(request.path_parameter.as_bytes())
 }
@@ -183,7 +183,7 @@ fn expected_revision(request: &ApiRequest) -> Result<Option<u64>, ApiError> {
         Some("absent") => 0,
         Some(text) => text.parse().map_err(|_| {
             let message =
-                "The parameter \"expect\" must be absent, or a revision from the header X-Revision.";
+                "The parameter \"expect\" must be the word \"absent\", or a revision from the header X-Revision.";
             ApiError::bad_request("bad_expect", message)
         })?,
     };

@@ -46,8 +46,8 @@ impl MessageBacklog {
         self.entries.push_back(messages);
     }
 
-    /// Removes the first entry if the tables, whose next message is `next`, contain it. Also returns the number after
-    /// the last message that was lost, or 0.
+    /// Removes and returns the first entry if all its messages are numbered below `next`, the next message number in
+    /// the tables. Also returns the number after the last lost message, or 0 if none was lost.
     pub(super) fn take(&mut self, next: u64) -> (Option<PublishedMessages>, u64) {
         self.advance(next);
         let first = self.entries.pop_front_if(|first| first.numbers().end <= next);
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_is_taken_once_and_not_before_the_tables_have_it() {
+    fn a_backlog_entry_is_taken_once_and_only_after_it_was_applied_to_the_tables() {
         let mut backlog = MessageBacklog::default();
         backlog.add(entry(0, 1));
         assert_eq!(backlog.take(0), (None, 0));

@@ -330,7 +330,7 @@ pub(crate) fn range_of_mask(mask: &[u8]) -> Option<AddressRange> {
     range_of_host(split_host(mask).1)
 }
 
-/// Splits a mask at its `@`. Without one, it covers all hosts.
+/// Splits a mask at its `@`. A mask without an `@` covers all hosts.
 fn split_host(mask: &[u8]) -> (&[u8], &[u8]) {
     match mask.iter().position(|byte| *byte == b'@') {
         Some(end) => (&mask[..end], &mask[end + 1..]),
@@ -515,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_name_a_user_in_different_ways() {
+    fn the_user_is_extracted_from_each_form_of_mask_that_clients_send() {
         for mask in ["vic", "vic!*@*", "*!*vic@*", "*!~vic@host", "*!*@user-vic", "*!x@user-vic"] {
             assert_eq!(user_of_mask(mask.as_bytes()).as_deref(), Some(&b"vic"[..]), "{mask}");
         }

@@ -40,7 +40,7 @@ struct Candidate {
     contact: Contact,
     path: usize,
     state: State,
-    /// It has not replied once, and is queried again.
+    /// True if a query to this node has failed once, and the node is being queried again.
     is_retried: bool,
 }
 
@@ -68,7 +68,7 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    /// Starts a lookup from these nodes, along so many paths, at least one.
+    /// Starts a lookup from these nodes, along `paths` disjoint paths (at least one).
     #[must_use]
     pub fn new(target: Id, seeds: &[Contact], paths: usize) -> Self {
         let candidates = BTreeMap::new();
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byzantine_node_spoils_one_path_and_fills_no_memory() {
+    fn a_byzantine_node_spoils_only_one_path_and_cannot_exhaust_memory() {
         let target = Id([0; 20]);
         let mut lookup = Lookup::new(target, &[1, 2].map(Contact::numbered), 2);
         let [byzantine, honest] = lookup.next_contacts()[..] else {

@@ -78,7 +78,7 @@ fn an_abandoned_request_is_not_executed() {
 }
 
 #[test]
-fn a_restarted_node_treats_new_commands_like_all_others() {
+fn a_loading_node_does_not_refuse_newer_commands_as_unsupported() {
     let mut server = Server::archipel_with(3, &["--request-timeout-ms", "500"]);
     server.cluster().wait_for_latest_format();
     server.cluster().kill_all();
@@ -97,7 +97,7 @@ fn a_restarted_node_treats_new_commands_like_all_others() {
     assert!(commands.iter().all(|args| is_loading(&mut client, args) == Some(true)));
     server.cluster().nodes[1].start();
     wait_until("the commands are executed", || {
-        // A write with an unknown outcome closes its connection.
+        // Each command gets a new connection, because a write with an unknown outcome closes its connection.
         commands.iter().all(|args| is_loading(&mut server.open(0), args) == Some(false))
     });
 }

@@ -40,11 +40,12 @@ pub(super) fn run(
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let log = |step: &Step| folder.join(format!("{}.log", step.name));
     println!("The output of running steps is in {}.", folder.display());
-    // Once Cargo has built this program again, Linux reports its path as deleted.
+    // The path is looked up now, because Linux reports it as deleted once Cargo has rebuilt this program.
     let xtask =
         &env::current_exe().map_err(|error| format!("xtask cannot find its own file: {error}"))?;
     let start = Instant::now();
-    // A third-party program may have been removed since the step passed, even though the sources are unchanged.
+    // The step `tools` always runs: a third-party program may have been removed since the step passed, even though the
+    // sources are unchanged.
     let has_passed = |step: &&Step| {
         step.name != TOOLS && passed_steps.is_some_and(|steps| steps.has_passed(step.name))
     };
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn every_step_runs_once_after_those_that_it_names_and_within_its_lane() {
+    fn every_step_runs_once_in_its_lane_after_its_prerequisites() {
         for steps in [Level::Quick.steps(), Level::Full.steps()] {
             let names = sorted(steps.iter().map(|step| step.name).collect());
             assert_eq!(sorted(run(&steps, "")), names);
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn linters_come_first_and_a_finding_of_theirs_ends_the_run() {
+    fn linters_run_first_and_a_lint_failure_ends_the_run() {
         let first = ["format", "lints", "tidy", "tools"];
         for steps in [Level::Quick.steps(), Level::Full.steps()] {
             assert_eq!(sorted(run(&steps, "")[..first.len()].to_vec()), first);

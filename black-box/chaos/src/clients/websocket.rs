@@ -1,4 +1,5 @@
-//! Sends requests over WebSocket. A connection carries one request at a time, and is reused only after the reply.
+//! Sends requests over WebSocket. A connection carries one request at a time, and is reused only after the reply has
+//! arrived.
 //!
 //! A reader of a chat room keeps its connection open after `join`. Each `read` collects the messages pushed since the
 //! previous `read`.
@@ -235,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_timeout_counts_as_unanswered_and_a_closed_connection_as_answered() {
+    fn a_closed_connection_counts_as_an_answer_but_a_handshake_timeout_does_not() {
         let (_listener, client) = listen();
         let silence = client.call(&read_within(Duration::from_millis(100)));
         assert_eq!((silence.outcome, silence.is_answered), (Outcome::NotDone, false));

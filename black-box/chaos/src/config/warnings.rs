@@ -127,7 +127,7 @@ fn check_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
     let cas = client.cas.as_ref().filter(|cas| cas.get_ref().as_bool() != Some(false));
     let reason = match config.workload {
         WorkloadKind::Registers => {
-            "this `protocol` needs it to be a request template with {key}, {from} and {to}"
+            "with this `protocol`, its value must be a request template with {key}, {from} and {to}"
         }
         _ => "the `workload` is not \"registers\"",
     };
@@ -142,7 +142,7 @@ fn check_headers(warnings: &mut Warnings, client: &Client, config: &Config) {
     let of_types = types.flat_map(|request| request.needed.iter().chain(request.optional));
     let known: Vec<&str> =
         of_types.copied().chain(["request", "name", "number", "index", "port"]).collect();
-    // A placeholder may also name a field of the response to `setup` or `take`.
+    // Any placeholder may be valid if it can name a field of the response to `setup` or `take`, so nothing is checked.
     if client.setup.is_some() || config.workload == WorkloadKind::Queue {
         return;
     }

@@ -34,8 +34,8 @@ pub(super) struct Routes {
     services: Vec<&'static str>,
     /// Maps each message to the step that handles it.
     handled_in: BTreeMap<usize, usize>,
-    /// The messages whose sender has a step that sends them. This excludes messages from the disk and from a scene's
-    /// clients.
+    /// The messages that are sent in a step of their sender. The disk and a scene's clients have no steps, so their
+    /// messages are not included.
     has_origin: BTreeSet<usize>,
 }
 
@@ -161,6 +161,7 @@ impl Diagram<'_> {
             Event::Turn(..) | Event::Service(_) | Event::Request(_) => false,
             Event::Start(_) => step.at_ns > 0,
             Event::Response(index) => {
+                // All clients share one lane, so any client selects it.
                 self.add_row(number, Some(Party::Client(0)), "");
                 report.history[index].outcome == Outcome::Timeout || report.remark(index).is_some()
             }

@@ -185,7 +185,7 @@ impl Server {
     async fn state(&self, done: Option<String>) -> Value {
         let (mut state, view) =
             self.with_system(|system| (system.to_json(done), SystemView::of(system))).await;
-        // The last state of a stuck program says nothing about its present role.
+        // A stuck program is not queried, because its last reported state says nothing about its present role.
         let is_asked = |node: &usize| {
             let own = &state["nodes"][node];
             view.plan.system.page.has_status()
@@ -281,7 +281,7 @@ mod tests {
     use super::move_ports;
 
     #[test]
-    fn each_usual_port_is_replaced_once() {
+    fn each_default_port_in_a_text_is_replaced_exactly_once() {
         let moved =
             move_ports("127.0.0.1:4001 127.0.0.1:4002 127.0.0.1:40010 4001", 4001, &[4002, 4001]);
         assert_eq!(moved, "127.0.0.1:4002 127.0.0.1:4001 127.0.0.1:40010 4001");

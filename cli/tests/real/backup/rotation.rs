@@ -38,7 +38,7 @@ fn record_of(backup: &Path) -> PathBuf {
 }
 
 #[test]
-fn the_schedules_keep_the_last_backups_and_set_the_metric() {
+fn scheduled_backups_keep_the_newest_files_and_update_the_last_backup_metric() {
     let folder = Folder::new("rotation");
     let (mut cluster, port) = start_node("queue", &[]);
     let last_backup = || metric(port, "archipel_last_backup_timestamp_seconds").unwrap();
@@ -89,7 +89,7 @@ fn a_node_that_returns_empty_does_not_delete_the_backups_of_its_old_data() {
 }
 
 #[test]
-fn backups_belong_together_if_their_common_nodes_have_the_same_disks() {
+fn backups_count_as_the_same_cluster_if_their_common_nodes_have_the_same_disks() {
     let folder = Folder::new("origins");
     let (_node, port) = start_node("bank", &[]);
     let source = ["--cluster", &port.to_string()];
@@ -121,7 +121,7 @@ fn leftovers_of_a_killed_run_are_deleted_before_the_next_run_needs_the_space() {
     fs::write(&killed, "").unwrap();
     let writer = File::create(&running).unwrap();
     writer.lock().unwrap();
-    // This run fails after it has begun.
+    // The missing tables make this run fail after it has deleted the leftovers.
     cluster.kill_all();
     let dir = &cluster.nodes[0].folder;
     fs::remove_dir_all(dir.join("tables")).unwrap();
@@ -138,7 +138,7 @@ fn a_backup_comes_from_the_cluster_with_the_most_addresses_and_is_recorded_only_
     let has_backup = |port| metric(port, "archipel_last_backup_timestamp_seconds").unwrap() > 1.0;
     let addresses = format!("127.0.0.1:{other},127.0.0.1:{real},localhost:{real}");
     let mut has_used_other = false;
-    // A node that responds slowly comes last.
+    // A node that responds slowly is tried last, so on a busy machine the backup may need several attempts.
     wait_until("the backup is of the real cluster", || {
         let is_other = rotate(&folder, "1", ["--cluster", &addresses]).1["from"]
             == format!("127.0.0.1:{other}");

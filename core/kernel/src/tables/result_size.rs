@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The storage overhead of a row, on top of its key and value, in bytes.
 const ROW_OVERHEAD_BYTES: u64 = 16;
 
-/// Up to this size a row counts each time it is written. Most entries then need no map.
+/// Until the result exceeds this size, a row counts each time it is written, so most entries need no map of rows.
 const UNTRACKED_BYTES: u64 = 32 << 10;
 
 /// The size of the rows that an entry has written. A script that writes one row again and again has a small result.
@@ -44,7 +44,7 @@ mod tests {
     use super::{ROW_OVERHEAD_BYTES, ResultSize, UNTRACKED_BYTES};
 
     #[test]
-    fn a_row_counts_once_and_not_after_its_deletion() {
+    fn an_overwritten_row_counts_once_and_a_deleted_row_does_not_count() {
         let mut size = ResultSize::default();
         let row_bytes = 1002 + ROW_OVERHEAD_BYTES;
         for _ in 0..10 {

@@ -100,7 +100,8 @@ struct User {
 }
 
 impl User {
-    /// All data of the user. It is unambiguous, because no item contains a space.
+    /// The user's credential and roles, joined by spaces. The encoding is unambiguous, because no item contains a
+    /// space.
     fn record(&self) -> Bytes {
         let credential = self.password.as_deref().unwrap_or(CERTIFICATE.as_bytes());
         [credential, b" ", self.roles.join(" ").as_bytes()].concat().into()
@@ -221,7 +222,8 @@ impl Users {
         self.config().key.clone()
     }
 
-    /// Tokens of version 0.1 become invalid whenever the file changes.
+    /// The authentication status. The key for tokens of version 0.1 is a hash of the file, so those tokens become
+    /// invalid whenever the file changes.
     fn standing(&self) -> AuthStatus {
         let config = self.config();
         let key_of_version_0_1 = Bytes::copy_from_slice(&Sha256::digest(config.text.as_bytes()));
@@ -315,7 +317,7 @@ fn likely_mistake(names: &str) -> Option<&'static str> {
     if names.contains([',', ';']) {
         Some("If you meant several permissions, separate them with spaces only: write:a read:b.")
     } else if names.strip_suffix('*').unwrap_or(names).contains('*') {
-        Some("A * stands for any text only at the end of a name.")
+        Some("A * is a wildcard only at the end of a name.")
     } else {
         (names.starts_with(QUOTES) || names.ends_with(QUOTES))
             .then_some("The quotes are part of that name.")

@@ -11,7 +11,7 @@ use crate::{RunOutcome, Scenario, SystemKind, dynamo};
 pub(super) enum Step {
     /// Changes nothing.
     None,
-    /// Faults end when the bug is found.
+    /// Ends the fault phase at the time when the bug was found.
     CutTimeLimit,
     /// Reduces a numeric setting to this percentage.
     Scale(&'static str, u64),
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn single_faults_are_skipped_after_ranges_of_them() {
+    fn shrinking_tries_to_skip_ranges_of_faults_before_single_faults() {
         let steps = Step::all(&finished_run().1);
         let position =
             |step: Step| steps.iter().position(|other| *other == step).expect("it is tried");

@@ -169,7 +169,7 @@ fn a_refused_change_of_modes_changes_nothing() {
     for number in 1..MASKS_MAX {
         chat.mode("anna", ban(format!("a{number}*!*@*"))).unwrap();
     }
-    // One change can exceed the limit, and all of its masks count.
+    // A single change may take the list over its limit, and all of its masks take effect.
     chat.change("anna", RoomChange::Modes(vec![ban("c*!*@*".into()), ban("v*!*@*".into())]))
         .unwrap();
     assert_eq!((chat.bans().1.len(), chat.say("vic")), (MASKS_MAX + 1, Err(Failure::Banned)));
@@ -305,7 +305,7 @@ fn a_room_without_users_and_operators_opens_again_after_some_time() {
 }
 
 #[test]
-fn a_limit_holds_for_those_who_come_later() {
+fn a_room_at_its_user_limit_refuses_newcomers() {
     let mut chat = Chat::with_room();
     chat.mode("anna", Mode::UserLimit(2)).unwrap();
     chat.say("vic").unwrap();

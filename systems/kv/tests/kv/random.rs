@@ -57,7 +57,7 @@ fn state_machine_and_model_always_agree() {
 
 /// A user's requests are limited by the permissions of the user's role, which change now and then.
 #[test]
-fn a_user_may_do_what_the_roles_allow_and_root_everything() {
+fn users_are_limited_by_their_roles_but_root_is_not() {
     for seed in 0..100 {
         let mut generator = Generator::new(seed);
         let mut store = Store::new();
@@ -325,7 +325,7 @@ fn random_bytes_never_panic() {
         if let Some(kind) = data.first_mut() {
             *kind = 1 + *kind % 22;
         }
-        // After a caller there may be a command of an unknown kind.
+        // Kind 9, `AsUser`, wraps another command, whose kind may be unknown.
         let may_stop = data.first() == Some(&9);
         assert!(store.apply_bytes(&data).is_ok() || may_stop);
         store.query_bytes(data.into());

@@ -1,4 +1,5 @@
-//! A lapse frees a name and hides messages, and deletes nothing. All protocols show a user the same history.
+//! When the modes of a room or the claim to a nickname lapse, the name is freed and messages are hidden, but nothing is
+//! deleted. All protocols show a user the same history.
 
 use harness::{Cluster, Folder, wait_until};
 use serde_json::{Value, json};
@@ -151,7 +152,7 @@ async fn an_operator_without_a_password_who_reconnects_deletes_nothing() {
 
 #[tokio::test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-async fn a_visitor_cannot_take_a_public_history_away_and_root_deletes_hidden_messages() {
+async fn a_visitor_cannot_hide_a_public_history_and_root_can_delete_hidden_messages() {
     let node = Node::start("chat-lapse-visitor").await;
     node.create_public_room().await;
     let mut vic = node.take_over("vic");
@@ -252,7 +253,7 @@ async fn a_ban_of_all_addresses_lapses_although_strangers_keep_reading() {
 
 #[tokio::test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-async fn the_users_of_a_silenced_channel_are_told_when_its_modes_lapse() {
+async fn the_users_of_a_silenced_channel_are_notified_when_its_modes_lapse() {
     let node = Node::start("chat-lapse-silenced").await;
     node.create_public_room().await;
     let mut vic = node.take_over("vic");
@@ -284,7 +285,8 @@ async fn a_guest_who_keeps_their_nickname_keeps_the_history_of_a_channel_with_a_
     let mut next_vic = node.quit(vic, "vic");
     node.wait_for_lapse();
     assert_eq!(irc_history(&mut connect_with_pass()), ["public!", "secret!"]);
-    // Nothing shows that this is the same person, and the key has lapsed.
+    // The new vic sees only the public message: nothing shows that this is the same person, and the channel key has
+    // lapsed.
     next_vic.ask("JOIN #general sesame");
     assert_eq!(irc_history(&mut next_vic), ["public!"]);
 }

@@ -54,7 +54,7 @@ impl Workload for Queue {
                 let response = trial.client().delete(&format!("/task/{id}")).unwrap();
                 if response.status == 507 { Err(DiskFull) } else { Ok(response) }
             });
-            // The dead letters are gone already.
+            // A 404 is for a dead letter, which the purge has already deleted.
             assert!([200, 404].contains(&response.status), "{}", response.text);
             trial.kill_sometimes(Self::STEPS_PER_KILL);
         }
@@ -67,6 +67,6 @@ impl Workload for Queue {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn deleting_ends_a_full_disk() {
+fn deleting_recovers_from_a_full_disk() {
     check::<Queue>();
 }

@@ -249,8 +249,8 @@ impl Node {
             self.insert_at(slot, item);
             return None;
         }
-        // Ascending keys leave nearly full nodes behind. One item moves to the new node, so that a smaller key finds
-        // room there.
+        // When keys are inserted in ascending order, an uneven split leaves the left node nearly full instead of half
+        // empty. One item moves to the new node, so that the left node still has room for a smaller key.
         let left_count = if slot == WIDTH { WIDTH - 1 } else { WIDTH / 2 };
         let mut right = self.split(left_count);
         if slot > left_count {
@@ -500,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn long_numbers_are_told_apart_by_their_heads() {
+    fn long_numeric_keys_get_distinct_heads_within_a_node() {
         fn assert_distinct(node: &Node) {
             let first = usize::from(matches!(node.slots, Slots::Nodes(_)));
             assert!(node.heads[first..node.count].is_sorted_by(|head, next| head < next));
@@ -517,7 +517,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_in_order_leave_full_nodes_behind() {
+    fn inserting_keys_in_order_fills_the_nodes() {
         let mut tree = Tree::default();
         for key in 0..10_000_u32 {
             let key = key.to_be_bytes();
