@@ -102,7 +102,7 @@ fn run(CommandLine { comparison, plan }: CommandLine) -> Result<(), String> {
     }
 }
 
-/// Says whose turn it is.
+/// Reports which contestant is measured next.
 fn report_round(round: u32, rounds: u32, name: &str) {
     if rounds > 1 {
         eprint!("round {round} of {rounds}: ");
@@ -137,7 +137,8 @@ mod tests {
     fn the_examples_in_the_help_are_accepted() {
         let all = CommandLine::command();
         all.clone().debug_assert();
-        for command in all.get_subcommands().chain([&all]).filter(|it| !it.is_hide_set()) {
+        for command in all.get_subcommands().chain([&all]).filter(|command| !command.is_hide_set())
+        {
             for example in command.get_after_help().unwrap().to_string().lines().skip(1) {
                 CommandLine::try_parse_from(example.split_whitespace()).unwrap();
             }

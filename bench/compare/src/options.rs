@@ -54,10 +54,10 @@ pub(crate) fn seconds(text: &str) -> Result<Duration, &'static str> {
     count(text).map(Duration::from_secs)
 }
 
-/// The plan of a comparison with these arguments, for another comparison that includes it.
+/// Parses these arguments into the plan of a comparison, so that another comparison can run it.
 pub(crate) fn parse<T: clap::Args>(args: &[String]) -> Result<T, String> {
     let command = T::augment_args(clap::Command::new("archipel-compare").no_binary_name(true));
-    let plan = command.try_get_matches_from(args).and_then(|it| T::from_arg_matches(&it));
+    let plan = command.try_get_matches_from(args).and_then(|matches| T::from_arg_matches(&matches));
     plan.map_err(|error| error.to_string())
 }
 

@@ -17,7 +17,7 @@ pub(crate) fn resident_bytes(pid: u32) -> u64 {
     proc_fs::resident_bytes(pid).unwrap_or(0)
 }
 
-/// The most memory of a process that has been resident, in bytes.
+/// The peak resident memory of a process, in bytes.
 pub(crate) fn peak_bytes(pid: u32) -> u64 {
     proc_fs::peak_bytes(pid).unwrap_or(0)
 }
@@ -49,7 +49,7 @@ mod tests {
     use super::{cpu_time, resident_bytes};
 
     #[test]
-    fn a_process_has_memory_and_a_missing_one_has_nothing() {
+    fn usage_is_reported_for_a_running_process_but_not_for_a_missing_one() {
         assert!(resident_bytes(std::process::id()) > 0);
         assert_eq!(resident_bytes(u32::MAX), 0);
         assert!(cpu_time(u32::MAX).is_zero());

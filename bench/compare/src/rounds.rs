@@ -1,4 +1,4 @@
-//! Measures the contestants in turn, A B A B, so that other processes on the machine affect all of them.
+//! Measures the contestants in turn, A B A B, so that other processes on the machine affect all of them alike.
 
 use std::time::{Duration, Instant};
 
@@ -85,7 +85,7 @@ fn measure_contestant(
     Ok(())
 }
 
-/// The terms, as soon as all members know the leader.
+/// Waits until all members know the leader, and returns their terms.
 pub(crate) fn terms_after_start(
     runtime: &Runtime,
     contestant: &Contestant,

@@ -11,7 +11,7 @@ use crate::{
     store,
 };
 
-/// Who waits. The first of each system is nobody.
+/// The kinds of waiting clients. The first case of each system is the baseline without any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Waiters {
     NoCalls,

@@ -213,7 +213,7 @@ mod tests {
     fn send(trace: &mut Trace, node: usize, to: Party, body: Value) -> usize {
         let now_ns = trace.steps.len() as u64 * MILLISECOND_NS;
         trace.add_step(now_ns, Event::Turn(node, None));
-        trace.add_message((Party::Node(node), to), &Message::new("", "", body), now_ns, None).0
+        trace.add_message(Party::Node(node), to, &Message::new("", "", body), now_ns, None).0
     }
 
     fn add_step(trace: &mut Trace, event: Event) -> usize {

@@ -292,8 +292,9 @@ mod tests {
             let node = usize::from(ms > 10);
             let body = json!({ "type": "beat", "log": vec![node; 200] });
             trace.add_step(at_ns, Event::Turn(node, None));
-            let route = (Party::Node(node), Party::Node(1 - node));
-            let (number, _) = trace.add_message(route, &Message::new("", "", body), at_ns, None);
+            let from = Party::Node(node);
+            let to = Party::Node(1 - node);
+            let (number, _) = trace.add_message(from, to, &Message::new("", "", body), at_ns, None);
             trace.messages[number].fate = if ms == 6 { Fate::Lost } else { Fate::InFlight };
             let paused = [(2, 2), (7, 1), (12, 0)].into_iter().find(|(at_ms, _)| *at_ms == ms);
             if let Some((_, node)) = paused {

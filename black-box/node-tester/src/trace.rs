@@ -161,7 +161,8 @@ impl Trace {
     /// Adds a message that is in flight to the last step. Returns its number and its size in bytes.
     pub(crate) fn add_message(
         &mut self,
-        (from, to): (Party, Party),
+        from: Party,
+        to: Party,
         message: &Message,
         sent_ns: u64,
         cause: Option<usize>,

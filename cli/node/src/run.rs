@@ -67,7 +67,7 @@ pub(crate) async fn run(
     let replay = ClusterReplay::new(security.credentials.clone());
     let system = Arc::clone(&running.service);
     let (for_clients, for_peers) = security::addresses_without_certificates(options, &addresses);
-    let server = CommonServer::new(node, running.cluster, name, (running.api, system), limits)
+    let server = CommonServer::new(node, running.cluster, name, running.api, system, limits)
         .with_credentials(security.credentials.clone())
         .with_root_password(security.root_password_hash.clone())
         .with_required_root(options.security.require_root)

@@ -97,7 +97,7 @@ pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
         "tested": report.tested(),
         "nodes": nodes.collect::<Value>(),
         "faults": faults.collect::<Value>(),
-        "leaderFaults": report.leader_faults.iter().map(|it| of_leader_fault(report, it)).collect::<Value>(),
+        "leaderFaults": report.leader_faults.iter().map(|fault| of_leader_fault(report, fault)).collect::<Value>(),
         "notes": report.notes,
     });
     match &report.verdict {

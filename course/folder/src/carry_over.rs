@@ -107,7 +107,7 @@ impl Earlier {
         })?;
         let starter =
             if lab.has_short_starter_in(*code_language) { self.starter } else { Version::Starter };
-        let carried = lab.carry_over(self.lab, &own, (*code_language, starter), language);
+        let carried = lab.carry_over(self.lab, &own, *code_language, starter, language);
         let carried = carried.expect("the lab continues the earlier one in this language");
         let mut sources = Sources::new(*code_language, carried.program.clone());
         sources.starter = Some(starter).filter(|version| *version == Version::ShortStarter);

@@ -48,7 +48,8 @@ impl Lab {
         &self,
         earlier: &Self,
         program: &str,
-        (code_language, starter): (CodeLanguage, Version),
+        code_language: CodeLanguage,
+        starter: Version,
         language: Language,
     ) -> Option<CarriedOver> {
         if !self.continues.contains(&earlier.name) {

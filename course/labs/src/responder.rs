@@ -56,7 +56,7 @@ impl PageLab {
             let program = request["program"].as_str()?;
             let is_short = request["short"] == true;
             let starter = if is_short { Version::ShortStarter } else { Version::Starter };
-            self.lab.carry_over(earlier, program, (self.code_language, starter), self.language)
+            self.lab.carry_over(earlier, program, self.code_language, starter, self.language)
         };
         carried().map_or_else(|| json!({}), |carried| json!({ "text": carried.program }))
     }

@@ -45,7 +45,7 @@ pub(crate) fn catch_panics<T>(
     })
 }
 
-/// A value of redb whose drop may panic, too.
+/// Wraps a redb value that may panic when it is dropped.
 pub(crate) struct Guarded<T, P: DatabaseFile> {
     value: Option<T>,
     file: Arc<P>,
@@ -78,7 +78,7 @@ impl<T, P: DatabaseFile> DerefMut for Guarded<T, P> {
 impl<T, P: DatabaseFile> Drop for Guarded<T, P> {
     fn drop(&mut self) {
         let value = self.value.take();
-        // The error has been reported to the file, and nobody else waits for this.
+        // `catch_panics` reports any error to the file, and a drop has no caller to return it to.
         let _ = catch_panics(&*self.file, || {
             drop(value);
             Ok(())

@@ -7,7 +7,7 @@ use redb::StorageBackend;
 
 /// The file in which a generation is stored. Its `Debug` output is shown to people and names the file.
 ///
-/// It is dropped when the last reader of the generation is.
+/// It is dropped together with the last reader of the generation.
 pub trait DatabaseFile: Debug + Send + Sync + 'static {
     /// What redb reads and writes.
     type Backend: StorageBackend;

@@ -17,10 +17,10 @@ use kernel::FatalError;
 
 use crate::{read_transaction::Trees, runs::for_each_version};
 
-/// The most pairs of a span. Its bits then fit into half a page.
+/// The maximum number of pairs in a span, chosen so that its bitmap fits into half a page.
 const PAIRS_MAX: usize = 16_000;
 
-/// A span ends when the pairs since its last deletion are so many times as large as the row of a new span.
+/// A span ends once the pairs after its last deletion are this many times as large as the row of a new span.
 const GAP_PER_ROW: usize = 128;
 
 /// The size of a span's row besides its key, in bytes.

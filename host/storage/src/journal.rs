@@ -29,7 +29,8 @@ use crate::{
     deletion_span::DeletionSpan, fatal_error, read_transaction::Trees,
 };
 
-/// Earlier versions would take a generation with a journal for the state before the flush.
+/// The first format with journals. Earlier versions would mistake a generation with a journal for the state before the
+/// flush.
 const JOURNAL_SINCE: FormatVersion = FormatVersion(14);
 
 /// Since this format, the deletions in a journal are spans.
@@ -44,14 +45,14 @@ const PAGE_BYTES: u64 = crate::page_format::PAGE_BYTES as u64;
 /// What a write takes in a page besides its key and value, in bytes.
 const ROW_OVERHEAD_BYTES: u64 = 10;
 
-/// A step counts so many bytes of space for each byte of the pairs whose pages it copies.
+/// The disk space that a step is assumed to need for each byte of the pairs whose pages it copies.
 const SPACE_PER_BYTE: u64 = 4;
 
-/// The space of a step while a generation is opened, in bytes.
+/// The disk space in bytes that one step may use while a generation is being opened.
 const OPENING_STEP_BYTES: u64 = 4 << 20;
 
-/// The disk space in bytes that so many writes of this size may need in one transaction, in a file of `file_bytes`.
-/// Each may copy a page, and redb rounds the pages of a large value up to a power of two.
+/// The disk space in bytes that one transaction may need for `writes` writes with a total size of `bytes`, in a file of
+/// `file_bytes`. Each write may copy a page, and redb rounds the pages of a large value up to a power of two.
 #[must_use]
 pub fn transaction_space(writes: usize, bytes: u64, file_bytes: u64) -> u64 {
     2 * bytes + file_bytes.min(writes as u64 * PAGE_BYTES)
@@ -78,14 +79,15 @@ impl Journal<'_> {
         2 * spans.chain(writes).sum::<u64>() + self.padding_bytes
     }
 
-    /// The writes that have a row each.
+    /// The writes that are stored as one row each, rather than in a span.
     fn writes(&self) -> impl Iterator<Item = &Write> {
         self.flush.changes.iter().filter(|write| self.spans.is_none() || write.value().is_some())
     }
 }
 
 impl<P: DatabaseFile> TablesDatabase<P> {
-    /// True if flushes may have steps: every version that accepts the format of these tables completes them.
+    /// True if a flush may be split into steps. This requires a format in which every version that can open the tables
+    /// also completes an interrupted journal.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -99,7 +101,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
     pub fn plan_journal<'f>(self: &Arc<Self>, flush: &'f Flush) -> Result<Journal<'f>, FatalError> {
-        // The format after the flush counts, so that an upgrade helps a node whose flush does not fit.
+        // Use the format as of the end of the flush, so that an upgrade helps a node whose flush does not fit.
         let key = full_key(FORMATS, &[]);
         let row = match flush.changes.writes_of(FORMATS).find(|write| *write.key() == key) {
             Some(write) => write.shared_value(),
@@ -140,8 +142,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         let rows_max = 1 + space_bytes / (2 * PAGE_BYTES);
         let bytes_max = space_bytes / SPACE_PER_BYTE;
         let view = self.begin_read()?;
-        let range = (&[JOURNAL.0][..], &[u8::MAX; 3][..]);
-        let rows = view.scan_within(range, to_usize(rows_max), to_usize(bytes_max))?;
+        let rows =
+            view.scan_within(&[JOURNAL.0], &[u8::MAX; 3], to_usize(rows_max), to_usize(bytes_max))?;
         if rows.is_empty() {
             return Ok(false);
         }
@@ -183,9 +185,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         span: &DeletionSpan,
         space_bytes: u64,
     ) -> Result<u64, FatalError> {
-        let range = (&span.from[..], &[JOURNAL.0][..]);
         let bytes_max = space_bytes / SPACE_PER_BYTE;
-        let pairs = view.scan_within(range, span.is_deleted.len(), to_usize(bytes_max))?;
+        let pairs =
+            view.scan_within(&span.from, &[JOURNAL.0], span.is_deleted.len(), to_usize(bytes_max))?;
         let (last, _) = pairs.last().ok_or_else(|| self.digest_mismatch())?;
         for ((key, _), _) in
             pairs.iter().zip(&span.is_deleted).filter(|(_, is_deleted)| **is_deleted)
@@ -234,8 +236,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     }
 }
 
-/// A small pair between two large ones takes a page of its own. So each place at which a flush inserts pairs counts
-/// with twice the size of the next stored pair, up to a page.
+/// A small pair between two large ones takes a page of its own. So for each place where a flush inserts pairs, the
+/// estimate adds twice the size of the next stored pair, up to a page.
 fn padding_bytes(trees: &Trees, flush: &Flush) -> Result<u64, FatalError> {
     let puts = flush.changes.iter().filter(|write| write.value().is_some());
     let mut keys = puts.map(Write::key).peekable();

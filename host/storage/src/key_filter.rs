@@ -20,17 +20,17 @@ const LEVELS: u32 = 4;
 /// Each level is this many times larger than the one before.
 const GROWTH: usize = 4;
 
-/// A level is full with this many keys for each word. About 1 % of its answers are false positives then.
+/// A level is full at this many keys per word. Its false positive rate is then about 1 %.
 pub(crate) const KEYS_PER_WORD: usize = 5;
 
 const BITS_PER_KEY: u32 = 5;
 
-/// Has every key that was in the generation since it was opened, so it is valid for all read transactions.
+/// Contains every key that has been in the generation since it was opened, so it is valid for all read transactions.
 #[derive(Debug)]
 pub(crate) struct KeyFilter {
     levels: [OnceLock<Level>; LEVELS as usize],
     first_level_words: usize,
-    /// False until the keys that the file had at the start are added.
+    /// False until the keys that were in the file when it was opened have been added.
     is_complete: AtomicBool,
 }
 
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn too_many_keys_cost_no_more_memory() {
+    fn the_filter_stays_within_its_memory_limit_with_too_many_keys() {
         let filter = KeyFilter::new(BYTES_MAX);
         filter.set_complete();
         (0..400_000_u32).for_each(|key| filter.add(&key.to_be_bytes()));

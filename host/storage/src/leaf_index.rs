@@ -59,12 +59,12 @@ enum Children {
 
 /// The keys of a branch as numbers in the same order.
 struct Fences<T> {
-    /// The number of a key is what its first 16 bytes exceed `base` by, shifted so that all fences fit.
+    /// To convert a key, subtract `base` from its first 16 bytes, and shift the result so that all fences fit.
     base: u128,
     shift: u32,
     /// The usual distance between two fences.
     step: u64,
-    /// Each child has the keys up to its fence. That of the last one is the greatest number.
+    /// Each child holds the keys up to its fence. The fence of the last child is the greatest possible number.
     children: Box<[(u64, T)]>,
 }
 
@@ -130,7 +130,7 @@ impl LeafIndex {
         })
     }
 
-    /// `None` if the page is no branch of the usual size, or there is no memory for its fences.
+    /// `None` if the page is not a branch of the usual size, or there is no memory for its fences.
     fn children_of<'s>(&self, subtree: &'s Subtree) -> Result<Option<&'s Children>, FatalError> {
         if subtree.children.get().is_none()
             && self.free_bytes.load(Ordering::Relaxed) > 0
@@ -169,7 +169,10 @@ impl LeafIndex {
         page: Page,
         buffer: &'b mut [u8; PAGE_BYTES],
     ) -> Result<Option<Node<'b>>, FatalError> {
-        let Some(offset) = self.layout.offset(page).filter(|_| !page.is_large()) else {
+        if page.is_large() {
+            return Ok(None);
+        }
+        let Some(offset) = self.layout.offset(page) else {
             return Ok(None);
         };
         self.file.read(offset, buffer).map_err(fatal_error)?;
@@ -186,7 +189,7 @@ impl Subtree {
 impl<T> Fences<T> {
     fn new(branch: &Node<'_>, child_at: impl Fn(Page) -> T) -> Self {
         let heads: Vec<_> = (0..branch.keys()).map(|index| head_of(branch.key(index))).collect();
-        let [base, last] = [heads.first(), heads.last()].map(|it| it.copied().unwrap_or(0));
+        let [base, last] = [heads.first(), heads.last()].map(|head| head.copied().unwrap_or(0));
         // The fences leave room for a smaller and for a greater number.
         let shift = (u128::BITS - (last - base).leading_zeros()).saturating_sub(u64::BITS - 1);
         let mut fences = Self { base, shift, step: 1, children: Box::default() };
@@ -202,11 +205,11 @@ impl<T> Fences<T> {
         above.map_or(0, |above| above.unwrap_or(u64::MAX).saturating_add(1))
     }
 
-    /// The first child that can have a key. Sets `is_ambiguous` if a later one can have it too.
+    /// The first child that may contain a key. Sets `is_ambiguous` if a later child may contain it too.
     fn find(&self, head: u128, is_ambiguous: &mut bool) -> &T {
         let number = self.number_of(head);
         let last = self.children.len() - 1;
-        // Interpolation search: hashes are spread evenly, so this is usually in the right line of the cache.
+        // Interpolation search: hashes are spread evenly, so the guess usually lands in the right cache line.
         let mut index = usize::try_from(number / self.step).map_or(last, |guess| guess.min(last));
         while index > 0 && self.children[index - 1].0 >= number {
             index -= 1;
@@ -231,10 +234,11 @@ mod tests {
     use super::{LeafIndex, Lookup};
     use crate::{Slice, checked_file::CheckedFile, tests::Memory};
 
-    /// So many B-trees need a catalog with a branch.
+    /// Enough B-trees that the catalog needs a branch page.
     const TREES: usize = 100;
 
-    /// Stores the even ones of 20,000 keys in the last B-tree, and looks up all. Returns the share of unknown results.
+    /// Stores every second one of 20,000 keys in the last B-tree, and looks up all of them. Returns the share of
+    /// lookups whose result is unknown.
     fn unknown_share(
         bytes_max: usize,
         mut pair: impl FnMut(&mut Rng) -> (Vec<u8>, Vec<u8>),
@@ -248,8 +252,10 @@ mod tests {
         for (number, name) in names().enumerate() {
             let definition = TableDefinition::<Slice, Slice>::new(&name);
             let mut tree = transaction.open_table(definition).unwrap();
-            for (key, value) in pairs.iter().step_by(2).filter(|_| number == TREES - 1) {
-                tree.insert(&key[..], &value[..]).unwrap();
+            if number == TREES - 1 {
+                for (key, value) in pairs.iter().step_by(2) {
+                    tree.insert(&key[..], &value[..]).unwrap();
+                }
             }
         }
         transaction.commit().unwrap();
@@ -291,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn fences_beyond_the_memory_are_left_to_redb() {
+    fn lookups_fall_back_to_redb_when_the_fences_exceed_the_memory_limit() {
         let share = unknown_share(8000, hashed_pair);
         assert!((0.1..0.95).contains(&share), "{share}");
     }

@@ -61,7 +61,7 @@ fn is_content_error(error: &std::io::Error) -> bool {
     matches!(error.kind(), std::io::ErrorKind::InvalidData | std::io::ErrorKind::UnexpectedEof)
 }
 
-/// What redb says about a database in which an operation has failed before.
+/// redb's error message for a database in which an earlier operation has failed.
 const EARLIER_ERROR: &str = "the tables: an earlier operation has failed";
 
 /// Converts an error of redb: to [`FatalError::Corrupt`] if the data is invalid, otherwise to [`FatalError::Storage`].

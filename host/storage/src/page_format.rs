@@ -69,12 +69,17 @@ impl Page {
     /// The root of the catalog of our B-trees in the last commit, if there are any.
     pub(crate) fn of_catalog(header: &[u8; HEADER_BYTES]) -> Option<Self> {
         let commit = last_commit(header);
-        Self::at(commit, 8).filter(|_| commit[1] != 0)
+        let has_catalog = commit[1] != 0;
+        if has_catalog { Self::at(commit, 8) } else { None }
     }
 
-    /// The root in a definition; `None` if the B-tree is empty.
+    /// The root page in a B-tree's definition; `None` if the B-tree is empty.
     pub(crate) fn of_root(definition: &[u8]) -> Option<Self> {
-        Self::at(definition, 10).filter(|_| definition[9] != 0)
+        let root = Self::at(definition, 10)?;
+        if definition[9] == 0 {
+            return None;
+        }
+        Some(root)
     }
 
     /// True if it has more than [`PAGE_BYTES`].
@@ -112,7 +117,7 @@ impl<'p> Node<'p> {
         let count = self.keys();
         let (ends, items) =
             if self.is_leaf() { (4, 2 * count) } else { (8 + 24 * (count + 1), count) };
-        let end_of = |count| end_of_items(self.0, (ends, ends + 4 * items), None, count);
+        let end_of = |count| end_of_items(self.0, ends, ends + 4 * items, None, count);
         &self.0[end_of(index).expect(IS_INTACT)..end_of(index + 1).expect(IS_INTACT)]
     }
 
@@ -162,7 +167,7 @@ impl Layout {
 
     /// The roots of the last commit. redb itself checks the checksum of the commit.
     pub(crate) fn roots(&self, header: &[u8; HEADER_BYTES]) -> Vec<Reference> {
-        // redb then checks all pages before it opens the file, and may fall back to the other commit.
+        // In this case redb checks all pages before it opens the file, and may fall back to the other commit.
         if header[9] & TWO_PHASE_FLAG == 0 {
             return Vec::new();
         }
@@ -189,16 +194,16 @@ impl Layout {
                 let numbers = 8 + 16 * (count + 1);
                 let key_ends = 8 + 24 * (count + 1);
                 let keys = key_ends + key_ends_bytes;
-                check_up_to(end_of_items(page, (key_ends, keys), tree.key_bytes, count)?)?;
+                check_up_to(end_of_items(page, key_ends, keys, tree.key_bytes, count)?)?;
                 let child = |index| self.reference(page, numbers + 8 * index, 8 + 16 * index, tree);
                 (0..=count).map(child).collect()
             }
             LEAF => {
                 let value_ends = 4 + key_ends_bytes;
                 let keys = value_ends + value_ends_bytes;
-                let values = end_of_items(page, (4, keys), tree.key_bytes, count)?;
+                let values = end_of_items(page, 4, keys, tree.key_bytes, count)?;
                 let end_of_values =
-                    |count| end_of_items(page, (value_ends, values), tree.value_bytes, count);
+                    |count| end_of_items(page, value_ends, values, tree.value_bytes, count);
                 check_up_to(end_of_values(count)?)?;
                 let definitions = 0..if tree.is_catalog { count } else { 0 };
                 let root = |index| self.root_of_tree(page.get(end_of_values(index)?..)?);
@@ -208,7 +213,7 @@ impl Layout {
         }
     }
 
-    /// The root in a definition; `None` if the B-tree is empty.
+    /// The reference to the root page in a B-tree's definition; `None` if the B-tree is empty.
     fn root_of_tree(&self, definition: &[u8]) -> Option<Reference> {
         let width = |at: usize| match array_at::<5>(definition, at)? {
             [0, ..] => Some(None),
@@ -216,7 +221,10 @@ impl Layout {
         };
         let tree = TreeKind { key_bytes: width(42)?, value_bytes: width(47)?, is_catalog: false };
         let has_root = definition[0] == PLAIN_TREE && definition[9] != 0;
-        self.reference(definition, 10, 18, tree).filter(|_| has_root)
+        if !has_root {
+            return None;
+        }
+        self.reference(definition, 10, 18, tree)
     }
 
     fn reference(
@@ -244,15 +252,17 @@ fn last_commit(header: &[u8; HEADER_BYTES]) -> &[u8] {
     &header[if header[9] & SECOND_COMMIT_FLAG == 0 { 64 } else { 192 }..]
 }
 
-/// The size of the list of the ends of so many keys or values.
+/// The size of the list of end offsets for `count` keys or values. Items of a fixed width need no such list.
 const fn ends_bytes(width: Option<u8>, count: usize) -> usize {
     if width.is_some() { 0 } else { 4 * count }
 }
 
-/// Where the first `count` keys or values end, given where the list of their ends begins and where they begin.
+/// The offset at which the first `count` keys or values end. Their list of end offsets is at `ends`, and the first item
+/// is at `start`.
 fn end_of_items(
     page: &[u8],
-    (ends, start): (usize, usize),
+    ends: usize,
+    start: usize,
     width: Option<u8>,
     count: usize,
 ) -> Option<usize> {

@@ -1,4 +1,4 @@
-//! [`PairList`]: pairs in memory, on their way into full pages of a B-tree.
+//! [`PairList`]: buffers pairs in memory, so that they can be written to a B-tree as full pages.
 
 use std::ops::Bound;
 
@@ -31,7 +31,7 @@ impl PairList {
         self.bytes.len()
     }
 
-    /// Replaces all that a B-tree has in a range by these pairs, which must be in that range.
+    /// Replaces the contents of a key range of a B-tree with these pairs, which must lie in that range.
     pub(crate) fn replace(
         &self,
         tree: &mut Table<'_, Slice, Slice>,

@@ -24,7 +24,7 @@ use crate::{
     tables_database::read_meta,
 };
 
-/// Lookups in the hashed table bypass the page cache once the tables would fill it so many times.
+/// Lookups in the hashed table bypass the page cache once the tables are this many times as large as the cache.
 const CACHE_BYPASS_RATIO: u64 = 2;
 
 /// The B-trees of a generation at one commit.
@@ -35,7 +35,7 @@ pub(crate) struct Trees {
     pub(crate) runs: Vec<OpenRun>,
     /// The table whose pairs are in the runs.
     hashed_table: Option<TableId>,
-    /// For that table, if it is too large for the page cache. It has the runs, then the main tree.
+    /// An index for that table, if it is too large for the page cache. It covers the runs, then the main tree.
     index: Option<LeafIndex>,
     /// The generation's row cache, and the version of this commit in it.
     pub(crate) rows: Arc<RowCache>,
@@ -64,7 +64,7 @@ impl Trees {
         let head = head_of(key);
         let hash = xxh3_64(key);
         let runs = self.runs_between(key, key);
-        let index = self.index.as_ref().filter(|_| !runs.is_empty());
+        let index = if runs.is_empty() { None } else { self.index.as_ref() };
         for position in 0..=runs.len() {
             let tree = match runs.get(position) {
                 Some(run) if head < run.head_min || run.filter.excludes(hash) => continue,
@@ -96,7 +96,7 @@ impl Trees {
         trees.map(|tree| tree.range::<&[u8]>(bounds).map_err(fatal_error)).collect()
     }
 
-    /// All runs if their table has keys between these two, otherwise none.
+    /// All runs if the range from one key to the other overlaps the runs' table, otherwise none.
     fn runs_between(&self, first: &[u8], last: &[u8]) -> &[OpenRun] {
         let is_between = |table: TableId| (first.first()..=last.first()).contains(&Some(&table.0));
         if self.hashed_table.is_some_and(is_between) { &self.runs } else { &[] }
@@ -154,8 +154,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         })
     }
 
-    /// The caller has locked the manifest, and then begun a read transaction. So if there is a later commit, it has
-    /// only packed the same pairs.
+    /// The caller must lock the manifest and then begin a read transaction. Any later commit can then only have packed
+    /// the same pairs.
     fn leaf_index(&self, manifest: &Manifest) -> Option<LeafIndex> {
         let names = manifest.runs.iter().map(Run::name).chain([PAIRS.name().to_owned()]);
         let is_large = manifest.stored_bytes > CACHE_BYPASS_RATIO * self.cache_bytes as u64;
@@ -198,12 +198,13 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         to: &[u8],
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        self.scan_within((from, to), limit, usize::MAX)
+        self.scan_within(from, to, limit, usize::MAX)
     }
 
     fn scan_within(
         &self,
-        (from, to): (&[u8], &[u8]),
+        from: &[u8],
+        to: &[u8],
         limit: usize,
         bytes_max: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {

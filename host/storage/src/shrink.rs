@@ -16,10 +16,10 @@ use crate::{
 /// Larger pairs have a page each, so packing gains nothing.
 const PACKED_PAIR_BYTES_MAX: usize = 2048;
 
-/// With less free space, the file is shrunk between the steps of a journal, in bytes.
+/// With fewer free bytes than this, the file is shrunk between the steps of a journal.
 const STEPS_FREE_BYTES: u64 = 10 << 20;
 
-/// So many bytes of pairs are then packed in one transaction.
+/// The bytes of pairs that one transaction packs during such a shrink.
 const PACK_STEP_BYTES: u64 = 512 << 10;
 
 /// Free space for such a transaction, or for those of a compaction, in bytes.
@@ -36,7 +36,7 @@ pub struct PackPosition {
 /// data: a small pair may split a full page, and redb may extend the file although it has free pages.
 #[derive(Debug, Default)]
 pub struct ShrinkTrigger {
-    /// The free bytes that the last attempt has left.
+    /// The bytes that were free after the last attempt to shrink the file.
     left_bytes: Option<u64>,
 }
 

@@ -43,7 +43,7 @@ pub struct TablesDatabase<P: DatabaseFile> {
     pub(crate) cache_bytes: usize,
     /// The file that redb reads and writes.
     pub(crate) pages: CheckedFile,
-    /// Only a compaction needs the lock for itself.
+    /// Only a compaction takes the lock exclusively.
     pub(crate) database: Guarded<RwLock<Database>, P>,
 }
 
@@ -175,7 +175,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         u64::try_from(flush.growth_bytes - *self.size.grown()).unwrap_or(0)
     }
 
-    /// Guards a value of redb that belongs to this generation.
+    /// Wraps a redb value of this generation, so that a panic in its drop is caught.
     pub(crate) fn guard<T>(&self, part: T) -> Guarded<T, P> {
         Guarded::new(part, &self.file)
     }
@@ -245,7 +245,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             let manifest = catch_panics(self.file(), || write(&writer))?;
             bulk_load.finish(&flush.meta, bytes, manifest.as_ref()).map(|()| manifest)
         };
-        *manifest = commit(&|writer| writer.write(flush, (manifest.clone(), digest)))?;
+        *manifest = commit(&|writer| writer.write(flush, manifest.clone(), digest))?;
         self.row_cache().apply(&flush.changes);
         *grown = flush.growth_bytes;
         let steps = manifest.as_ref().map(|manifest| space.merge_steps(flush, manifest));
@@ -356,7 +356,7 @@ impl<P: DatabaseFile> fmt::Debug for BulkLoad<P> {
     }
 }
 
-/// This is not generic over the file, so that redb's insertion is compiled once instead of in each crate that has one.
+/// Not generic over the file type, so that redb's insertion is compiled once instead of in each crate with a file type.
 fn insert(tree: &mut Table<'_, Slice, Slice>, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
     tree.insert(key, value).map(drop).map_err(fatal_error)
 }
@@ -381,7 +381,7 @@ fn write_meta(
     Ok(())
 }
 
-/// The filter of the keys may use half as much memory as the cache, in addition to it.
+/// The key filter may use half as much memory as the page cache, in addition to that cache.
 fn new_filter(cache_bytes: usize) -> Arc<KeyFilter> {
     Arc::new(KeyFilter::new(cache_bytes / 2))
 }

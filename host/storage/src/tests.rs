@@ -25,7 +25,7 @@ pub(crate) struct Memory {
     bytes: Arc<Mutex<Vec<u8>>>,
     pub(crate) written_bytes: Arc<AtomicU64>,
     pub(crate) reads: Arc<AtomicU64>,
-    /// While this is a list, each sync adds a copy of the file.
+    /// While this is `Some`, each sync appends a copy of the file to the list.
     pub(crate) synced: Arc<Mutex<Option<Vec<Self>>>>,
     pub(crate) is_nearly_full: Arc<AtomicBool>,
     /// The free bytes on its disk otherwise, if they are limited.

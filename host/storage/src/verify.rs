@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{DatabaseFile, TablesDatabase, catch_panics::catch_panics, runs::for_each_version};
 
-/// After how many pairs the caller is asked again whether to continue.
+/// The number of pairs between two calls of `should_continue`.
 const PAIRS_PER_CHECK: usize = 1024;
 
 impl<P: DatabaseFile> TablesDatabase<P> {

@@ -159,7 +159,8 @@ impl CommonServer {
         node: NodeKind,
         cluster: ClusterId,
         name: String,
-        (api, system): (&'static HttpApi, Arc<dyn SystemService>),
+        api: &'static HttpApi,
+        system: Arc<dyn SystemService>,
         limits: Limits,
     ) -> Self {
         let request_memory = MemoryPool::new(limits.bodies_bytes_max);

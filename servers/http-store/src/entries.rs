@@ -60,7 +60,7 @@ pub(super) async fn list(
             has_type(listed) && glob::matches(&pattern, &listed.key) && may_read(&listed.key)
         };
         let page =
-            store::list_keys(&view, (database, after), (limit, KEYS_SEARCHED_MAX), now, is_wanted)?;
+            store::list_keys(&view, database, after, limit, KEYS_SEARCHED_MAX, now, is_wanted)?;
         Ok((page, store::store_info(&view)?.keys))
     })
     .await?;
@@ -129,7 +129,7 @@ fn read_part(
             ReplyLimits { stop_after_bytes: usize::MAX, reply_bytes_max: Some(READ_BYTES_MAX) };
         let mut reply = Reply::default();
         let conditions = ReadConditions { cluster_time: now, ..ReadConditions::default() };
-        store::run_read_only_within(view, database, &[args], conditions, (&mut reply, limits))?;
+        store::run_read_only_within(view, database, &[args], conditions, &mut reply, limits)?;
         // If the items are long, fewer of them fit into the reply.
         if reply.bytes.starts_with(b"-OOM") && count > 1 {
             count = (count / 8).max(1);

@@ -112,7 +112,7 @@ impl Client {
     ) -> (ArrivedPop, u64) {
         let arrival = arrival.unwrap_or_else(|| self.session.server.arrivals.next_number());
         let batch = self.batch_of(self.session.database, vec![CommandArgs(args.to_vec())]);
-        (self.session.server.service.enqueue_pop((spec, batch), arrival), arrival)
+        (self.session.server.service.enqueue_pop(spec, batch, arrival), arrival)
     }
 
     /// Executes a command that may block. All earlier replies have been sent.

@@ -40,7 +40,8 @@ fn read_now(
     database: u8,
     calls: &[CommandArgs],
     cluster_time: ClusterTime,
-    replies: (&mut Reply, ReplyLimits),
+    reply: &mut Reply,
+    limits: ReplyLimits,
 ) -> Result<ReadResult, FatalError> {
     // Draw a random seed only if a command needs one, because drawing it costs more than most commands do.
     let is_nondeterministic = |command: &CommandArgs| {
@@ -52,7 +53,8 @@ fn read_now(
         database,
         calls,
         ReadConditions { seed, cluster_time, wall_us: host_io::wall_us() },
-        replies,
+        reply,
+        limits,
     )
 }
 
@@ -279,7 +281,7 @@ impl Client {
         let mut short = ReadResult::default();
         for group in calls.chunks(count) {
             let begin = reply.bytes.len();
-            let result = read_now(&short_view, database, group, now, (&mut reply, room));
+            let result = read_now(&short_view, database, group, now, &mut reply, room);
             if budget.is_exhausted() {
                 reply.bytes.truncate(begin);
                 break;
@@ -303,7 +305,7 @@ impl Client {
         }
         let view = view.clone();
         let run = move || {
-            let result = read_now(&view, database, &calls[..count], now, (&mut reply, room));
+            let result = read_now(&view, database, &calls[..count], now, &mut reply, room);
             (reply, calls, result)
         };
         let _permit = self.session.server.long_reads.acquire().await;

@@ -75,7 +75,8 @@ impl StoreService {
     /// number that is unique on this node.
     pub fn enqueue_pop(
         self: &Arc<Self>,
-        (spec, batch): (&CommandSpec, Batch),
+        spec: &CommandSpec,
+        batch: Batch,
         arrival: u64,
     ) -> ArrivedPop {
         let args = &batch.commands[0].0;

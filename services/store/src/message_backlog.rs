@@ -87,7 +87,7 @@ mod tests {
 
     fn entry(number: u64, bytes: usize) -> PublishedMessages {
         let mut messages = PublishedMessages::starting_at(number);
-        messages.push((b"news", false), &vec![0; bytes]);
+        messages.push(b"news", false, &vec![0; bytes]);
         messages
     }
 

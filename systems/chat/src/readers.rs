@@ -215,7 +215,8 @@ fn clip(ranges: Vec<Range<u64>>, first: u64) -> impl Iterator<Item = Range<u64>>
 /// A [`FatalError`] if the tables cannot be read.
 pub fn may_receive(
     view: &ReadView,
-    (room, user): (&[u8], &[u8]),
+    room: &[u8],
+    user: &[u8],
     message: &ChatMessage,
 ) -> Result<bool, FatalError> {
     let Some(stored_room) = rooms::find(view, room)? else {

@@ -98,7 +98,8 @@ impl ListPosition {
 /// A [`FatalError`] if the tables cannot be read.
 pub fn list_tasks(
     view: &ReadView,
-    (queue, state): (&Bytes, ListedState),
+    queue: &Bytes,
+    state: ListedState,
     mut from: ListPosition,
     limit: u32,
 ) -> Result<TaskPage, FatalError> {

@@ -72,7 +72,7 @@ impl PublishedMessages {
     }
 
     /// Adds a message of a channel, which may be sharded.
-    pub fn push(&mut self, (channel, is_sharded): (&[u8], bool), payload: &[u8]) {
+    pub fn push(&mut self, channel: &[u8], is_sharded: bool, payload: &[u8]) {
         let channel_bytes = length_of(channel);
         let payload_bytes = length_of(payload);
         self.shapes.push(MessageShape { channel_bytes, payload_bytes, is_sharded });
@@ -184,7 +184,7 @@ impl PubSubMessage {
             row.put_raw(payload);
             BroadcastLog::Messages.append(tables, now, row.as_slice())?;
         }
-        tables.messages.push((channel, is_sharded), payload);
+        tables.messages.push(channel, is_sharded, payload);
         Ok(())
     }
 

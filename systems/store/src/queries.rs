@@ -140,8 +140,10 @@ pub struct KeyList {
 /// A [`FatalError`] if the tables cannot be read.
 pub fn list_keys(
     view: &ReadView,
-    (database, mut position): (u8, u64),
-    (limit, searched_max): (usize, usize),
+    database: u8,
+    mut position: u64,
+    limit: usize,
+    searched_max: usize,
     now: ClusterTime,
     is_wanted: impl Fn(&ListedKey) -> bool,
 ) -> Result<KeyList, FatalError> {

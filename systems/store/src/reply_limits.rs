@@ -69,7 +69,8 @@ pub fn run_read_only_within(
     database: u8,
     calls: &[CommandArgs],
     conditions: ReadConditions,
-    (reply, limits): (&mut Reply, ReplyLimits),
+    reply: &mut Reply,
+    limits: ReplyLimits,
 ) -> Result<ReadResult, FatalError> {
     let mut keyspace = Keyspace::read_only(view, database)?;
     keyspace.reported_time = conditions.cluster_time.max(keyspace.now.cluster_time);

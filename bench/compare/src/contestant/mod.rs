@@ -96,7 +96,7 @@ impl Contestant {
         Ok(contestant)
     }
 
-    /// Starts one node of ours with a system and the option of its second protocol, as for [`archipel_commands`].
+    /// Starts one archipel node, given a system and the option for its second protocol, as in [`archipel_commands`].
     ///
     /// # Errors
     /// If it cannot be started.

@@ -1,4 +1,4 @@
-//! Writes many keys, and waits until a cluster with them serves clients again.
+//! Writes many keys, and waits until a restarted cluster that holds them serves clients again.
 
 use std::time::{Duration, Instant};
 

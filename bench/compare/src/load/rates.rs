@@ -12,7 +12,7 @@ use tonic::transport::Channel;
 use super::{VALUE_BYTES, connect, renewals::RenewedLease, unary::UnaryClient};
 use crate::plan::Plan;
 
-/// The number of different keys of most loads.
+/// The number of distinct keys that most loads use.
 const KEYS: u64 = 10_000;
 /// Connections and caches warm up before the measurement.
 const WARM_UP: Duration = Duration::from_millis(300);

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming, transport::Channel};
 
-/// Longer than a measurement.
+/// Longer than a measurement, so that the lease does not expire during one.
 const TTL_S: i64 = 600;
 
 /// A lease with a stream of its own.

@@ -35,7 +35,7 @@ const REQUEST_BYTES_MAX: usize = 1024;
 /// The headers of the first call again, as indexes of HPACK's static and dynamic table (RFC 7541, section 6.1).
 const REPEATED_HEADERS: [u8; 6] = [0x83, 0x86, 0xc1, 0xc0, 0xbf, 0xbe];
 
-/// A request, and who waits to hear whether it has succeeded.
+/// A request, and the channel that reports whether it has succeeded.
 type Call = (Vec<u8>, oneshot::Sender<bool>);
 
 /// Calls one method. Clones share the connection.
@@ -96,8 +96,8 @@ impl Connection {
             }
         }
         let mut output = PREFACE.to_vec();
-        put_frame(&mut output, (SETTINGS, 0), 0, &[]);
-        put_frame(&mut output, (WINDOW_UPDATE, 0), 0, &RECEIVE_WINDOW.to_be_bytes());
+        put_frame(&mut output, SETTINGS, 0, 0, &[]);
+        put_frame(&mut output, WINDOW_UPDATE, 0, 0, &RECEIVE_WINDOW.to_be_bytes());
         let calls = HashMap::new();
         Self {
             output,
@@ -136,8 +136,8 @@ impl Connection {
     }
 
     fn start(&mut self, (data, outcome): Call) {
-        put_frame(&mut self.output, (HEADERS, END_HEADERS), self.next_stream, &self.headers);
-        put_frame(&mut self.output, (DATA, END_STREAM), self.next_stream, &data);
+        put_frame(&mut self.output, HEADERS, END_HEADERS, self.next_stream, &self.headers);
+        put_frame(&mut self.output, DATA, END_STREAM, self.next_stream, &data);
         REPEATED_HEADERS[..].clone_into(&mut self.headers);
         self.calls.insert(self.next_stream, (outcome, false));
         self.next_stream += 2;
@@ -155,7 +155,7 @@ impl Connection {
                 self.received_bytes += length;
                 if self.received_bytes > RECEIVE_WINDOW / 2 {
                     let increment = std::mem::take(&mut self.received_bytes);
-                    put_frame(&mut self.output, (WINDOW_UPDATE, 0), 0, &increment.to_be_bytes());
+                    put_frame(&mut self.output, WINDOW_UPDATE, 0, 0, &increment.to_be_bytes());
                 }
             }
             (HEADERS, flags, stream) if flags & END_STREAM != 0 => {
@@ -164,8 +164,8 @@ impl Connection {
                 }
             }
             (RST_STREAM, _, stream) => drop(self.calls.remove(&stream)),
-            (SETTINGS, 0, _) => put_frame(&mut self.output, (SETTINGS, ACK), 0, &[]),
-            (PING, 0, _) => put_frame(&mut self.output, (PING, ACK), 0, payload),
+            (SETTINGS, 0, _) => put_frame(&mut self.output, SETTINGS, ACK, 0, &[]),
+            (PING, 0, _) => put_frame(&mut self.output, PING, ACK, 0, payload),
             (WINDOW_UPDATE, _, 0) => self.send_window += payload.get_u32() as usize,
             _ => {}
         }
@@ -173,7 +173,7 @@ impl Connection {
     }
 }
 
-fn put_frame(output: &mut Vec<u8>, (kind, flags): (u8, u8), stream: u32, payload: &[u8]) {
+fn put_frame(output: &mut Vec<u8>, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
     output.put_uint(payload.len() as u64, 3);
     output.put_slice(&[kind, flags]);
     output.put_u32(stream);
@@ -196,12 +196,17 @@ mod tests {
         });
         let head = (HEADERS, END_HEADERS);
         let trailers = (HEADERS, END_HEADERS | END_STREAM);
-        for (kind, stream) in [(head, 1), ((DATA, 0), 1), (trailers, 3), (head, 5), (trailers, 1)] {
+        for ((kind, flags), stream) in
+            [(head, 1), ((DATA, 0), 1), (trailers, 3), (head, 5), (trailers, 1)]
+        {
             let mut frame = Vec::new();
-            put_frame(&mut frame, kind, stream, &[0; 5]);
+            put_frame(&mut frame, kind, flags, stream, &[0; 5]);
             assert_eq!(connection.receive_frame(&frame[..frame.len() - 1]), None);
             assert_eq!(connection.receive_frame(&frame), Some(frame.len()));
         }
-        assert_eq!(outcomes.map(|mut it| it.try_recv().ok()), [Some(true), Some(false), None]);
+        assert_eq!(
+            outcomes.map(|mut outcome| outcome.try_recv().ok()),
+            [Some(true), Some(false), None]
+        );
     }
 }

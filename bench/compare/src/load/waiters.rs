@@ -69,7 +69,7 @@ pub(crate) async fn observe(addresses: &[String], count: usize) -> Result<JoinSe
     }
     let requests = vec![LeaderRequest { name: NAME }; count];
     let calls = start_calls(addresses, "/v3electionpb.Election/Observe", &requests).await?;
-    // The client reports only the end of a call, so it does not show when all have their first response.
+    // The client reports only the end of a call, so we cannot tell when all calls have had their first response.
     sleep(Duration::from_millis(500)).await;
     Ok(calls)
 }

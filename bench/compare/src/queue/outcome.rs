@@ -110,8 +110,9 @@ impl Outcome {
             cpu_us: measured.work.cpu_time.as_secs_f64() * 1e6
                 / measured.work.tasks.latencies.len().max(1) as f64,
         };
-        let sample =
-            |it: &Measured| Sample::new("put, take, complete", it.load.connections, speed(it));
+        let sample = |measured: &Measured| {
+            Sample::new("put, take, complete", measured.load.connections, speed(measured))
+        };
         self.measured[0].iter().map(sample).collect()
     }
 

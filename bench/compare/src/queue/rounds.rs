@@ -1,4 +1,4 @@
-//! Measures the queues in turn, A B A B, so that other processes on the machine affect all of them.
+//! Measures the queues in turn, A B A B, so that other processes on the machine affect all of them alike.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Runs `redis-benchmark`, and measures what it cannot: writes with a `WAIT` after each, and the mixes.
+//! Runs `redis-benchmark`, and generates the loads that it cannot: writes that are each followed by `WAIT`, and the
+//! mixes.
 
 use std::{
     process::{Child, Command, Stdio},
@@ -16,7 +17,7 @@ use crate::{
 
 /// The size of a value, in bytes.
 pub(super) const VALUE_BYTES: usize = 256;
-/// The number of different keys of most loads.
+/// The number of distinct keys that most loads use.
 const KEYS: u64 = 1_000_000;
 
 /// A test, and the number of clients.
@@ -38,13 +39,13 @@ pub(super) struct Load {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Requests {
     Exactly(u64),
-    /// So many for each second that the load is meant to last.
+    /// This many requests for each second that the load is meant to last.
     PerSecond(u64),
-    /// So many that the load lasts at least its whole time. A shorter run is only a trial, which sizes the next.
+    /// Enough requests to last the full duration. A run that ends sooner is only a trial, used to size the next run.
     ByTrial,
 }
 
-/// The requests of the first trial, for each request that is open at a time.
+/// The number of requests in the first trial, per concurrent request.
 const TRIAL_REQUESTS: u64 = 500;
 
 impl Load {
@@ -69,7 +70,7 @@ impl Load {
         Self { mix: Some(mix), ..Self::new(mix.name, mix.clients, mix.pipeline) }
     }
 
-    /// Deep pipelines over keys that fit into the caches. Here the data structures decide, not the kernel.
+    /// Deep pipelines over keys that fit into the caches. The data structures limit the rate here, not the kernel.
     pub(super) fn pipelined() -> [Self; 6] {
         let loads = [
             ("set", 32, 200_000),
@@ -86,7 +87,7 @@ impl Load {
         })
     }
 
-    /// Writes of so many keys, of which 99 % are new.
+    /// Sends `requests` writes, of which 99 % create a new key.
     pub(super) fn new_keys(requests: u64) -> Self {
         Self {
             keys: requests.saturating_mul(50),
@@ -95,7 +96,7 @@ impl Load {
         }
     }
 
-    /// Writes that fill a server with 78 % of so many keys.
+    /// Random writes that fill a server with 78 % of `keys` possible keys.
     pub(super) fn fill(keys: u64) -> Self {
         Self {
             keys,
@@ -272,7 +273,7 @@ mod tests {
     use super::{Duration, Speed, run_at_least};
 
     #[test]
-    fn a_load_that_outruns_its_trial_is_repeated() {
+    fn a_load_that_ends_too_soon_is_repeated_with_more_requests() {
         let mut rates = [10.0, 100.0, 110.0].into_iter();
         let mut counts = Vec::new();
         let speed = run_at_least(Duration::from_secs(20), 5, |requests| {

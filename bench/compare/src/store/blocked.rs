@@ -1,4 +1,4 @@
-//! Writes beside clients that are blocked in `BLPOP`.
+//! Measures writes while other clients are blocked in `BLPOP`.
 
 use std::{
     thread,

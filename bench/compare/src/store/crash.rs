@@ -11,7 +11,7 @@ use super::{
 };
 use crate::process;
 
-/// How long the writes last before the kill. By then a flush of ours is running, and further writes wait behind it.
+/// How long the writes last before the kill. By then archipel is flushing, and further writes are queued behind it.
 const WRITE_TIME: Duration = Duration::from_secs(3);
 
 /// A server that takes longer to restart counts as broken.

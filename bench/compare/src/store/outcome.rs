@@ -14,16 +14,16 @@ use crate::{
     table::{Table, number, ratio},
 };
 
-/// Each of ours with the server that it is compared with.
+/// Pairs each archipel setup with the server that it is compared with.
 const PAIRS: [(ServerKind, ServerKind); 2] =
     [(ServerKind::One, ServerKind::Redis), (ServerKind::Three, ServerKind::Replica)];
 
 /// The results of all servers.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
-    /// The loads of a test are neighbours. Each has a result for each server and round.
+    /// The loads of one test are adjacent. Each has a result for each server and round.
     speeds: Vec<(Load, BTreeMap<ServerKind, Vec<Speed>>)>,
-    /// After the first keys of an empty server.
+    /// Measured after the first keys were written to an empty server.
     usage: BTreeMap<ServerKind, Usage>,
     /// One for each round.
     crashes: BTreeMap<ServerKind, Vec<Crash>>,
@@ -104,7 +104,7 @@ impl Outcome {
         table
     }
 
-    /// What each server has needed for its first keys, if that was measured.
+    /// The resources that each server needed for its first keys, if they were measured.
     pub(super) fn usage_table(&self, title: &str) -> Option<Table> {
         let (_, speeds) = self.medians().find(|(load, _)| load.measures_usage())?;
         let mut table = Table::new([

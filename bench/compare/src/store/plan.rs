@@ -88,7 +88,7 @@ impl Plan {
         Ok(loads)
     }
 
-    /// Those of `all` that `--tests` names, in its order.
+    /// The tests in `all` that `--tests` names, in the order of that option.
     fn choose<T: Clone>(&self, all: &[T], name_of: fn(&T) -> &str) -> Result<Vec<T>, String> {
         let find = |name: &String| {
             all.iter().find(|one| name_of(one) == name).cloned().ok_or_else(|| {

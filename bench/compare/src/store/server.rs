@@ -43,7 +43,7 @@ impl ServerKind {
     }
 }
 
-/// What a server uses of the machine, in bytes.
+/// The resources that a server uses, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Usage {
     pub(super) resident_bytes: u64,

@@ -114,7 +114,7 @@ impl Packet {
                 (name, rest) = after.split_once('}')?;
                 let (width, placeholder) = parse_placeholder(name)?;
                 text += before;
-                placeholders.extend(placeholder.map(|it| (text.len(), width, it)));
+                placeholders.extend(placeholder.map(|kind| (text.len(), width, kind)));
                 text += &"x".repeat(width);
             }
             text += rest;
@@ -192,7 +192,8 @@ mod tests {
         let text =
             "# A test.\nlua return 1\n>> a\nEVALSHA {script} k{client}:{x2} \"\" {ago}\n< b\n> a";
         let template = Template::parse(text, |script| Ok(script.replace(' ', "_"))).unwrap();
-        let packets = template.packets.iter().map(|it| (it.role, it.replies, it.waits));
+        let packets =
+            template.packets.iter().map(|packet| (packet.role, packet.replies, packet.waits));
         assert!(packets.eq([(0, 1, false), (1, 1, true), (0, 0, true)]));
         let mut request = Vec::new();
         template.packets[0].write(Step { client: 7, number: 0, now_ms: 3000 }, &mut request);

@@ -97,8 +97,8 @@ impl Case {
             Self::Kv => "--keys 0 --watchers 0",
             Self::Store => "--keys 0 --clients 1,64,256 --pipelines 1 --tests set,incr,lpush,get",
             Self::Queue => "--backlog 0",
-            // So many speak that their rate limits do not decide the result. Nobody is idle: ngircd needs half a
-            // minute for 800 more users who connect and reconnect.
+            // There are enough speakers that their rate limits do not cap the result. There are no idle users, because
+            // ngircd needs half a minute for 800 more users to connect and reconnect.
             Self::Chat => "--people 200 --room 200 --speakers 200",
             Self::Pipelines => &format!("--pipelined --keys {keys}"),
             Self::Mix(name) => &format!("--mixes --tests {name} --keys 0"),
@@ -108,8 +108,10 @@ impl Case {
         if !matches!(self, Self::Waiters(_)) {
             args.extend(["--contestants", server].map(String::from));
         }
-        let archipel =
-            earlier.as_ref().filter(|_| side == Side::Earlier).unwrap_or(&shared.archipel);
+        let archipel = match earlier {
+            Some(path) if side == Side::Earlier => path,
+            _ => &shared.archipel,
+        };
         let paths = [("--folder", &shared.folder), ("--archipel", archipel)];
         for (name, path) in paths.into_iter().chain(has_etcd.then_some(("--etcd", etcd))) {
             args.extend([name.to_owned(), path.display().to_string()]);

@@ -1,10 +1,10 @@
-//! `archipel-compare all`: all systems beside their peers and an earlier build, so that a change that slows one of them
-//! is seen. It prints the tables of `docs/speed.md`, each as soon as it is complete.
+//! `archipel-compare all`: compares each system with its peer and with an earlier build, to reveal changes that slow a
+//! system down. It prints the tables of `docs/speed.md`, each as soon as it is complete.
 //!
 //! ```text
 //!   part ──▶ cases ──▶ rounds: the peer, ours, the earlier build ──▶ rows ──▶ tables, JSON
 //! ```
-//! Each turn has a new server, and each round begins with another one.
+//! Each turn starts a fresh server, and each round begins with a different contestant.
 
 mod case;
 mod row;

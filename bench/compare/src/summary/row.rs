@@ -1,4 +1,4 @@
-//! [`Row`]: a load, with what each server has reached in each round.
+//! [`Row`]: a load, with the result of each server in each round.
 
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ impl Row {
         self.samples.push((side, sample));
     }
 
-    /// The first sample, which describes the load as all do.
+    /// The first sample. All samples describe the same load, so any would do.
     pub(super) fn load(&self) -> &Sample {
         &self.samples[0].1
     }
@@ -70,7 +70,7 @@ impl Row {
         ratio(self.median(Side::Ours).per_second, self.median(side).per_second)
     }
 
-    /// The ratio to the peer, with the lowest and the highest of a round.
+    /// The ratio to the peer, with the lowest and the highest ratio of any round.
     pub(super) fn ratio_with_range(&self) -> String {
         let rounds = self.rates(Side::Ours).zip(self.rates(Side::Peer));
         let (low, high) = range(rounds.map(|(ours, theirs)| ours / theirs));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_may_fall_by_its_range_but_not_by_more() {
+    fn a_rate_counts_as_fallen_only_if_it_drops_by_more_than_its_range() {
         assert!(!row(&[]).has_fallen() && !row(&[100.0]).has_fallen());
         assert!(!row(&[900.0, 350.0, 340.0]).has_fallen());
         let text = row(&[900.0, 351.0, 100.0]).describe_fall().unwrap();

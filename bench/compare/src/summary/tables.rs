@@ -1,5 +1,5 @@
-//! The tables of `docs/speed.md`. Above a ratio of 1, ours is faster, needs longer for its slowest requests, or uses
-//! more CPU time.
+//! The tables of `docs/speed.md`. A ratio above 1 means, depending on the column, that archipel is faster, has a higher
+//! tail latency, or uses more CPU time.
 
 use super::row::{Row, Side};
 use crate::table::{Table, median, number, ratio};
@@ -66,7 +66,7 @@ pub(super) fn of_part(part: &str, rows: &[Row], keys: u64) -> Vec<Table> {
     [table].into_iter().chain(usage).collect()
 }
 
-/// What each server has needed for its first keys.
+/// The resources that each server needed for its first keys.
 fn usage_table(row: &Row, title: &str) -> Table {
     let mut table =
         Table::new([title, "per second", "p99, ms", "memory, MiB", "disk, MiB", "written, MiB"]);
@@ -77,8 +77,9 @@ fn usage_table(row: &Row, title: &str) -> Table {
         (Side::Earlier, "earlier"),
     ];
     for (side, name) in servers.into_iter().filter(|(side, _)| row.has(*side)) {
-        let usage =
-            |index: usize| median(row.rounds(side).filter_map(|it| Some(it.usage_mib?[index])));
+        let usage = |index: usize| {
+            median(row.rounds(side).filter_map(|sample| Some(sample.usage_mib?[index])))
+        };
         let figures = [row.median(side).p99_ms, usage(0), usage(1), usage(2)].map(number);
         table.add([name.to_owned(), row.rate_with_range(side)].into_iter().chain(figures));
     }

@@ -111,7 +111,7 @@ impl Run {
             }
             Ok(transit) => self.plan_arrival(from, to, message, cause, transit.latency_ns),
             Err(fate) => {
-                let (number, _) = self.trace.add_message((from, to), &message, self.now_ns, cause);
+                let (number, _) = self.trace.add_message(from, to, &message, self.now_ns, cause);
                 self.trace.messages[number].fate = fate;
             }
         }
@@ -138,7 +138,7 @@ impl Run {
         message: Message,
         cause: Option<usize>,
     ) -> InFlight {
-        let (number, bytes) = self.trace.add_message((from, to), &message, self.now_ns, cause);
+        let (number, bytes) = self.trace.add_message(from, to, &message, self.now_ns, cause);
         let incarnation = match (from, to) {
             (Party::Node(node), Party::Service(_))
             | (Party::Service(_) | Party::SETUP_CLIENT, Party::Node(node)) => {
@@ -231,7 +231,7 @@ impl Run {
         let node_party = Party::Node(index);
         let disk_party = Party::Service(disk::NAME);
         let (number, _) =
-            self.trace.add_message((node_party, disk_party), request, self.now_ns, cause);
+            self.trace.add_message(node_party, disk_party, request, self.now_ns, cause);
         self.trace.messages[number].fate = Fate::Delivered(self.now_ns);
 
         let node = &mut self.nodes[index];

@@ -132,7 +132,7 @@ impl Recorder {
 
     fn add_message(&mut self, from: Party, message: &Message, sent_ns: u64, arrived_ns: u64) {
         let (number, _) =
-            self.trace.add_message((from, self.party(&message.dest)), message, sent_ns, None);
+            self.trace.add_message(from, self.party(&message.dest), message, sent_ns, None);
         self.trace.messages[number].fate = Fate::Delivered(arrived_ns);
     }
 

@@ -106,7 +106,8 @@ pub trait DurableView: Send + Sync + Debug {
     /// As [`DurableView::get`].
     fn scan_within(
         &self,
-        (from, to): (&[u8], &[u8]),
+        from: &[u8],
+        to: &[u8],
         limit: usize,
         _bytes_max: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {

@@ -180,7 +180,7 @@ impl<'a> Rows<'a> for Pages<'a> {
             let from = self.after_page.as_deref().unwrap_or(self.first);
             // A page that is cut short by the byte limit exhausts the budget, so it is not mistaken for the last page.
             let bytes_max = budget.bytes_left(COPIED_BYTES_PER_UNIT);
-            let page = self.storage.scan_within((from, self.end), self.length, bytes_max)?;
+            let page = self.storage.scan_within(from, self.end, self.length, bytes_max)?;
             let bytes = page.iter().map(|(key, value)| key.len() + value.len()).sum();
             budget.spend(SEARCH_COST + page.len() as u64 + copy_cost(bytes))?;
             self.is_last = page.len() < self.length;

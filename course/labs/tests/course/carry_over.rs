@@ -9,7 +9,7 @@ fn program(lab: &Lab, code_language: CodeLanguage, version: Version) -> String {
 
 fn carry(earlier: &str, lab: &str, program: &str) -> CarriedOver {
     let [earlier, lab] = [earlier, lab].map(|name| Lab::named(name).unwrap());
-    lab.carry_over(earlier, program, (CodeLanguage::Python, Version::Starter), Language::English)
+    lab.carry_over(earlier, program, CodeLanguage::Python, Version::Starter, Language::English)
         .unwrap()
 }
 
@@ -34,7 +34,7 @@ fn our_solution_becomes_the_next_starter() {
     for (earlier, lab, code_language) in pairs() {
         let solution = program(earlier, code_language, Version::Solution);
         let carried = lab
-            .carry_over(earlier, &solution, (code_language, Version::Starter), Language::English)
+            .carry_over(earlier, &solution, code_language, Version::Starter, Language::English)
             .unwrap();
         let expected = program(lab, code_language, Version::Starter);
         assert_eq!(filled_lines(&carried.program), filled_lines(&expected), "{}", lab.name);
@@ -49,7 +49,7 @@ fn any_program_keeps_all_its_lines_and_gets_every_new_task() {
         for own in [unsolved.replace("    ", "\t"), unsolved, reversed, "é".into(), String::new()]
         {
             let carried = lab
-                .carry_over(earlier, &own, (code_language, Version::Starter), Language::English)
+                .carry_over(earlier, &own, code_language, Version::Starter, Language::English)
                 .unwrap();
             let lines: Vec<&str> = carried.program.lines().collect();
             let mut rest = lines.iter();
@@ -98,7 +98,7 @@ fn a_skipped_lab_is_added_with_its_solution_and_an_unrelated_lab_is_refused() {
     let carried = carry("raft-log", "raft-disk", &solution).program;
     assert_eq!(filled_lines(&carried), filled_lines(&starter("raft-disk")));
     assert_eq!(
-        disk.carry_over(echo, "", (CodeLanguage::Python, Version::Starter), Language::English),
+        disk.carry_over(echo, "", CodeLanguage::Python, Version::Starter, Language::English),
         None
     );
 }
@@ -107,8 +107,9 @@ fn a_skipped_lab_is_added_with_its_solution_and_an_unrelated_lab_is_refused() {
 fn the_language_of_the_comments_does_not_change_where_a_task_goes() {
     for (earlier, lab, code_language) in pairs() {
         let places = |own: &String| {
-            let starter = (code_language, Version::Starter);
-            let carried = lab.carry_over(earlier, own, starter, Language::French).unwrap();
+            let carried = lab
+                .carry_over(earlier, own, code_language, Version::Starter, Language::French)
+                .unwrap();
             (carried.additions, carried.is_code_in_comments)
         };
         // `mixed` is the starter of earlier releases, which had French tasks among English comments.
@@ -124,7 +125,7 @@ fn a_solved_short_starter_becomes_the_next_short_starter() {
     let [vote, log] = ["raft-vote", "raft-log"].map(|name| Lab::named(name).unwrap());
     for (code_language, language) in CodeLanguage::IN_BOOK.into_iter().zip(Language::ALL) {
         let own = vote.program(code_language, Version::ShortSolution, language).unwrap();
-        let carried = log.carry_over(vote, &own, (code_language, Version::ShortStarter), language);
+        let carried = log.carry_over(vote, &own, code_language, Version::ShortStarter, language);
         let expected = log.program(code_language, Version::ShortStarter, language);
         assert_eq!(carried.map(|carried| carried.program), expected);
     }

@@ -63,10 +63,11 @@ impl DurableView for Revocable {
 
     fn scan_within(
         &self,
-        range: (&[u8], &[u8]),
+        from: &[u8],
+        to: &[u8],
         limit: usize,
         bytes_max: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        self.view()?.scan_within(range, limit, bytes_max)
+        self.view()?.scan_within(from, to, limit, bytes_max)
     }
 }

@@ -10,8 +10,8 @@
 //! the parent is read ─▶ the page is unchecked ─┬─ it is read and matches ─▶ its children are unchecked
 //!                                              └─ it is overwritten
 //! ```
-//! This needs no further read of the disk. A verification reads all pairs, so almost nothing is unchecked after it.
-//! Damage after the first read of a page is left to the [`DatabaseFile`](crate::DatabaseFile).
+//! The checks need no extra disk reads. A verification reads all pairs, so it leaves almost no page unchecked. The
+//! [`DatabaseFile`](crate::DatabaseFile) is responsible for damage that occurs after a page was first read.
 
 #[cfg(test)]
 mod tests;
@@ -33,7 +33,7 @@ pub(crate) struct CheckedFile {
     file: Arc<dyn StorageBackend>,
     /// Set when the header is first read. `None` for a file that this process has created, which needs no checks.
     layout: Option<Arc<OnceLock<Layout>>>,
-    /// By their offsets, the pages that have been neither read nor written, but whose parents have been read.
+    /// The pages that have been neither read nor written, but whose parents have been read, keyed by offset.
     unchecked: Arc<Mutex<BTreeMap<u64, ExpectedPage>>>,
     header: Arc<Mutex<Option<[u8; HEADER_BYTES]>>>,
 }
@@ -54,8 +54,8 @@ impl CheckedFile {
         }
     }
 
-    /// The header as redb has last written it, which it also does when it opens a file. The one on the disk has no
-    /// checksum that would show if that write was lost.
+    /// The header that redb wrote last. redb also writes it when it opens a file. The header on the disk is not used,
+    /// because no checksum would reveal that this write was lost.
     pub(crate) fn header(&self) -> Option<[u8; HEADER_BYTES]> {
         *self.header.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -47,7 +47,7 @@ fn flush(
 
 const KEYS: u64 = 600;
 
-/// Fills a file. Returns it as a crash would leave it, and closed.
+/// Fills a file and returns two copies: one as a crash would leave it, and one after a clean close.
 fn fill(file: Memory, large_bytes: usize) -> [Memory; 2] {
     let database =
         TablesDatabase::create(file.clone(), CACHE_BYTES, &TablesMeta::default()).unwrap();
@@ -118,7 +118,7 @@ fn a_changed_value_is_neither_read_nor_written_again() {
     }
 }
 
-/// The beginning of a page has its structure, so these bits would lose or misplace pairs, or change the metadata.
+/// A page begins with its structure, so an undetected flip there would lose or misplace pairs, or change the metadata.
 #[test]
 fn no_flipped_bit_changes_what_is_read() {
     let read = |file: Memory| {
@@ -131,7 +131,8 @@ fn no_flipped_bit_changes_what_is_read() {
     let mut rng = Rng::new(1);
     let mut detected = 0;
     let used = bytes.chunks(4096).enumerate().filter(|(_, page)| page[0] != 0);
-    for (page, within) in used.flat_map(|(page, _)| [8, 64, 320, 4096].map(|it| (page, it))) {
+    for (page, within) in used.flat_map(|(page, _)| [8, 64, 320, 4096].map(|within| (page, within)))
+    {
         let at = page as u64 * 4096 + rng.below(within);
         let damaged = intact.copy();
         damaged.write(at, &[bytes[usize::try_from(at).unwrap()] ^ (1 << rng.below(8))]).unwrap();

@@ -19,7 +19,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::key_filter::{BloomFilter, KEYS_PER_WORD};
 
-/// So many runs of one level are merged into one of the next. A pair is written once for each level.
+/// This many runs of one level are merged into one run of the next level. A pair is written once for each level.
 pub(super) const FANOUT: usize = 16;
 
 /// The runs of a generation. A generation without runs has no manifest.
@@ -34,7 +34,7 @@ pub(crate) struct Manifest {
     pub(crate) digest: u128,
     /// The digest of the main tree alone. Versions without runs verify it before they read the format of the group.
     pub(crate) tree_digest: u128,
-    /// The size of all pairs in the main tree and the runs, with those that newer ones hide.
+    /// The size of all pairs in the main tree and the runs, including those that newer versions hide.
     pub(crate) stored_bytes: u64,
     /// The newest first.
     pub(crate) runs: Vec<Run>,
@@ -44,7 +44,7 @@ pub(crate) struct Manifest {
 pub(crate) struct Run {
     pub(super) number: u64,
     pub(super) level: u8,
-    /// The most keys that it will ever have.
+    /// An upper bound on the number of keys that the run will ever hold.
     pub(super) keys_max: u64,
     /// What it is being merged into.
     pub(super) target: Option<Target>,
@@ -58,11 +58,12 @@ pub(crate) enum Target {
     MainTree,
 }
 
-/// Has every key that was in a run since the generation was opened, so it is valid for all read transactions.
+/// Contains every key that has been in the run since the generation was opened, so it is valid for all read
+/// transactions.
 #[derive(Debug)]
 pub(crate) struct RunFilter {
     pub(crate) keys: BloomFilter,
-    /// False until the keys that the run had at the start are added.
+    /// False until the keys that were in the run when it was opened have been added.
     is_complete: AtomicBool,
 }
 
@@ -84,7 +85,7 @@ impl Manifest {
         &self.runs[position]
     }
 
-    /// Counts that a key of the main tree has a new value instead of an old one.
+    /// Updates the totals after the value of a key in the main tree has changed.
     pub(super) fn count_in_tree(&mut self, key: &[u8], new: Option<&[u8]>, old: Option<&[u8]>) {
         let totals = |value| (pair_hash(key, value), pair_bytes(key, value));
         let [new, old] = [new, old].map(|value| value.map_or((0, 0), totals));
@@ -251,7 +252,8 @@ impl RunFilter {
         self.is_complete.load(Ordering::Acquire) && !self.keys.contains(hash)
     }
 
-    /// Notes that a key leaves the run. Earlier read transactions still have it, and a verification will not find it.
+    /// Keeps a key that leaves the run in the filter. Earlier read transactions still see the key, and a verification
+    /// would not add it.
     pub(super) fn keep_removed(&self, key: &[u8]) {
         if !self.is_complete.load(Ordering::Acquire) {
             self.keys.add(xxh3_64(key));

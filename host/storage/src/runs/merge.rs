@@ -16,17 +16,17 @@ use super::{
 };
 use crate::{PAIRS, Slice, fatal_error, pair_list::PairList};
 
-/// Each merge writes so many bytes for each byte of a flush. So it ends before the next one of its kind is due.
+/// Each merge writes this many bytes per flushed byte, so that it ends before the next merge of its kind is due.
 const PACE: u64 = 2;
 
 /// With a small cache, more steps after one flush would mostly wait for the disk.
 const STEPS_MAX: u64 = 16;
 
-/// The main tree is rewritten if it has at most so many keys for each of the inputs. Nearly all its pages change then,
-/// and insertions would leave them half full.
+/// The main tree is rewritten if it has at most this many keys per key of the inputs. Nearly all its pages change in
+/// that case, and insertions would leave them half full.
 const KEYS_PER_INPUT_MAX: u64 = 4;
 
-/// So many bytes of the main tree are rewritten at a time, while the processor's cache still has them.
+/// The bytes of the main tree that are rewritten at a time: few enough to stay in the processor's cache.
 const REWRITTEN_BYTES: u64 = 1 << 20;
 
 /// What one transaction does for a merge.
@@ -92,7 +92,7 @@ impl FlushWriter<'_> {
             let append_newest = |_: &mut Manifest, pair: Version<'_>| {
                 if pair.is_newest { append(pair.key, pair.value) } else { Ok(()) }
             };
-            self.take_first_pairs(manifest, (inputs, None), bytes, append_newest).map(drop)
+            self.take_first_pairs(manifest, inputs, None, bytes, append_newest).map(drop)
         })?;
         manifest.stored_bytes += appended_bytes;
         Ok(())
@@ -114,10 +114,10 @@ impl FlushWriter<'_> {
             }
             Ok(())
         };
-        self.take_first_pairs(manifest, (inputs, None), bytes, insert).map(drop)
+        self.take_first_pairs(manifest, inputs, None, bytes, insert).map(drop)
     }
 
-    /// Replaces a range of the main tree by full pages, which also have the pairs of the inputs.
+    /// Rewrites a range of the main tree as full pages, and merges the pairs of the inputs into it.
     fn rewrite_tree(
         &self,
         manifest: &mut Manifest,
@@ -137,19 +137,20 @@ impl FlushWriter<'_> {
             }
             Ok(())
         };
-        match self.take_first_pairs(manifest, (inputs, Some(tree)), bytes, collect)? {
+        match self.take_first_pairs(manifest, inputs, Some(tree), bytes, collect)? {
             Some(span) => pairs.replace(tree, borrow(&span)),
             None => Ok(()),
         }
     }
 
-    /// Visits all versions of the smallest keys of `inputs` until the newest have about `bytes`, and removes them
-    /// there. With `tree`, its pairs among them are visited too, as the last source. Returns the visited range, unless
-    /// the inputs are empty.
+    /// Visits all versions of the smallest keys of `inputs`, and removes them from the inputs. Stops once the newest
+    /// versions add up to about `bytes`. If `tree` is given, its pairs in the same range are visited too, as the last
+    /// source. Returns the visited range, or `None` if the inputs are empty.
     fn take_first_pairs(
         &self,
         manifest: &mut Manifest,
-        (inputs, tree): (&[Run], Option<&Tree<'_>>),
+        inputs: &[Run],
+        tree: Option<&Tree<'_>>,
         bytes: u64,
         mut visit: impl FnMut(&mut Manifest, Version<'_>) -> Result<(), FatalError>,
     ) -> Result<Option<Span>, FatalError> {

@@ -1,4 +1,4 @@
-//! Flushes in steps, packing and compacting are compared with a map, in tables with runs.
+//! Tests of flushes in steps, packing and compacting. They use tables with runs, and a map as the model.
 
 use kernel::{
     ClusterTime, EntryId, FormatVersion, Term, Wire,
@@ -50,7 +50,7 @@ fn assert_intact(store: &mut Store) {
 }
 
 #[test]
-fn a_start_completes_a_flush_after_any_of_its_steps() {
+fn a_restart_completes_a_flush_that_was_interrupted_after_any_step() {
     let cases = [(14, 4, 7), (15, 4, 0), (15, 1, 1), (15, 40, 2), (15, 4, usize::MAX)];
     for (format, one_in, steps) in cases {
         let (mut store, flush) = scattered_deletions_in(FormatVersion(format), one_in);
@@ -66,7 +66,7 @@ fn a_start_completes_a_flush_after_any_of_its_steps() {
 }
 
 #[test]
-fn the_journal_of_deletions_takes_less_than_a_byte_for_each() {
+fn the_journal_takes_less_than_a_byte_per_deletion() {
     let (store, flush) = scattered_deletions(1);
     let bytes = store.database.plan_journal(&flush).unwrap().space_bytes();
     assert!(bytes < store.keys, "{bytes} bytes for {} keys", store.keys);

@@ -1,4 +1,4 @@
-//! Runs are compared with a map.
+//! Tests that compare tables with runs against a map as the model.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -95,7 +95,7 @@ impl Store {
         self.database
             .manifest()
             .iter()
-            .flat_map(|it| &it.runs)
+            .flat_map(|manifest| &manifest.runs)
             .map(|run| (run.level, run.target))
             .collect()
     }
@@ -104,7 +104,7 @@ impl Store {
         self.runs().iter().any(|(_, target)| *target == Some(Target::MainTree))
     }
 
-    /// The bytes that the file gets during `work`.
+    /// The number of bytes written to the file during `work`.
     fn bytes_written_by(&mut self, work: impl FnOnce(&mut Self)) -> u64 {
         self.memory.written_bytes.store(0, Ordering::Relaxed);
         work(self);
@@ -129,7 +129,7 @@ impl Store {
         }
     }
 
-    /// Checks the totals in the file, and with them that a version without runs finds the main tree intact.
+    /// Checks the totals in the file. This also shows that a version without runs would find the main tree intact.
     pub(crate) fn assert_totals(&self) {
         let transaction = self.database.engine().begin_read().unwrap();
         let main = transaction.open_table(PAIRS).unwrap();
@@ -195,7 +195,7 @@ fn a_copy_has_the_newest_pairs_and_no_runs() {
 }
 
 #[test]
-fn a_nearly_full_disk_gets_no_more_hidden_pairs() {
+fn hidden_pairs_stop_growing_on_a_nearly_full_disk() {
     let mut store = Store::new(3);
     (0..20).for_each(|_| store.flush([100, 20, 0]));
     assert!(store.hidden_bytes() > 0);

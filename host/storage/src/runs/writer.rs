@@ -12,22 +12,23 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{Manifest, manifest::Run};
 use crate::{PAIRS, Slice, fatal_error, key_filter::KeyFilter};
 
-/// Smaller tables get no runs, unless the cache is small too. Most of their pages have several writes of a flush.
+/// Smaller tables get no runs, unless the cache is small too. A flush changes most of their pages several times, so
+/// writing in place is cheap.
 const LIVE_BYTES_MIN: u64 = 32 << 20;
 
-/// A flush with more than one deletion for so many puts gets no run. Its deletions rewrite many pages anyway, and a
-/// store that evicts keys scans for each of them, which takes a search in every run.
+/// A flush with fewer puts per deletion gets no run. Its deletions rewrite many pages anyway. Also, a store that evicts
+/// keys does a scan for each eviction, and a scan has to search every run.
 const PUTS_PER_DELETION_MIN: u64 = 3;
 
-/// If it also deletes more than one in so many keys, the existing runs are merged into the main tree.
+/// If such a flush also deletes more than one key in this many, the existing runs are merged into the main tree.
 const KEYS_PER_DELETION_MAX: u64 = 1000;
 
-/// A flush with its merge steps is assumed to need at most so many times its memory on the disk.
+/// The most disk space that a flush and its merge steps are assumed to need, per byte of the flush in memory.
 const SPACE_PER_FLUSHED_BYTE: u64 = 16;
 
 pub(super) type Tree<'t> = Table<'t, Slice, Slice>;
 
-/// The sizes that decide about runs, in bytes.
+/// The sizes in bytes that determine whether a flush gets a run.
 #[derive(Clone, Copy)]
 pub(crate) struct Space {
     /// All keys and values before the flush and after it; `None` until they have been counted.
@@ -57,7 +58,8 @@ impl<'t> FlushWriter<'t> {
     pub(crate) fn write(
         &self,
         flush: &Flush,
-        (manifest, digest): (Option<Manifest>, u128),
+        manifest: Option<Manifest>,
+        digest: u128,
     ) -> Result<Option<Manifest>, FatalError> {
         let mut tree = self.transaction.open_table(PAIRS).map_err(fatal_error)?;
         let (live_before, live) = self.space.live.unwrap_or_default();
@@ -67,13 +69,16 @@ impl<'t> FlushWriter<'t> {
             if is_large || manifest.is_some() { count_hashed_writes(flush) } else { (0, 0) };
         let deletes_much = puts < PUTS_PER_DELETION_MIN * deletions;
         let has_new_run = has_space && is_large && puts > 0 && !deletes_much;
-        let first_manifest = flush.hashed_table.filter(|_| has_new_run).map(|table| Manifest {
-            table,
-            digest,
-            tree_digest: digest,
-            stored_bytes: live_before,
-            runs: Vec::new(),
-        });
+        let first_manifest = match flush.hashed_table {
+            Some(table) if has_new_run => Some(Manifest {
+                table,
+                digest,
+                tree_digest: digest,
+                stored_bytes: live_before,
+                runs: Vec::new(),
+            }),
+            _ => None,
+        };
         let Some(mut manifest) = manifest.or(first_manifest) else {
             flush
                 .changes
@@ -126,7 +131,7 @@ impl<'t> FlushWriter<'t> {
             None if self.filter.excludes(key) => None,
             None => tree.remove(key).map_err(fatal_error)?,
         };
-        // Earlier read transactions still have a deleted key, and a verification will not find it.
+        // A deleted key is added too: earlier read transactions still see it, and a verification would not add it.
         if value.is_some() || old.is_some() {
             self.filter.add(key);
         }
@@ -182,8 +187,8 @@ impl<'t> FlushWriter<'t> {
         Ok(())
     }
 
-    /// The writes are scattered over the memory, and so are their bits in the filters. As a group, their cache misses
-    /// overlap.
+    /// The writes are scattered in memory, and so are their bits in the filters. Handling them in groups lets their
+    /// cache misses overlap.
     fn prefetch(&self, run: &Run, writes: &[&Write]) {
         prefetch_rows(&writes.iter().map(|write| write.pair()).collect::<Vec<_>>());
         let hashes: Vec<_> = writes.iter().map(|write| xxh3_64(write.key())).collect();

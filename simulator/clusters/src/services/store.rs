@@ -149,7 +149,7 @@ impl AtNode {
     fn enqueue_pop(&self, command: &str) -> ArrivedPop {
         let batch = batch(command);
         let spec = lookup_command(&batch.commands[0].0[0]).expect("the command exists");
-        self.service.enqueue_pop((spec, batch), self.client.next_number())
+        self.service.enqueue_pop(spec, batch, self.client.next_number())
     }
 
     async fn begin_pop(&self, command: String) -> Option<PopOutcome> {

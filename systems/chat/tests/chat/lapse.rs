@@ -288,7 +288,7 @@ fn an_edit_reveals_no_text_of_the_closed_room() {
     let view = chat.0.read_view();
     let (_, event) = feed::message(&view, &ROOM, 8).unwrap().unwrap();
     let receives =
-        |user: &str| readers::may_receive(&view, (&ROOM, user.as_bytes()), &event).unwrap();
+        |user: &str| readers::may_receive(&view, &ROOM, user.as_bytes(), &event).unwrap();
     assert_eq!((receives("carol"), receives("bo")), (true, false));
 }
 

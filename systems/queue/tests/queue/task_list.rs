@@ -41,7 +41,7 @@ fn read_all(store: &Store, queue: &Bytes, state: ListedState, limit: u32) -> (Ve
     let mut tasks = Vec::new();
     let mut from = ListPosition::default();
     for pages in 1.. {
-        let page = list_tasks(&view, (queue, state), from, limit).expect("the tables are intact");
+        let page = list_tasks(&view, queue, state, from, limit).expect("the tables are intact");
         assert!(page.tasks.len() <= limit as usize);
         tasks.extend(page.tasks.iter().map(|details| details.id));
         match page.next {

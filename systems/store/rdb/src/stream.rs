@@ -32,8 +32,11 @@ use crate::{
 const DELETED: i64 = 1;
 const SAME_NAMES: i64 = 1 << 1;
 
-/// The maximum number of entries in a listpack, and the size in bytes after which a new listpack begins.
-const LISTPACK_MAX: (usize, usize) = (100, 4096);
+/// The maximum number of entries in a listpack.
+const LISTPACK_ENTRIES_MAX: usize = 100;
+
+/// The size in bytes after which a new listpack begins.
+const LISTPACK_BYTES_MAX: usize = 4096;
 
 const WRONG: Error = Error::Malformed("the entries of a stream are incomplete or out of order");
 const WRONG_PENDING: Error =
@@ -329,7 +332,7 @@ pub fn encode_stream(stream: &Stream) -> Vec<u8> {
     let mut nodes = Vec::new();
     let mut rest = &stream.entries[..];
     while let Some(first) = rest.first() {
-        let (listpack, count) = pack_entries(first, rest, LISTPACK_MAX);
+        let (listpack, count) = pack_entries(first, rest, LISTPACK_ENTRIES_MAX, LISTPACK_BYTES_MAX);
         nodes.push((first.id, listpack));
         rest = &rest[count..];
     }
@@ -359,7 +362,7 @@ impl Encoder {
     /// Writes at least one entry of a stream, all in one listpack.
     pub fn entries(&mut self, entries: &[StreamEntry]) {
         self.plain_string(&entries[0].id.to_bytes());
-        self.plain_string(&pack_entries(&entries[0], entries, (usize::MAX, usize::MAX)).0);
+        self.plain_string(&pack_entries(&entries[0], entries, usize::MAX, usize::MAX).0);
     }
 
     /// Writes an id among the counters of a stream or a group.
@@ -399,7 +402,8 @@ fn put_group(encoder: &mut Encoder, group: &Group) {
 fn pack_entries(
     first: &StreamEntry,
     entries: &[StreamEntry],
-    (count_max, bytes_max): (usize, usize),
+    count_max: usize,
+    bytes_max: usize,
 ) -> (Vec<u8>, usize) {
     let mut packed = Listpack::new();
     let names = |entry: &StreamEntry| entry.fields.iter().step_by(2).cloned().collect::<Vec<_>>();

@@ -350,7 +350,7 @@ impl ChatClient {
             return Ok(true);
         }
         let view = Box::pin(self.own_view()).await?;
-        readers::may_receive(&view, (room, &self.user), message).map_err(storage_error)
+        readers::may_receive(&view, room, &self.user, message).map_err(storage_error)
     }
 
     /// Records that the nickname, which the node assigned, belongs to this client.

@@ -52,12 +52,13 @@ impl DurableView for Disk {
         to: &[u8],
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        self.scan_within((from, to), limit, usize::MAX)
+        self.scan_within(from, to, limit, usize::MAX)
     }
 
     fn scan_within(
         &self,
-        (from, to): (&[u8], &[u8]),
+        from: &[u8],
+        to: &[u8],
         limit: usize,
         bytes_max: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {

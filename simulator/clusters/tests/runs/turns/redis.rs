@@ -122,8 +122,9 @@ fn read(replica: &mut Replica<StoreMachine>, what: &str, calls: &[CommandArgs]) 
     replica.in_turn(&format!("{what}, as a read"), |applier, budget| {
         let view = applier.read_view().unwrap().with_budget(budget);
         let limits = ReplyLimits { stop_after_bytes: usize::MAX, reply_bytes_max: None };
-        let replies = (&mut Reply::default(), limits);
-        let result = run_read_only_within(&view, 0, calls, ReadConditions::default(), replies);
+        let mut reply = Reply::default();
+        let result =
+            run_read_only_within(&view, 0, calls, ReadConditions::default(), &mut reply, limits);
         assert_eq!(result.is_err(), budget.is_exhausted(), "{what}: {result:?}");
         result.is_ok()
     })
