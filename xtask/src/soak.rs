@@ -1,6 +1,6 @@
 //! `cargo xtask soak`: the checks that are too long to run for every change, or are nondeterministic. It first runs a
-//! hundred kills of real processes under load, clients that stay connected for ten minutes, tests that measure time, an
-//! upgrade from b6905e9, and all known bugs. Then, until the time is up, it tries new inputs for the decoders and new
+//! hundred kills of real processes under load, clients that stay connected for ten minutes, tests that measure time,
+//! rolling upgrades, and all known bugs. Then, until the time is up, it tries new inputs for the decoders and new
 //! seeds for the simulator. Failures are added to the regression corpus, and the soak continues.
 
 use std::{
@@ -51,8 +51,8 @@ pub(crate) struct Plan {
     /// Leave out the check that the simulator finds all known bugs
     #[arg(long)]
     no_zoo: bool,
-    /// Only upgrade clusters from b6905e9, node by node, under load. ARCHIPEL_OLD names an earlier program that is
-    /// already built
+    /// Only upgrade clusters from b6905e9 and from 0.4.0, node by node, under load. ARCHIPEL_OLD and ARCHIPEL_OLD_0_4
+    /// name their programs if they are already built
     #[arg(long, exclusive = true)]
     upgrade: bool,
 }
@@ -85,7 +85,6 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
         wrong.extend(sweeps(root).err());
         wrong.extend(windows::run(root, None, &["Solutions"]).err());
     }
-    println!("soak: upgrades of clusters from b6905e9, under load");
     wrong.extend(upgrade::run(root).err());
     if !plan.no_zoo {
         println!("soak: all known bugs");

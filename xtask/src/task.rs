@@ -33,8 +33,8 @@ pub(crate) enum Task {
     Ci(ci::Plan),
     /// Run what is too long for every change, or gives other results each time
     ///
-    /// A hundred kills, clients that stay connected for ten minutes, tests that measure time, the exhaustive sweeps, an
-    /// upgrade and all known bugs. Then the fuzzer and new seeds, whose failures go to simulator/regressions/.
+    /// A hundred kills, clients that stay connected for ten minutes, tests that measure time, the exhaustive sweeps,
+    /// upgrades and all known bugs. Then the fuzzer and new seeds, whose failures go to simulator/regressions/.
     Soak(soak::Plan),
     /// Run a fuzzer on the decoders in docs/contribute/fuzzing.md
     Fuzz(fuzz::Plan),

@@ -1,5 +1,5 @@
-//! Upgrades clusters from b6905e9 to this version, node by node, while clients check what they read. The old program is
-//! built from the repository's history.
+//! Upgrades clusters from b6905e9 and from release 0.4.0 to this version, node by node, while clients check what they
+//! read. The old programs are built from the repository's history.
 
 use std::{
     env, fs,
@@ -15,33 +15,69 @@ use crate::{
 /// The tests that need an earlier program.
 pub(crate) const TESTS: &str = "test(/::upgrade::soak_/)";
 
-/// The first commit whose data, options, routes and fields are still supported.
-const FIRST: &str = "b6905e9";
-
-/// The environment variable with the path of an earlier program, for this command and for the tests.
+/// The environment variable in which the tests get the path of the earlier program.
 const OLD: &str = "ARCHIPEL_OLD";
 
-/// Upgrades a store and a queue, and prints what clients observed.
+/// An earlier build from which clusters are upgraded.
+struct Origin {
+    commit: &'static str,
+    /// A profile of that commit that is quick to build.
+    profile: &'static str,
+    /// The environment variable that can name its program, which is then not built.
+    variable: &'static str,
+    /// The filter for the tests of its systems.
+    tests: &'static str,
+}
+
+const ORIGINS: [Origin; 2] = [
+    // The first commit whose data, options, routes and fields are still supported.
+    Origin {
+        commit: "b6905e9",
+        profile: "quick",
+        variable: OLD,
+        tests: "test(/::upgrade::soak_an_upgrade_of_a_(store|queue)_/)",
+    },
+    // Release 0.4.0.
+    Origin {
+        commit: "b5d31906",
+        profile: "unoptimized",
+        variable: "ARCHIPEL_OLD_0_4",
+        tests: TESTS,
+    },
+];
+
+/// Upgrades clusters from each earlier build, and prints what clients observed.
 ///
 /// # Errors
-/// If the old program cannot be built, or a promise was broken.
+/// If an old program cannot be built, or a promise was broken.
 pub(crate) fn run(root: &Path) -> Result<(), String> {
-    let old = match env::var_os(OLD) {
-        // The tests run in another folder, so the path must be absolute.
-        Some(named) => fs::canonicalize(&named)
-            .map_err(|error| format!("{OLD} names {}: {error}", Path::new(&named).display()))?,
-        None => first_program(root)?,
-    };
+    let failures: Vec<String> =
+        ORIGINS.iter().filter_map(|origin| upgrade_from(root, origin).err()).collect();
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
+}
+
+fn upgrade_from(root: &Path, origin: &Origin) -> Result<(), String> {
+    let commit = origin.commit;
+    println!("soak: upgrades of clusters from {commit}, under load");
+    let old = old_program(root, origin)?;
     nextest::needs(root)?;
-    let mut tests = nextest::command(root, Tests::Ignored, TESTS, 1)?;
+    let mut tests = nextest::command(root, Tests::Ignored, origin.tests, 1)?;
     succeed(tests.args(["--profile", "unhurried", "--no-capture"]).env(OLD, old)).map_err(|_| {
-        "soak: the upgrade broke a promise, see above; repeat it with `cargo xtask soak --upgrade`".into()
+        format!(
+            "soak: the upgrade from {commit} broke a promise, see above; repeat it with `cargo xtask soak --upgrade`"
+        )
     })
 }
 
-/// Returns the program of b6905e9, and builds it if necessary.
-fn first_program(root: &Path) -> Result<PathBuf, String> {
-    earlier_build::program(root, FIRST, "quick").map_err(|error| {
-        format!("{error} You can also name a program of that release: {OLD}=FILE cargo xtask soak --upgrade.")
+/// Returns the program of an earlier build, and builds it if necessary.
+fn old_program(root: &Path, origin: &Origin) -> Result<PathBuf, String> {
+    let variable = origin.variable;
+    if let Some(named) = env::var_os(variable) {
+        // The tests run in another folder, so the path must be absolute.
+        return fs::canonicalize(&named)
+            .map_err(|error| format!("{variable} names {}: {error}", Path::new(&named).display()));
+    }
+    earlier_build::program(root, origin.commit, origin.profile).map_err(|error| {
+        format!("{error} You can also name a program of that release: {variable}=FILE cargo xtask soak --upgrade.")
     })
 }

@@ -55,7 +55,7 @@ fn items(client: &mut Client, cart: &str) -> Option<BTreeSet<String>> {
 }
 
 /// Clients that fill carts at all nodes, and remember what was acknowledged.
-struct Customers {
+pub(super) struct Customers {
     acknowledged: Arc<Mutex<BTreeSet<(u64, String)>>>,
     load: Load,
 }
@@ -63,7 +63,7 @@ struct Customers {
 impl Customers {
     /// `name` is the prefix of the customers' item names. `ARCHIPEL_PAUSE_MS` is the time between two items of a
     /// customer.
-    fn start(name: &'static str, ports: &[u16], count: u64) -> Self {
+    pub(super) fn start(name: &'static str, ports: &[u16], count: u64) -> Self {
         let pause = Duration::from_millis(number("ARCHIPEL_PAUSE_MS", 5));
         let acknowledged = Arc::new(Mutex::new(BTreeSet::new()));
         let numbers = Arc::new(AtomicU64::new(0));
@@ -91,12 +91,12 @@ impl Customers {
     }
 
     /// Waits until this many more items are acknowledged.
-    fn wait_for(&self, more: usize) {
+    pub(super) fn wait_for(&self, more: usize) {
         let before = self.acknowledged();
         wait_until("acknowledged items", || self.acknowledged() >= before + more);
     }
 
-    fn stop(self) -> BTreeSet<(u64, String)> {
+    pub(super) fn stop(self) -> BTreeSet<(u64, String)> {
         self.load.stop();
         std::mem::take(&mut self.acknowledged.lock().unwrap())
     }
@@ -192,11 +192,11 @@ fn carts(items: &BTreeSet<(u64, String)>) -> BTreeSet<u64> {
 }
 
 /// Checks that every node returns every acknowledged item.
-fn total(cluster: &Cluster, acknowledged: &BTreeSet<(u64, String)>) -> usize {
+pub(super) fn total(cluster: &Cluster, acknowledged: &BTreeSet<(u64, String)>) -> usize {
     let mut found = BTreeSet::new();
     for cart in carts(acknowledged) {
         let mut expected = None;
-        for index in 0..NODES {
+        for index in 0..cluster.nodes.len() {
             let mut client = cluster.client_without_retries(index);
             let items = wait_for("all replicas", || items(&mut client, &format!("cart-{cart}")));
             assert_eq!(*expected.get_or_insert_with(|| items.clone()), items, "cart {cart}");

@@ -1,5 +1,5 @@
 //! A rolling upgrade of a cluster from an earlier build to this one, while clients send requests. `cargo xtask soak
-//! --upgrade` builds the earlier program and runs this.
+//! --upgrade` builds the earlier programs and runs this, and the modules `upgrade` of the other systems.
 
 use std::{
     collections::BTreeSet,
@@ -20,13 +20,14 @@ use serde_json::json;
 
 use crate::real::{
     archipel,
+    dynamo::{Customers, total},
     load::{HttpClient, Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
 };
 
 /// The minimum number of writes between two upgrade steps.
-const WRITES: u64 = 300;
+pub(crate) const WRITES: u64 = 300;
 
 #[test]
 #[ignore = "needs the program of an earlier build: `cargo xtask soak --upgrade` runs it"]
@@ -50,6 +51,20 @@ fn soak_an_upgrade_of_a_store_loses_and_refuses_no_write() {
     ));
 }
 
+#[test]
+#[ignore = "needs the program of an earlier build: `cargo xtask soak --upgrade` runs it"]
+fn soak_an_upgrade_of_a_leaderless_store_loses_no_item() {
+    let mut cluster = start_old("dynamo-upgrade", &["--system", "dynamo"]);
+    let customers = Customers::start("item", &cluster.client_ports(), 4);
+    upgrade(&mut cluster, || customers.wait_for(WRITES as usize));
+    let acknowledged = customers.stop();
+    let found = total(&cluster, &acknowledged);
+    report(&format!(
+        "leaderless store upgraded: {} items were acknowledged, and the carts have {found}",
+        acknowledged.len()
+    ));
+}
+
 /// The hash over all revisions in a node's tables, with the last revision.
 fn history_hash(cluster: &Cluster, index: usize) -> String {
     let response = cluster.client(index).post("/v3/maintenance/hashkv", &json!({})).unwrap();
@@ -60,6 +75,13 @@ fn history_hash(cluster: &Cluster, index: usize) -> String {
 
 /// Starts a cluster of three nodes with the program in `ARCHIPEL_OLD`.
 pub(crate) fn start_old(test: &str, options: &[&str]) -> Cluster {
+    let mut cluster = create_old(test, options);
+    cluster.start_all();
+    cluster
+}
+
+/// Like [`start_old`], but the nodes are not running yet.
+pub(crate) fn create_old(test: &str, options: &[&str]) -> Cluster {
     let old = env::var_os("ARCHIPEL_OLD").map(PathBuf::from);
     let old = old.expect("ARCHIPEL_OLD names the program of an earlier build");
     let mut cluster = Cluster::new(test, 3);
@@ -67,7 +89,6 @@ pub(crate) fn start_old(test: &str, options: &[&str]) -> Cluster {
     for node in &mut cluster.nodes {
         node.program.clone_from(&old);
     }
-    cluster.start_all();
     cluster
 }
 
@@ -76,9 +97,10 @@ pub(crate) fn start_old(test: &str, options: &[&str]) -> Cluster {
 pub(crate) fn upgrade(cluster: &mut Cluster, work: impl Fn()) {
     let old = cluster.nodes[0].program.clone();
     let new = program().to_owned();
+    let has_leader = wait_for("a status", || cluster.status(0))["system"] != "dynamo";
     for (index, program) in [(0, &new), (0, &old), (0, &new), (1, &new), (2, &new)] {
         work();
-        if cluster.wait_for_leader() == index {
+        if has_leader && cluster.wait_for_leader() == index {
             let address = cluster.nodes[index].address();
             let handed_over = archipel(&["leader", "transfer", "--cluster", &address]);
             assert_eq!(handed_over.code, Some(0), "{handed_over:?}");
@@ -93,6 +115,8 @@ pub(crate) fn upgrade(cluster: &mut Cluster, work: impl Fn()) {
             archipel(&["doctor", "--cluster", &all]).code == Some(0)
         });
     }
+    // Otherwise the last writes could all be in the old format.
+    cluster.wait_for_latest_format();
     work();
 }
 

@@ -17,6 +17,7 @@ mod page;
 mod programs;
 mod removed_users;
 mod under_kills;
+mod upgrade;
 pub(super) mod websocket_client;
 
 use harness::Cluster;

@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeSet,
     sync::{
-        Arc,
+        Arc, Mutex,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -11,7 +11,10 @@ use std::{
 
 use harness::{Cluster, TIMEOUT, wait_until};
 use serde_json::{Value, json};
-use tokio::time::{sleep, timeout};
+use tokio::{
+    task::JoinHandle,
+    time::{sleep, timeout},
+};
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
 
@@ -24,9 +27,91 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The messages that a user has received, in order.
 type Messages = Vec<String>;
 
+/// The room in which all users write.
+pub(super) const ROOM: &str = "square";
+
+/// How many messages each user sends.
+#[derive(Clone, Copy)]
+pub(super) enum Quota {
+    Fixed(u64),
+    /// The users go on writing. The number is the highest serial so far.
+    Growing(u64),
+}
+
+/// What the users of a conversation share.
+struct Progress {
+    people: usize,
+    acks: AtomicU64,
+    quota: Mutex<Quota>,
+}
+
+impl Progress {
+    /// Whether the message with this serial is within the quota, which grows if it may.
+    fn admit_message(&self, serial: u64) -> bool {
+        match &mut *self.quota.lock().unwrap() {
+            Quota::Fixed(lines) => serial <= *lines,
+            Quota::Growing(lines) => {
+                *lines = serial.max(*lines);
+                true
+            }
+        }
+    }
+
+    /// Whether a user who has sent and received this many messages is done.
+    fn is_complete(&self, sent: u64, received: usize) -> bool {
+        let Quota::Fixed(lines) = *self.quota.lock().unwrap() else { return false };
+        sent == lines && received == self.people * lines as usize
+    }
+}
+
+/// Users who write in one room, at all nodes.
+pub(super) struct Conversation {
+    progress: Arc<Progress>,
+    users: Vec<JoinHandle<Messages>>,
+}
+
+impl Conversation {
+    pub(super) fn start(ports: &[u16], people: usize, quota: Quota) -> Self {
+        let progress =
+            Arc::new(Progress { people, acks: AtomicU64::new(0), quota: Mutex::new(quota) });
+        let users = (0..people)
+            .map(|number| tokio::spawn(talk(ports.to_vec(), number, Arc::clone(&progress))))
+            .collect();
+        Self { progress, users }
+    }
+
+    /// The number of acknowledged messages so far.
+    pub(super) fn acks(&self) -> u64 {
+        self.progress.acks.load(Ordering::Relaxed)
+    }
+
+    /// Fixes the quota and waits until all users have reached it. Checks that all have seen every message once and in
+    /// the same order, and returns the messages.
+    pub(super) async fn finish(self) -> Messages {
+        {
+            let mut quota = self.progress.quota.lock().unwrap();
+            if let Quota::Growing(lines) = *quota {
+                *quota = Quota::Fixed(lines);
+            }
+        }
+        let mut all: Vec<Messages> = Vec::new();
+        for messages in self.users {
+            all.push(timeout(TIMEOUT, messages).await.expect("all messages arrive").unwrap());
+        }
+        let first = all.pop().unwrap();
+        assert_eq!(
+            first.iter().collect::<BTreeSet<_>>().len(),
+            first.len(),
+            "no line is there twice"
+        );
+        assert!(all.iter().all(|messages| *messages == first), "all see one order");
+        first
+    }
+}
+
 /// Sends this user's messages and reads until everybody's messages have arrived. Switches to another node when the
 /// connection is lost.
-async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages {
+async fn talk(ports: Vec<u16>, number: usize, progress: Arc<Progress>) -> Messages {
     let name = format!("guest{number}");
     let mut messages = Messages::new();
     let mut epoch = Value::Null;
@@ -42,7 +127,7 @@ async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages 
             .send(json!({ "type": "login", "user": name, "client": secret, "session": secret }))
             .await;
         client
-            .send(json!({ "type": "join", "room": "square", "since": messages.len(), "epoch": epoch }))
+            .send(json!({ "type": "join", "room": ROOM, "since": messages.len(), "epoch": epoch }))
             .await;
         while let Some(message) = client.next().await {
             let data = &message["data"];
@@ -50,7 +135,7 @@ async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages 
                 "joined" => {
                     assert!(data["recovered"] == true || messages.is_empty(), "{name}: {message}");
                     epoch = data["epoch"].clone();
-                    send(&mut client, &name, sent).await;
+                    send(&mut client, &name, sent, &progress).await;
                 }
                 "message" => take(&name, &mut messages, data),
                 "history" => {
@@ -62,16 +147,18 @@ async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages 
                 }
                 "ack" if data["serial"] == sent + 1 => {
                     sent += 1;
-                    acks.fetch_add(1, Ordering::Relaxed);
-                    send(&mut client, &name, sent).await;
+                    progress.acks.fetch_add(1, Ordering::Relaxed);
+                    send(&mut client, &name, sent, &progress).await;
                 }
                 // There is no leader at the moment, or the outcome is unknown: the message is sent again with the same
                 // serial.
-                "error" if data["serial"] == sent + 1 => send(&mut client, &name, sent).await,
+                "error" if data["serial"] == sent + 1 => {
+                    send(&mut client, &name, sent, &progress).await;
+                }
                 "error" => break,
                 _ => {}
             }
-            if messages.len() == PEOPLE * LINES as usize && sent == LINES {
+            if progress.is_complete(sent, messages.len()) {
                 return messages;
             }
         }
@@ -80,12 +167,16 @@ async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages 
 }
 
 /// Sends the user's next message; `sent` is the number of earlier messages.
-async fn send(client: &mut WebSocketClient, name: &str, sent: u64) {
-    if sent < LINES {
+async fn send(client: &mut WebSocketClient, name: &str, sent: u64, progress: &Progress) {
+    if progress.admit_message(sent + 1) {
         // The pause sets the pace of the load.
         sleep(PAUSE).await;
         let content = format!("{name} says {}", sent + 1);
-        client.send(json!({ "type": "message", "room": "square", "content": content, "serial": sent + 1 })).await;
+        client
+            .send(
+                json!({ "type": "message", "room": ROOM, "content": content, "serial": sent + 1 }),
+            )
+            .await;
     }
 }
 
@@ -102,27 +193,13 @@ fn take(name: &str, messages: &mut Messages, line: &Value) {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn every_user_sees_every_message_once_and_in_one_order_while_nodes_are_killed() {
     let mut cluster = Cluster::start("chat-under-kills", 3, &SYSTEM);
-    let ports = cluster.client_ports();
-    let acks = Arc::new(AtomicU64::new(0));
-    let people: Vec<_> = (0..PEOPLE)
-        .map(|number| tokio::spawn(talk(ports.clone(), number, Arc::clone(&acks))))
-        .collect();
+    let conversation = Conversation::start(&cluster.client_ports(), PEOPLE, Quota::Fixed(LINES));
     for (quarters, victim) in (1..).zip([cluster.wait_for_leader(), 0, 1]) {
         let goal = PEOPLE as u64 * LINES * quarters / 4;
-        wait_until("more messages are acknowledged", || acks.load(Ordering::Relaxed) >= goal);
+        wait_until("more messages are acknowledged", || conversation.acks() >= goal);
         cluster.nodes[victim].kill();
         cluster.wait_for_leader();
         cluster.nodes[victim].start();
     }
-    let mut all: Vec<Messages> = Vec::new();
-    for messages in people {
-        all.push(timeout(TIMEOUT, messages).await.expect("all messages arrive").unwrap());
-    }
-    let first = all.pop().unwrap();
-    assert_eq!(
-        first.iter().collect::<BTreeSet<_>>().len(),
-        PEOPLE * LINES as usize,
-        "no line is there twice"
-    );
-    assert!(all.iter().all(|messages| *messages == first), "all see one order");
+    assert_eq!(conversation.finish().await.len(), PEOPLE * LINES as usize);
 }

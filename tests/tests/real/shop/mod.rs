@@ -7,6 +7,7 @@ mod outbox;
 mod script;
 mod services;
 mod teams;
+mod upgrade;
 
 use std::path::Path;
 

@@ -78,6 +78,14 @@ impl Service {
         response.json()
     }
 
+    /// Registers a customer and returns a token.
+    pub(super) fn join(&self, name: &str) -> String {
+        let body = json!({ "name": name, "password": "secret" });
+        let joined = self.request("POST", "/customers", "", &body);
+        assert!(matches!(joined.status, 201 | 409), "{joined:?}");
+        self.log_in(name)
+    }
+
     /// Logs a customer in, and returns the token.
     pub(super) fn log_in(&self, name: &str) -> String {
         let mut client = Client::new(self.port);
@@ -137,10 +145,7 @@ impl ShopAndBank {
 
     /// Registers a customer and returns a token.
     pub(super) fn join(&self, name: &str) -> String {
-        let body = json!({ "name": name, "password": "secret" });
-        let joined = self.shop.request("POST", "/customers", "", &body);
-        assert!(matches!(joined.status, 201 | 409), "{joined:?}");
-        self.log_in(name)
+        self.shop.join(name)
     }
 
     /// Returns another token for the same customer, as on another device.

@@ -2,6 +2,7 @@
 
 mod levels;
 mod library;
+mod upgrade;
 
 use harness::{
     Cluster, SHORT_REQUEST_TIMEOUT,
