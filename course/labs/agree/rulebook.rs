@@ -13,6 +13,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["propose"],
     scenes: scenes::SCENES,
     group: ("agree", "agree"),
     generator: None,

@@ -15,6 +15,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |at| at.is_scene().then(|| Box::new(model::Bank::default()) as _),
     workload: Some(shop::workload::KIND),
     mixes_programs: true,
+    message_types: &["pay", "cancel", "audit"],
     scenes: scenes::SCENES,
     group: ("workshop", "bank"),
     generator: Some(Generator::of::<peers::Merchants>()),

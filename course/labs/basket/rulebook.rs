@@ -16,6 +16,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["add", "remove", "read"],
     scenes: scenes::SCENES,
     group: ("store", "basket"),
     generator: Some(Generator::of::<peers::Shoppers>()),

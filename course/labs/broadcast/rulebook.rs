@@ -29,6 +29,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| Some(Box::new(model::Node::default())),
     workload: None,
     mixes_programs: false,
+    message_types: &["broadcast", "read", "topology", "gossip"],
     scenes: scenes::SCENES,
     group: ("chat", "broadcast"),
     generator: Some(Generator::of::<peers::Cluster>()),

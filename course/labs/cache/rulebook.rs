@@ -19,6 +19,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     },
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["read", "write", "fetch", "invalidate"],
     scenes: scenes::SCENES,
     group: ("cache", "cache"),
     generator: Some(Generator::of::<peers::Cluster>()),

@@ -31,6 +31,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["post", "read"],
     scenes: scenes::SCENES,
     group: ("chat", "causal-order"),
     generator: Some(Generator::of::<thread::Thread>()),

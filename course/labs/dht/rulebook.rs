@@ -21,6 +21,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| Some(Box::new(model::RingNode::default())),
     workload: Some(workload::KIND),
     mixes_programs: true,
+    message_types: &["read", "write", "join", "find", "handover"],
     scenes: scenes::SCENES,
     group: ("dht", "dht"),
     generator: Some(Generator::of::<peers::RandomRing>()),

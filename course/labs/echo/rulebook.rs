@@ -11,6 +11,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| Some(Box::new(model::Echo::default())),
     workload: None,
     mixes_programs: false,
+    message_types: &["echo"],
     scenes: scenes::SCENES,
     group: ("echo", "replies"),
     generator: Some(Generator::of::<model::Senders>()),

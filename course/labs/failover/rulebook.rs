@@ -17,6 +17,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |at| Some(Box::new(model::Replica::new(at))),
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["read", "write", "who_leads", "heartbeat"],
     scenes: scenes::SCENES,
     group: ("store", "failover"),
     generator: Some(Generator::of::<peers::Cluster>()),

@@ -14,6 +14,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| Some(Box::new(model::Store::default())),
     workload: None,
     mixes_programs: false,
+    message_types: &["read", "write", "cas", "owner"],
     scenes: scenes::SCENES,
     group: ("store", "one-node"),
     generator: Some(Generator::of::<peers::Users>()),

@@ -17,6 +17,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["pay"],
     scenes: scenes::SCENES,
     group: ("pay-once", "copies"),
     generator: Some(Generator::of::<peers::Payers>()),

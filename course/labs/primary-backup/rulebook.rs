@@ -16,6 +16,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |at| Some(Box::new(model::Replica::new(at))),
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["read", "write", "promote", "copy"],
     scenes: scenes::SCENES,
     group: ("store", "primary-backup"),
     generator: Some(Generator::of::<peers::Cluster>()),

@@ -17,6 +17,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |at| (at.names.len() > 1).then(|| Box::new(model::Node::default()) as _),
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["read", "write", "get", "set"],
     scenes: scenes::SCENES,
     group: ("store", "quorums"),
     generator: Some(Generator::of::<peers::Cluster>()),

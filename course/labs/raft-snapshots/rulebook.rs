@@ -60,6 +60,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     })),
     // A served node has not seen the entries that a peer's snapshot replaces, and so cannot judge it.
     mixes_programs: false,
+    message_types: raft::messages::TYPES,
     scenes: scenes::SCENES,
     // The suite `raft` is for programs without snapshots.
     group: ("raft-snapshots", "snapshots"),

@@ -5,6 +5,7 @@ pub(crate) mod scenes;
 use node_tester::{rulebook::Rulebook, scenes::Generator};
 
 use crate::shared::raft::{
+    messages,
     model::{Level, Raft},
     peers::WithoutDisk,
     rules, workload,
@@ -16,6 +17,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |at| Raft::create(Level::Vote, at),
     workload: Some(workload::KIND),
     mixes_programs: true,
+    message_types: messages::TYPES,
     scenes: scenes::SCENES,
     group: ("raft", "votes"),
     generator: Some(Generator::of::<WithoutDisk>()),

@@ -39,6 +39,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| Some(Box::new(model::Node::default())),
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["join", "leave", "post", "who", "message", "publish", "fetch", "present"],
     scenes: scenes::SCENES,
     group: ("chat", "room"),
     generator: Some(Generator::of::<peers::Visitors>()),

@@ -16,6 +16,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| Some(Box::new(model::Shard::default())),
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["read", "write", "cas", "owner"],
     scenes: scenes::SCENES,
     group: ("store", "shards"),
     generator: Some(Generator::of::<peers::Cluster>()),

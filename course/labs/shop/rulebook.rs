@@ -17,6 +17,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |at| at.is_scene().then(|| Box::new(model::Shop::default()) as _),
     workload: Some(workload::KIND),
     mixes_programs: true,
+    message_types: &["order", "status", "cancel", "audit", "pay"],
     scenes: scenes::SCENES,
     group: ("workshop", "shop"),
     generator: Some(Generator::of::<peers::World>()),

@@ -18,6 +18,7 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,
+    message_types: &["put", "take", "complete", "dead_letters"],
     scenes: scenes::SCENES,
     group: ("work-queue", "leases"),
     generator: Some(Generator::of::<peers::Users<false>>()),

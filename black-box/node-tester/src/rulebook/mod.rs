@@ -57,6 +57,9 @@ pub struct Rulebook {
     pub workload: Option<WorkloadKind>,
     /// True if the programs of different authors can form a cluster. `lab serve` then checks the invariants too.
     pub mixes_programs: bool,
+    /// The message types of the lab's protocol, without the replies that only add `_ok`. A story never calls them
+    /// misspellings, although some differ in one letter, such as `get` and `set`.
+    pub message_types: &'static [&'static str],
     /// The lab's written scenes. They only test features from this lab and earlier labs.
     pub scenes: &'static [Scene],
     /// The suite and the group under which `lab scenes` lists the scenes.

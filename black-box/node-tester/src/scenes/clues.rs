@@ -26,6 +26,8 @@ pub(super) struct Ending<'a> {
     pub(super) names: &'a [String],
     /// The name of the node under test.
     pub(super) name: &'a str,
+    /// The message types of the lab's protocol, without the replies that only add `_ok`.
+    pub(super) message_types: &'a [&'a str],
     /// The blocked goroutines that may explain the failure; `None` unless the program is written in Go.
     pub(super) blocked: Option<Vec<Blocked>>,
     /// True if the script's last wait for a message timed out.
@@ -178,6 +180,11 @@ impl Ending<'_> {
         ))
     }
 
+    /// True if the lab's protocol has this type of message.
+    fn is_in_protocol(&self, kind: &str) -> bool {
+        self.message_types.contains(&kind.strip_suffix("_ok").unwrap_or(kind))
+    }
+
     /// Points out a message to a peer that resembles the message that the script waited for.
     fn other_message(&self) -> Option<String> {
         let sentence = self.events().rev().find_map(|event| match event {
@@ -200,9 +207,9 @@ impl Ending<'_> {
         let kinds: BTreeSet<&str> = sent.iter().map(|message| message.kind()).collect();
         let mut missing = wanted.iter().filter(|name| !kinds.contains(**name));
         let misspelt = missing.find_map(|name| {
-            let similar = kinds
-                .iter()
-                .find(|kind| !wanted.contains(kind) && advice::is_misspelling(kind, name))?;
+            let mut unknown =
+                kinds.iter().filter(|kind| !wanted.contains(kind) && !self.is_in_protocol(kind));
+            let similar = unknown.find(|kind| advice::is_misspelling(kind, name))?;
             Some((name, similar))
         });
         if let Some((name, kind)) = misspelt {
@@ -247,5 +254,39 @@ impl Ending<'_> {
             "Votre prochain minuteur était réglé sur {seconds} secondes. Pensiez-vous à des millisecondes ? La \
              bibliothèque attend des délais en secondes."
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{Ending, Event, Language, Message};
+
+    /// The clue for a node that has sent one type of message, in a story that ends by naming another type.
+    fn clue(sent: &str, wanted: &str) -> Option<String> {
+        Ending {
+            transcript: &[
+                (0, Event::Sent(Message::new("n0", "n1", json!({ "type": sent })))),
+                (0, Event::Told(format!("You sent no `{wanted}`."))),
+            ],
+            names: &["n0".to_owned(), "n1".to_owned()],
+            name: "n0",
+            message_types: &["append", "appended", "get", "set"],
+            blocked: None,
+            has_timed_out: true,
+            timer_delay_ns: None,
+            language: Language::English,
+        }
+        .other_message()
+    }
+
+    #[test]
+    fn a_type_of_the_protocol_is_never_called_a_misspelling() {
+        for (sent, wanted) in [("appended", "append"), ("get", "set"), ("get_ok", "set_ok")] {
+            assert_eq!(clue(sent, wanted), None, "{sent}");
+        }
+        let misspelt = clue("apend", "append");
+        assert_eq!(misspelt.as_deref(), Some("You sent `apend`. Did you mean `append`?"));
     }
 }

@@ -456,6 +456,7 @@ impl<'a> Stage<'a> {
             transcript: self.transcript.events(),
             names: self.names(),
             name: self.name(),
+            message_types: self.rulebook.map_or(&[], |rulebook| rulebook.message_types),
             blocked,
             has_timed_out,
             timer_delay_ns: self.schedule.timer_delay_ns(),

@@ -91,3 +91,23 @@ fn a_crash_in_a_scene_names_the_node_that_the_program_plays() {
     let story = judge::grade_text(plan, CodeLanguage::Python, program).story().unwrap();
     assert!(story.contains("n1 has crashed"), "{story}");
 }
+
+/// The story of a program that fails in one scene.
+fn story_in_scene(lab: &str, scene: &str, program: &str) -> String {
+    let lab = judge::lab(lab);
+    let scene = Place::Scene(lab.scene_named(scene).unwrap());
+    let plan = Plan::whole(lab, Language::English).only(scene);
+    let story = judge::grade_text(plan, CodeLanguage::Python, program).story().unwrap();
+    println!("{story}");
+    story
+}
+
+#[test]
+fn a_story_has_the_acknowledgement_that_a_later_rejection_contradicts() {
+    let lacks_entry = r#"not self.has_entry(body["last_index"], body["last_term"])"#;
+    let program =
+        judge::edited("raft-snapshots", &[(lacks_entry, r#"body["last_index"] > self.commit"#)]);
+    let story = story_in_scene("raft-snapshots", "old-snapshot", &program);
+    assert!(story.contains("You acknowledged index 6."), "{story}");
+    assert!(!story.contains("Did you mean"), "{story}");
+}

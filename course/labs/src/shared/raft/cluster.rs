@@ -410,10 +410,31 @@ impl Cluster<'_, '_> {
         )
     }
 
-    /// Sends an `append` once, and leaves time for its answer.
+    /// Sends an `append` once, and leaves time for its answer. The story has both, because a later verdict may rest on
+    /// the answer.
     pub(crate) fn offer(&mut self, leader: &str, append: &Append) -> Result<(), Stop> {
         self.send_and_tell(leader, append.to_json());
-        self.wait(HEARTBEAT_MS + HEARTBEAT_MS / 2)
+        let deadline_ns = self.stage.after_ms(HEARTBEAT_MS + HEARTBEAT_MS / 2);
+        while let Some((dest, sent)) = self.next(deadline_ns)? {
+            match sent {
+                Sent::Acknowledgement { index, .. } if dest == leader => {
+                    tell!(
+                        self,
+                        "You acknowledged index {index}.",
+                        "Vous avez acquitté l'index {index}."
+                    );
+                }
+                Sent::Rejection { .. } if dest == leader => {
+                    tell!(
+                        self,
+                        "You sent {leader} a rejection.",
+                        "Vous avez envoyé un rejet à {leader}."
+                    );
+                }
+                _ => {}
+            }
+        }
+        Ok(())
     }
 }
 

@@ -12,6 +12,10 @@
 use node_tester::{language::Language, message::Message, translate};
 use serde_json::{Value, json};
 
+/// The message types of all labs of Raft. A program for a later lab may run in an earlier one.
+pub(crate) const TYPES: &[&str] =
+    &["request_vote", "vote", "append", "appended", "forward", "snapshot", "read", "write", "cas"];
+
 /// Terms and indexes are below this bound, so that a script can add to them.
 const NUMBER_MAX: u64 = 1 << 30;
 
