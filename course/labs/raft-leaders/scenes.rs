@@ -1,10 +1,11 @@
 //! Scenes about what a change of leaders must preserve (§5.4).
 
-use node_tester::{scenes::Stop, tell, translate};
+use node_tester::{fail, scenes::Stop, tell, translate};
 
 use crate::shared::raft::{
-    cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, write},
-    messages::{Entry, LogEnd, appended},
+    cluster::{Cluster, ELECTION_TIMEOUT_MIN_MS, HEARTBEAT_MS, LONG_WAIT_MS, TIMEOUT_MS, write},
+    messages::{Entry, LogEnd, Sent, appended, request_vote},
+    rules,
 };
 
 scenes! {
@@ -17,6 +18,9 @@ scenes! {
     "newer-log", 5, newer_log:
         "A candidate's log is shorter than yours, but ends in a later term.",
         "Le journal d'un candidat est plus court que le vôtre, mais plus récent.";
+    "stale-candidate", 3, stale_candidate:
+        "The leader crashes, and a candidate that cannot win campaigns again and again.",
+        "Le leader tombe en panne, et un candidat qui ne peut pas gagner se présente sans cesse.";
     "figure-8", 3, figure_8:
         "You lead again, and an entry of your earlier term reaches a majority.",
         "Vous redevenez leader, et une entrée de votre ancien mandat atteint une majorité.";
@@ -80,6 +84,46 @@ fn newer_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Vous aviez trois entrées du mandat {old_term}. n2 en avait une du mandat {term}."
     );
     cluster.obtain_vote("n2", LogEnd { term, index: 1 }).map(drop)
+}
+
+/// Only the node can win, so there is never a leader again if each later term restarts its election timer.
+fn stale_candidate(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut leader, &[1]);
+    cluster.replicate(&leader, 0)?;
+    tell!(
+        cluster,
+        "n1 committed an entry with your acknowledgement, and crashed. The log of n2 was empty, so only you could win.",
+        "n1 a validé une entrée grâce à votre acquittement, puis est tombé en panne. Le journal de n2 était vide : \
+         vous seul pouviez gagner."
+    );
+    tell!(
+        cluster,
+        "n2 asked for your vote every {ELECTION_TIMEOUT_MIN_MS} ms, each time in a later term.",
+        "n2 a demandé votre voix toutes les {ELECTION_TIMEOUT_MIN_MS} ms, chaque fois dans un mandat plus récent."
+    );
+    for _ in 0..TIMEOUT_MS.div_ceil(ELECTION_TIMEOUT_MIN_MS) {
+        // No term is skipped, so that the request does not end a campaign whose vote the node is still flushing.
+        let term = cluster.skip_terms(1);
+        cluster.stage.send("n2", request_vote(term, LogEnd::default()));
+        // A message outside the protocol may ask for pre-votes, and the next term may end that round.
+        let campaign = cluster.watch(ELECTION_TIMEOUT_MIN_MS, |_, sent| {
+            matches!(sent, Sent::RequestVote { .. } | Sent::Other).then_some(())
+        })?;
+        if campaign.is_some() {
+            return Ok(());
+        }
+    }
+    // The model cannot always report this, because each later term may have ended a campaign that it has not seen.
+    fail!(
+        cluster,
+        rules::CAMPAIGN,
+        "For two seconds you neither heard from a leader nor granted a vote, but you sent no `request_vote`. A \
+         follower that adopts a later term and refuses its vote must keep its election timer running.",
+        "Pendant deux secondes, vous n'avez ni entendu un leader ni accordé de voix, mais vous n'avez envoyé aucun \
+         `request_vote`. Un suiveur qui adopte un mandat plus récent et refuse sa voix doit laisser courir son \
+         minuteur d'élection."
+    )
 }
 
 fn figure_8(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {

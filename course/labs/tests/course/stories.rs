@@ -111,3 +111,12 @@ fn a_story_has_the_acknowledgement_that_a_later_rejection_contradicts() {
     assert!(story.contains("You acknowledged index 6."), "{story}");
     assert!(!story.contains("Did you mean"), "{story}");
 }
+
+#[test]
+fn a_follower_whose_timer_restarts_in_every_later_term_fails_once_logs_are_compared() {
+    for lab in ["raft-leaders", "raft-disk", "raft-clients", "raft-snapshots"] {
+        let program = judge::edited(lab, &[(r#"if self.role != "follower":"#, "if True:")]);
+        let story = story_in_scene(lab, "stale-candidate", &program);
+        assert!(story.contains("The rule `campaign`"), "{story}");
+    }
+}
