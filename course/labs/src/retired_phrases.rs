@@ -49,6 +49,12 @@ mod tests {
     }
 
     #[test]
+    fn the_old_wording_about_a_duplicate_request_is_recognised() {
+        let story = "Applying a duplicate request would give your reply: entry 9 is a copy.";
+        assert!(quotes_retired_wording("is the result of applying a duplicate", story));
+    }
+
+    #[test]
     fn a_phrase_that_was_never_released_or_has_a_wrong_value_is_not_recognised() {
         for told in ["purple elephants", "10 ms earlier"] {
             assert!(!quotes_retired_wording(told, STORY), "{told}");

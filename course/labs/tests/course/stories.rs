@@ -120,3 +120,22 @@ fn a_follower_whose_timer_restarts_in_every_later_term_fails_once_logs_are_compa
         assert!(story.contains("The rule `campaign`"), "{story}");
     }
 }
+
+#[test]
+fn a_cause_that_is_inferred_after_a_restart_is_hedged() {
+    let program = judge::mistake("raft-snapshots", "executes a copy of a client's older request");
+    let story = story_in_scene("raft-snapshots", "copy-after-snapshot", &program);
+    assert!(story.contains("loaded your log wrongly"), "{story}");
+
+    let program = judge::edited("raft-clients", &[("request_id not in self.results", "True")]);
+    let story = story_in_scene("raft-clients", "copied-entry", &program);
+    assert!(story.contains("is a copy of entry 1") && !story.contains("restart"), "{story}");
+}
+
+#[test]
+fn an_early_commit_is_told_with_the_acknowledgements_of_earlier_terms() {
+    let program = judge::mistake("raft-leaders", "keeps the acknowledgements of its earlier term");
+    let story = story_in_scene("raft-leaders", "late-acknowledgement", &program);
+    assert!(story.contains("n1 had acknowledged index 5 in term 1,"), "{story}");
+    assert!(!story.contains("n2 had acknowledged"), "{story}");
+}

@@ -222,6 +222,54 @@ impl Facts {
         violation.citing(self.peers().filter_map(|peer| Some(of_peer(peer)?.1)))
     }
 
+    /// If no majority has acknowledged this index in the term, adds the acknowledgements of earlier terms that reach
+    /// it. A leader that still counts them commits too early.
+    pub(super) fn with_earlier_acknowledgements(
+        &self,
+        term: u64,
+        index: usize,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
+        if self.acknowledged_by(term, self.names.len() / 2) >= index {
+            return violation;
+        }
+        for peer in self.peers() {
+            let reaching = |term: u64| {
+                let (acknowledged, event) = self.progress.get(&(term, peer))?.acknowledged?;
+                (acknowledged >= index).then_some((term, acknowledged, event))
+            };
+            let mut terms = self.progress.range(..(term + 1, 0)).rev().map(|((term, _), _)| *term);
+            let Some((latest, acknowledged, event)) = terms.find_map(reaching) else { continue };
+            if latest == term {
+                continue;
+            }
+            let name = &self.names[peer];
+            violation.sentence += &translate!(
+                self.language,
+                " {name} had acknowledged index {acknowledged} in term {latest}, which does not count in term {term}.",
+                " {name} avait acquitté l'index {acknowledged} au mandat {latest}, ce qui ne compte pas au mandat \
+                 {term}."
+            );
+            violation = violation.citing([event]);
+        }
+        violation
+    }
+
+    /// Hedges a cause that is inferred from a reply. After a restart, a damaged log can give the same reply.
+    pub(super) fn with_loading_as_other_cause(
+        &self,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
+        if self.power_cuts.has_any_since(0) {
+            violation.sentence += self.language.choose([
+                " That is only one possible cause: you may also have loaded your log wrongly after the restart.",
+                " Ce n'est qu'une cause possible : vous avez aussi pu mal recharger votre journal après le \
+                 redémarrage.",
+            ]);
+        }
+        violation
+    }
+
     /// The type and the event of a message that is not part of the protocol, if one was sent since this event.
     pub(super) fn extension_since(&self, event: usize) -> Option<&(String, usize)> {
         self.extension.as_ref().filter(|(_, sent)| *sent > event)

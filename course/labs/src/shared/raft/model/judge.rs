@@ -459,7 +459,10 @@ impl State {
         let violation =
             violation.citing(self.log.at(index).and_then(|entry| facts.ledger.event_of(entry)));
         match self.role {
-            Role::Leader => facts.with_acknowledgements(self.term, violation),
+            Role::Leader => {
+                let violation = facts.with_acknowledgements(self.term, violation);
+                facts.with_earlier_acknowledgements(self.term, index, violation)
+            }
             _ => violation.citing(facts.last_append_event),
         }
     }

@@ -285,11 +285,12 @@ impl State {
         let earlier = original.index;
         violation.sentence += &translate!(
             facts.language,
-            " Your reply is the result of applying a duplicate request: entry {index}, with {body} of {client}, is a \
-             copy of entry {earlier}.",
+            " Applying a duplicate request would give your reply: entry {index}, with {body} of {client}, is a copy \
+             of entry {earlier}.",
             " Votre réponse est celle qu'on obtient si les copies prennent de nouveau effet : l'entrée {index}, avec \
              {body} de {client}, est une copie de l'entrée {earlier}."
         );
+        let violation = facts.with_loading_as_other_cause(violation);
         violation.citing([copy, original].into_iter().filter_map(|entry| ledger.event_of(entry)))
     }
 
@@ -322,7 +323,7 @@ impl State {
             " Votre réponse correspond à votre ancienne entrée {index} du mandat {term}, remplacée depuis. Le `commit` \
              d'un leader avait atteint cet index, mais son `append` n'avait pas confirmé cette entrée."
         );
-        violation.citing([event]).citing(ledger.event_of(old))
+        facts.with_loading_as_other_cause(violation).citing([event]).citing(ledger.event_of(old))
     }
 
     /// The events of the last entries up to this index that could change the key of the request, and of their copies.
