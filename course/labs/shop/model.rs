@@ -94,6 +94,8 @@ pub(super) struct Shop {
     purchases: BTreeMap<String, Purchase>,
     /// By the `msg_id` of a request to the bank: its purchase, and when it was sent.
     calls: BTreeMap<String, (String, u64)>,
+    /// When the last message of the bank arrived.
+    bank_reply_ns: Option<u64>,
 }
 
 impl Shop {
@@ -335,6 +337,9 @@ impl Shop {
 
 impl Model for Shop {
     fn receive(&mut self, at: &Moment, message: &Message) {
+        if at.names.contains(&message.src) && message.src != at.name {
+            self.bank_reply_ns = Some(at.now_ns);
+        }
         let body = &message.body;
         let purchase = self.purchases.entry(text(&body["order"]));
         match message.kind() {
@@ -395,7 +400,7 @@ impl Model for Shop {
             return Ok(());
         };
         let kind = if purchase.cancelled.is_some() { "cancel" } else { "pay" };
-        let violation = violation!(
+        let mut violation = violation!(
             at,
             KEEP_ASKING,
             "For more than 5 seconds you sent no `{kind}` for {order} to the bank, although you had not reported the \
@@ -403,6 +408,14 @@ impl Model for Shop {
             "Pendant plus de 5 secondes, vous n'avez envoyé à la banque aucun `{kind}` pour {order}, alors que vous \
              n'aviez annoncé la commande ni payée ni impayée."
         );
+        // A shortened story may leave out the outage that has kept the order open.
+        if self.bank_reply_ns <= purchase.waits_since.map(|seen| seen.ns) {
+            violation.sentence += at.language.choose([
+                " The bank was silent all that time, and a shop must keep asking until it gets a reply.",
+                " La banque est restée muette tout ce temps, et une boutique doit insister jusqu'à obtenir une \
+                 réponse.",
+            ]);
+        }
         let cancellation = purchase.cancelled.map(|(_, request)| request);
         let last = purchase.waits_since.map(|seen| seen.event);
         Err(violation.citing(purchase.events()).citing(cancellation).citing(last))

@@ -8,6 +8,7 @@
 //! | `random` | stands for all generated scenes of a lab, which [`Search`](super::Search) plays one by one |
 //! | `random-7` | all steps of the seventh |
 //! | `random-7:3.9.14` | only these three |
+//! | `random-7:none` | no random steps, but only the beginning and the end that every scene of the lab has |
 //! | `random-stress-2` | the second stress scene, which also has the steps of `stress` |
 
 use std::fmt;
@@ -31,6 +32,8 @@ use crate::{
 /// The name of the placeholder scene that stands for all generated scenes.
 const NAME: &str = "random";
 const STRESS_NAME: &str = "random-stress";
+/// Stands for an empty list of steps in the name of a scene.
+const NO_STEPS: &str = "none";
 /// A scene takes no further steps after this many turns, so that a program that polls does not slow down the check.
 const TURNS_MAX: usize = 6_000;
 /// The possible pauses after a step. After a short pause, the next step happens while a flush is still in progress.
@@ -656,6 +659,7 @@ impl Selection {
         let Some((number, steps)) = rest.split_once(':') else {
             return Some(Self { number: parse(rest)?, is_stress, steps: None });
         };
+        let steps = if steps == NO_STEPS { "" } else { steps };
         let steps = steps.split_terminator('.').map(parse).collect::<Option<_>>()?;
         Some(Self { number: parse(number)?, is_stress, steps: Some(steps) })
     }
@@ -666,6 +670,9 @@ impl fmt::Display for Selection {
         let name = if self.is_stress { STRESS_NAME } else { NAME };
         write!(formatter, "{name}-{}", self.number)?;
         let Some(steps) = &self.steps else { return Ok(()) };
+        if steps.is_empty() {
+            return write!(formatter, ":{NO_STEPS}");
+        }
         write!(formatter, ":{}", steps.iter().map(u64::to_string).collect::<Vec<_>>().join("."))
     }
 }
@@ -723,5 +730,19 @@ impl Scene {
 
     pub(super) fn generator(&self) -> Option<(Generator, Selection)> {
         Some((self.rulebook?.generator?, Selection::parse(self.name)?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Selection;
+
+    #[test]
+    fn a_scene_without_steps_says_so_in_its_name() {
+        for name in ["random-7:none", "random-7:"] {
+            let selection = Selection::parse(name).unwrap();
+            assert_eq!(selection.to_string(), "random-7:none");
+            assert_eq!(selection.steps, Some(Vec::new()));
+        }
     }
 }

@@ -139,3 +139,10 @@ fn an_early_commit_is_told_with_the_acknowledgements_of_earlier_terms() {
     assert!(story.contains("n1 had acknowledged index 5 in term 1,"), "{story}");
     assert!(!story.contains("n2 had acknowledged"), "{story}");
 }
+
+#[test]
+fn a_shop_that_stops_asking_is_told_that_the_bank_was_silent() {
+    let program = judge::edited("shop", &[("    node.every(RETRY_S, send_all)", "")]);
+    let story = story_in_scene("shop", "random-1:none", &program);
+    assert!(story.contains("The bank was silent all that time"), "{story}");
+}
