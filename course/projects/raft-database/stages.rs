@@ -59,10 +59,10 @@ const CLIENT_TIMEOUT_MIN: Duration = Duration::from_millis(500);
 fn timers(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new(), Node::new().down(), Node::new().down()])?;
     let failure = text!(
-        "n1 runs without its two peers, so it must campaign again and again. After {TIMEOUT_S} seconds, /status \
-         still does not show a candidate whose term is 2 or more.",
-        "n1 tourne sans ses deux pairs : il doit donc se porter candidat encore et encore. Après {TIMEOUT_S} \
-         secondes, /status ne montre toujours pas un candidat dont le mandat (term) vaut au moins 2."
+        "n1 runs without its two peers, so it must campaign again and again. After at least {TIMEOUT_S} seconds, \
+         /status still does not show a candidate whose term is 2 or more.",
+        "n1 tourne sans ses deux pairs : il doit donc se porter candidat encore et encore. Après au moins \
+         {TIMEOUT_S} secondes, /status ne montre toujours pas un candidat dont le mandat (term) vaut au moins 2."
     );
     let began = Instant::now();
     let first = term(run, 0)?;

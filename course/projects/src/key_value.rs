@@ -79,8 +79,8 @@ pub(crate) fn leaders(run: &StageRun<'_>, nodes: &[usize]) -> Step<Vec<Leader>> 
 pub(crate) fn wait_for_leader(run: &StageRun<'_>, nodes: &[usize]) -> Step<Leader> {
     let names = names(nodes);
     let failure = text!(
-        "The check has waited {TIMEOUT_S} seconds for exactly one of {names} to show \"role\": \"leader\".",
-        "La vérification a attendu {TIMEOUT_S} secondes qu'un nœud, et un seul, parmi {names} affiche \
+        "The check has waited at least {TIMEOUT_S} seconds for exactly one of {names} to show \"role\": \"leader\".",
+        "La vérification a attendu au moins {TIMEOUT_S} secondes qu'un nœud, et un seul, parmi {names} affiche \
          \"role\": \"leader\"."
     );
     let find = || {

@@ -49,8 +49,8 @@ pub(super) fn wait_for_agreement(
     advice: &Translated,
 ) -> Step<Option<String>> {
     let failure = text!(
-        "The writes have stopped, but after {TIMEOUT_S} seconds the nodes still disagree about {key}.",
-        "Les écritures ont cessé, mais après {TIMEOUT_S} secondes les nœuds restent en désaccord sur {key}."
+        "The writes have stopped, but after at least {TIMEOUT_S} seconds the nodes still disagree about {key}.",
+        "Les écritures ont cessé, mais après au moins {TIMEOUT_S} secondes les nœuds restent en désaccord sur {key}."
     );
     let find = || {
         let [one, two, three] = ALL.map(|node| read(run, node, key));

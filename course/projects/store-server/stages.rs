@@ -219,8 +219,8 @@ fn wait_for_value(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -
         let name = node_name(node);
         let shown = quote(value.as_bytes());
         let failure = text!(
-            "After {TIMEOUT_S} seconds, {name} still does not return \"{shown}\" for {key}.",
-            "Après {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {shown} » pour {key}."
+            "After at least {TIMEOUT_S} seconds, {name} still does not return \"{shown}\" for {key}.",
+            "Après au moins {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {shown} » pour {key}."
         );
         run.wait_until(TIMEOUT_S, failure, || Ok(read(run, node, key)?.as_deref() == Some(value)))?;
     }

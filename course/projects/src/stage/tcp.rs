@@ -60,8 +60,8 @@ impl Tcp<'_> {
         let client = &self.0.get_ref().client;
         let name = node_name(self.0.get_ref().node);
         let silence = text!(
-            "{client} has waited {RESPONSE_S} seconds, and {name} has not answered.",
-            "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu."
+            "{client} has waited at least {RESPONSE_S} seconds, and {name} has not answered.",
+            "{client} a attendu au moins {RESPONSE_S} secondes, et {name} n'a pas répondu."
         );
         let guess = text!(
             "Does the server recognize the request, which ends with a newline? Is it waiting for more bytes, or is \
