@@ -26,6 +26,7 @@ mod coverage;
 mod disk;
 pub mod http;
 mod intercept;
+mod omissions;
 mod recorder;
 mod report;
 mod rule;
@@ -47,6 +48,7 @@ pub use coverage::{Effect, LeaderFault, NodeOutcomes};
 pub use disk::{Loss, LossKind, PowerCut};
 pub use history_checker::Consistency;
 pub use intercept::power_cut_obstacle;
+pub use omissions::{Omissions, OmittedFault};
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, ScenarioVerdict, StoryLine, Violation};
 pub use rule::BrokenRule;
@@ -82,7 +84,8 @@ pub trait Observer {
     fn on_report(&mut self, report: ScenarioReport);
 }
 
-/// Runs the scenarios. The random scenario is skipped if an earlier scenario found a violation or was undecided.
+/// Runs the scenarios, and returns the listed faults that none of them has injected. The random scenario is skipped if
+/// an earlier scenario found a violation or was undecided.
 ///
 /// # Errors
 /// If the configuration is wrong. If a node does not start, the message includes the node's output.
@@ -90,13 +93,14 @@ pub fn run(
     config: &Config,
     options: Options<'_>,
     observer: &mut dyn Observer,
-) -> Result<(), String> {
+) -> Result<Omissions, String> {
     let planned_end = Instant::now() + options.time;
     let mut rng = Rng::new(options.seed);
     let deadline =
         options.is_time_limit.then(|| planned_end + config.extra_time() - trial::FINAL_RESERVE);
     let mut schedule = Schedule { planned_end, deadline, pace: Pace::default() };
     let mut config = config.clone();
+    let mut omissions = Omissions::new(&config, options.scenarios);
     let mut have_all_passed = true;
     let mut reason_to_stop = None;
     if options.scenarios.contains(&Scenario::PowerCut) && !config.cuts_power() {
@@ -134,6 +138,7 @@ pub fn run(
         let is_undecided = matches!(report.verdict, ScenarioVerdict::Undecided(_));
         have_all_passed &=
             matches!(report.verdict, ScenarioVerdict::Passed | ScenarioVerdict::Skipped(_));
+        omissions.update(&report);
         observer.on_report(report);
         let is_time_up = deadline.is_some_and(|deadline| Instant::now() >= deadline);
         // Further scenarios are pointless if time has run out, or if the cluster fails even without faults.
@@ -143,5 +148,5 @@ pub fn run(
             reason_to_stop = Some("the test was undecided even without faults");
         }
     }
-    Ok(())
+    Ok(omissions)
 }

@@ -8,7 +8,9 @@ use node_tester::{
     translate,
 };
 
-use crate::{BrokenRule, LeaderFault, Loss, Operation, Outcome, Scenario, node_name, sentences};
+use crate::{
+    BrokenRule, LeaderFault, Loss, OmittedFault, Operation, Outcome, Scenario, node_name, sentences,
+};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,6 +80,22 @@ pub struct Fault {
     pub losses: Vec<(usize, Loss)>,
 }
 
+#[cfg(test)]
+impl Fault {
+    pub(crate) fn example(kind: FaultKind, nodes: &[usize], began_s: u64) -> Self {
+        Self {
+            kind,
+            nodes: nodes.to_vec(),
+            text: sentences::killed(nodes),
+            began: Duration::from_secs(began_s),
+            ended: None,
+            has_effect: true,
+            earlier_impact: 0,
+            losses: Vec::new(),
+        }
+    }
+}
+
 /// A broken guarantee.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
@@ -119,6 +137,8 @@ pub struct ScenarioReport {
     pub operations: Vec<Operation>,
     /// All faults, in the order in which they were injected.
     pub faults: Vec<Fault>,
+    /// The kinds of faults that the scenario had to leave out.
+    pub(crate) omitted: Vec<OmittedFault>,
     /// The faults that targeted the leader, with their effects.
     pub leader_faults: Vec<LeaderFault>,
     /// False if the configuration says that the cluster never fails over.
@@ -167,6 +187,7 @@ impl ScenarioReport {
             nodes: (0..node_count).map(node_name).collect(),
             operations: Vec::new(),
             faults: Vec::new(),
+            omitted: Vec::new(),
             leader_faults: Vec::new(),
             expects_failover: false,
             has_missed_connections: false,

@@ -46,7 +46,7 @@ const fn episode(
 /// and from each other, so that even a short run covers them.
 const RANDOM: [&[Episode]; 2] = [
     &[
-        episode(&[Pause], 2, pause_leader),
+        episode(&[Pause], 1, pause_leader),
         episode(&[Partition], 3, let_stale_follower_campaign),
         episode(&[KillAll], 3, lose_majority),
         episode(&[Partition, KillAll], 3, restart_without_leader),
@@ -208,12 +208,13 @@ fn lose_majority(trial: &mut Trial<'_>) -> Step {
 }
 
 /// Pauses the leader until another node takes over. On resuming, the old leader handles queued requests before it
-/// learns of its successor.
+/// learns of its successor. A single node has no successor, so its pause outlasts the clients' default timeout instead.
 fn pause_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     trial.pause(leader);
     trial.wait_for_takeover(leader)?;
-    trial.wait(300)
+    let is_alone = trial.all_but(&[leader]).is_empty();
+    trial.wait(if is_alone { 2300 } else { 300 })
 }
 
 /// Pauses the leader and resumes it behind a partition, so that it cannot learn of its successor.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use ::chaos::{
-    Effect, LeaderFault, Loss, LossKind, NodeOutcomes, Operation, Outcome, ScenarioReport,
-    ScenarioVerdict,
+    Effect, LeaderFault, Loss, LossKind, NodeOutcomes, Omissions, Operation, Outcome,
+    ScenarioReport, ScenarioVerdict,
 };
 use serde_json::{Value, json};
 
@@ -66,6 +66,11 @@ fn of_loss(node: &str, loss: &Loss) -> Value {
         "flushed": loss.flushed.map(seconds),
         "unfinishedFlush": loss.unfinished_flush.map(seconds),
     })
+}
+
+pub(super) fn of_omissions(omissions: &Omissions) -> Value {
+    let faults = omissions.faults.iter();
+    faults.map(|fault| json!({ "kind": fault.kind.name(), "reason": fault.reason })).collect()
 }
 
 pub(super) fn of_scenario(report: &ScenarioReport) -> Value {

@@ -15,7 +15,8 @@ use std::{
 };
 
 use ::chaos::{
-    Config, ConfigError, EXAMPLE, Observer, Options, Scenario, ScenarioReport, ScenarioVerdict,
+    Config, ConfigError, EXAMPLE, Observer, Omissions, Options, Scenario, ScenarioReport,
+    ScenarioVerdict,
 };
 use clap::{
     ArgMatches, Args, FromArgMatches,
@@ -35,6 +36,7 @@ use serde_json::{Value, json};
 use self::junit::TestCase;
 
 const FILE_BYTES_MAX: u64 = 64 << 10;
+const NO_FAULT_INJECTED: &str = "None of the faults that the file lists was injected.";
 
 /// Test any server under kills, partitions and power cuts.
 ///
@@ -149,6 +151,7 @@ struct Printer<'a> {
     test_cases: Vec<TestCase>,
     /// Caveats about what the passed scenarios do not prove. The `random` scenario is included only if it runs alone.
     caveats: Vec<String>,
+    omissions: Omissions,
 }
 
 impl<'a> Printer<'a> {
@@ -161,6 +164,7 @@ impl<'a> Printer<'a> {
             json: Vec::new(),
             test_cases: Vec::new(),
             caveats: Vec::new(),
+            omissions: Omissions::default(),
         }
     }
 
@@ -178,14 +182,19 @@ impl<'a> Printer<'a> {
             ScenarioVerdict::Skipped(reason) => {
                 Some(format!("{} was skipped: {reason}.", scenario.name()))
             }
+            ScenarioVerdict::Passed if self.omissions.has_tested_no_fault => {
+                Some(NO_FAULT_INJECTED.to_owned())
+            }
             ScenarioVerdict::Passed | ScenarioVerdict::Violated(_) => None,
         }
     }
 
     fn print_end(&self, sentence: &str, folder: &Path) {
         self.details.iter().for_each(|details| println!("\n{}", escape_lines(details)));
-        let end =
-            format!("{sentence}\nThe logs, requests and timelines are in {}.", folder.display());
+        let mut lines = vec![sentence.to_owned()];
+        lines.extend(self.omissions.faults.iter().map(ToString::to_string));
+        lines.push(format!("The logs, requests and timelines are in {}.", folder.display()));
+        let end = lines.join("\n");
         println!("\n{}", escape_lines(&end));
         if !self.caveats.is_empty() {
             println!(
@@ -274,9 +283,13 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         &mut printer,
     );
     printer.progress.clear();
-    let (verdict, exit, sentence) = conclude(&printer.verdicts, &options.file);
+    let ran = ran.map(|omissions| printer.omissions = omissions);
+    let (verdict, exit, sentence) = conclude(&printer.verdicts, &printer.omissions, &options.file);
     let reason = if exit == Exit::Unknown { printer.reason_for_no_verdict() } else { None };
     printer.test_cases.extend(ran.as_ref().err().map(|error| TestCase::of_run(error)));
+    if reason.as_deref() == Some(NO_FAULT_INJECTED) {
+        printer.test_cases.push(TestCase::of_run(NO_FAULT_INJECTED));
+    }
     write_junit(options, &printer.test_cases)?;
     match ran {
         // A server that has failed one scenario may not even start in the next. Report that error as a detail, so that
@@ -293,6 +306,7 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
             "folder": folder,
             "warnings": warnings,
             "caveats": printer.caveats,
+            "omittedFaults": json::of_omissions(&printer.omissions),
             "scenarios": printer.json,
         }));
     } else {
@@ -321,7 +335,11 @@ fn write_junit(options: &ChaosOptions, cases: &[TestCase]) -> CommandResult<()> 
 }
 
 /// The verdict on the whole run: its name, the exit code, and a sentence.
-fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static str, Exit, String) {
+fn conclude(
+    verdicts: &[(Scenario, ScenarioVerdict)],
+    omissions: &Omissions,
+    file: &Path,
+) -> (&'static str, Exit, String) {
     let has = |is_kind: fn(&ScenarioVerdict) -> bool| {
         verdicts.iter().find(|(_, verdict)| is_kind(verdict))
     };
@@ -339,6 +357,7 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
     }
     if has(|verdict| matches!(verdict, ScenarioVerdict::Undecided(_))).is_some()
         || has(|verdict| *verdict == ScenarioVerdict::Passed).is_none()
+        || omissions.has_tested_no_fault
     {
         return (
             "undecided",

@@ -71,6 +71,13 @@ fn a_lost_write_is_reported_with_its_requests_its_fault_and_the_log() {
 }
 
 #[test]
+fn a_run_that_injects_none_of_the_listed_faults_does_not_pass() {
+    let result = toy("nodes = 1", "nodes = 1\nfaults = ['partition']").run(&[]);
+    assert_says(&result, 4, "The fault `partition` was not injected: it needs more nodes.");
+    assert_says(&result, 4, "None of the faults that the file lists was injected.");
+}
+
+#[test]
 fn a_payment_that_counts_twice_is_found() {
     let setup = payments();
     assert_eq!(

@@ -66,6 +66,8 @@ pub struct Config {
     /// Requests per second, per node.
     pub(crate) rate: u32,
     pub(crate) faults: Vec<FaultKind>,
+    /// The faults that the file itself asks for, as opposed to the defaults.
+    pub(crate) listed_faults: Vec<FaultKind>,
     pub(crate) client: ClientConfig,
     warnings: Vec<ConfigError>,
 }
@@ -174,6 +176,9 @@ impl Config {
             faults.push(FaultKind::PowerCut);
         }
 
+        let is_listed = |kind: &FaultKind| file.faults.is_some() || *kind == FaultKind::PowerCut;
+        let listed_faults = faults.iter().copied().filter(is_listed).collect();
+
         let client = file.client.as_ref().ok_or_else(|| {
             Mistake(0..0, "Add a table [client] that says how to send requests.".to_owned())
         })?;
@@ -203,6 +208,7 @@ impl Config {
             recovery: duration(file.recovery.as_ref(), DEFAULT_RECOVERY_S)?,
             rate: number(file.rate.as_ref(), 30, 1..=200)?.into(),
             faults,
+            listed_faults,
             client,
             warnings: Vec::new(),
         })

@@ -10,6 +10,7 @@
 mod faults;
 mod load;
 mod misses;
+mod plan;
 mod power;
 mod questions;
 mod service;
@@ -18,7 +19,6 @@ mod takeover;
 
 use std::{
     collections::BTreeSet,
-    fmt,
     hash::{BuildHasher, RandomState},
     path::Path,
     time::{Duration, Instant},
@@ -28,10 +28,11 @@ use history_checker::Consistency;
 use kernel::Rng;
 use process_runner::Process;
 
+use self::plan::{Obstacle, Plan, describe_omission, is_needed};
 pub(crate) use self::takeover::Pace;
 use crate::{
-    BrokenRule, Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport,
-    ScenarioVerdict, Violation, clients,
+    BrokenRule, Config, Effect, Fault, FaultKind, LeaderFault, OmittedFault, Operation, Scenario,
+    ScenarioReport, ScenarioVerdict, Violation, clients,
     cluster::Cluster,
     config::{Proxy, node_name},
     disk::Reach,
@@ -53,25 +54,6 @@ const RANDOM_TIME_MIN: Duration = Duration::from_secs(20);
 const IDLE_ROUNDS_MIN: usize = 20;
 /// The maximum history length for sequential consistency, whose check needs quadratic memory.
 const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
-
-/// Why a kind of fault cannot be injected.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Obstacle {
-    NotListed,
-    NoTraffic,
-    /// The operating system does not support the fault, for the given reason.
-    Unsupported(&'static str),
-}
-
-impl fmt::Display for Obstacle {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::NotListed => "`faults` does not list it",
-            Self::NoTraffic => "no traffic between the nodes was seen",
-            Self::Unsupported(reason) => reason,
-        })
-    }
-}
 
 /// The timing state that all trials of a run share.
 pub(crate) struct Schedule {
@@ -138,6 +120,8 @@ pub(crate) struct Trial<'a> {
     recovered_at: Duration,
     /// The kinds of faults that the scenario has yet to inject.
     unplayed: Vec<FaultKind>,
+    /// The kinds of faults that the scenario leaves out. One that was injected all the same is removed at the end.
+    omitted: Vec<OmittedFault>,
     load: load::Load,
     /// False until all nodes have started once.
     is_warm: bool,
@@ -195,6 +179,7 @@ impl<'a> Trial<'a> {
             reach: Reach::default(),
             recovered_at: Duration::ZERO,
             unplayed: Vec::new(),
+            omitted: Vec::new(),
             load: load::Load::new(began),
             is_warm: false,
             lacks_traffic: false,
@@ -225,7 +210,7 @@ impl<'a> Trial<'a> {
 
         // Stop the nodes, so that their logs are complete when the report is read.
         drop(self.cluster);
-        ScenarioReport {
+        let mut report = ScenarioReport {
             scenario: self.scenario,
             verdict,
             time: self.began.elapsed(),
@@ -233,12 +218,22 @@ impl<'a> Trial<'a> {
             history: self.workload.history(&self.recorder.operations),
             operations: self.recorder.operations,
             faults: self.faults,
+            omitted: Vec::new(),
             leader_faults: self.leader_faults,
             has_missed_connections,
             expects_failover: self.config.failover.is_some(),
             notes: self.notes.into_iter().collect(),
             folder: self.folder.to_owned(),
+        };
+        self.omitted.retain(|fault| !report.has_injected(fault.kind));
+        // The other scenarios have a single kind of fault, and the reason for a skip already names the omitted kinds.
+        if self.scenario == Scenario::Random
+            && !matches!(report.verdict, ScenarioVerdict::Skipped(_))
+        {
+            report.notes.extend(self.omitted.iter().map(OmittedFault::to_string));
         }
+        report.omitted = self.omitted;
+        report
     }
 
     /// Returns a note for each request type with responses that were not understood, with one example response.
@@ -319,11 +314,7 @@ impl<'a> Trial<'a> {
     /// Starts the cluster, and runs episodes of faults until the scenario is complete.
     fn play(&mut self) -> Step {
         // Disk tracking must be set up before the nodes start.
-        if self
-            .possible_episodes()?
-            .iter()
-            .any(|episode| episode.needs.contains(&FaultKind::PowerCut))
-        {
+        if is_needed(&self.possible_episodes()?, FaultKind::PowerCut) {
             let observed = self.cluster.observe_disks(self.began);
             observed.map_err(|error| {
                 Stop::Undecided(format!("The nodes' flushes cannot be observed: {error}."))
@@ -333,10 +324,11 @@ impl<'a> Trial<'a> {
         self.wait_for_traffic()?;
 
         let mut episodes = self.possible_episodes()?;
-        let is_needed =
-            |kind: &FaultKind| episodes.iter().any(|episode| episode.needs.contains(kind));
+        let planned: Vec<FaultKind> =
+            FaultKind::ALL.into_iter().filter(|kind| is_needed(&episodes, *kind)).collect();
         if self.scenario == Scenario::Random && !self.config.is_trusted {
-            self.unplayed = FaultKind::ALL.into_iter().filter(is_needed).collect();
+            self.unplayed =
+                planned.iter().copied().filter(|kind| self.is_required(*kind)).collect();
         }
 
         let mut count = 0;
@@ -354,15 +346,23 @@ impl<'a> Trial<'a> {
                 || (self.unplayed.is_empty() && !self.has_time_for_episode(count));
             self.review(is_last)?;
             if is_last {
-                for kind in &self.unplayed {
-                    self.notes.insert(format!(
-                        "The fault `{}` was not injected: the history reached its size limit.",
-                        kind.name()
-                    ));
-                }
+                let reason = if self.is_history_full() {
+                    "the history reached its size limit"
+                } else {
+                    "time ran out"
+                };
+                self.omitted.extend(planned.iter().map(|&kind| OmittedFault { kind, reason }));
                 return Ok(());
             }
         }
+    }
+
+    /// True if the random scenario cannot pass without this kind of fault. The pause of a single node tests little, so
+    /// it is required only if the file lists it.
+    fn is_required(&self, kind: FaultKind) -> bool {
+        kind != FaultKind::Pause
+            || self.config.node_count() > 1
+            || self.config.listed_faults.contains(&kind)
     }
 
     /// Returns the index of the next episode. A pass requires every kind of fault, so untested kinds go first when time
@@ -391,42 +391,41 @@ impl<'a> Trial<'a> {
             && (is_owed || Instant::now() + reserve < self.planned_end)
     }
 
-    /// Returns the episodes whose faults can be injected, and adds notes about configured faults that cannot.
+    /// Returns the episodes whose faults can be injected, and records the configured faults that cannot.
     fn possible_episodes(&mut self) -> Step<Vec<Episode>> {
-        let scenario = self.scenario;
-        let mut possible = Vec::new();
-        let mut reason = "it needs more nodes".to_owned();
-        for episode in scenario.episodes(self.config.cuts_power(), &mut self.rng) {
-            if episode.nodes_min > self.config.node_count() {
-                continue;
-            }
-            match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
-                None => possible.push(episode),
-                // The nodes most likely communicate in a way that bypasses the proxies.
-                Some((FaultKind::Partition, obstacle @ Obstacle::NoTraffic)) => {
-                    self.lacks_traffic = true;
-                    return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
-                        format!(
-                            "No link can be cut, because {obstacle}. {}",
-                            self.advice_on_links()
-                        )
-                    })));
-                }
-                Some((_, obstacle)) if scenario == Scenario::PowerCut => {
-                    reason = format!("the fault was not injected: {obstacle}");
-                }
-                Some((kind, obstacle)) => {
-                    reason = format!("the fault `{}` was not injected: {obstacle}", kind.name());
-                    if scenario == Scenario::Random && self.config.faults.contains(kind) {
-                        self.notes.insert(format!(
-                            "The fault `{}` was not injected: {obstacle}.",
-                            kind.name()
-                        ));
-                    }
-                }
-            }
+        let all = self.scenario.episodes(self.config.cuts_power(), &mut self.rng);
+        let plan = Plan::new(&all, self.config.node_count(), |kind| self.obstacle(kind));
+
+        // A default fault that makes no sense for so few nodes is not worth a note.
+        let is_wanted = |(kind, obstacle): &&(FaultKind, Obstacle)| match obstacle {
+            Obstacle::NotListed => false,
+            Obstacle::TooFewNodes => self.config.listed_faults.contains(kind),
+            Obstacle::NoTraffic | Obstacle::Unsupported(_) => true,
+        };
+        let wanted = plan.omitted.iter().filter(is_wanted);
+        self.omitted = wanted
+            .map(|&(kind, obstacle)| OmittedFault { kind, reason: obstacle.reason() })
+            .collect();
+
+        // The nodes most likely communicate in a way that bypasses the proxies.
+        if plan.omitted.contains(&(FaultKind::Partition, Obstacle::NoTraffic)) {
+            self.lacks_traffic = true;
+            return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
+                let reason = Obstacle::NoTraffic.reason();
+                format!("No link can be cut, because {reason}. {}", self.advice_on_links())
+            })));
         }
-        if possible.is_empty() { Err(Stop::Skipped(reason)) } else { Ok(possible) }
+        if !plan.episodes.is_empty() {
+            return Ok(plan.episodes);
+        }
+        Err(Stop::Skipped(match (self.scenario, plan.omitted.first()) {
+            (Scenario::Random, _) | (_, None) => plan.explain_lack_of_episodes(),
+            (_, Some((_, obstacle @ Obstacle::TooFewNodes))) => obstacle.reason().to_owned(),
+            (Scenario::PowerCut, Some((_, obstacle))) => {
+                format!("the fault was not injected: {}", obstacle.reason())
+            }
+            (_, Some(&(kind, obstacle))) => describe_omission(kind, obstacle),
+        }))
     }
 
     /// Why a fault cannot be injected.
@@ -438,6 +437,8 @@ impl<'a> Trial<'a> {
             || (kind == FaultKind::LoseResponse && !loses_own);
         if !self.config.faults.contains(&kind) {
             Some(Obstacle::NotListed)
+        } else if needs_proxy && self.config.node_count() == 1 {
+            Some(Obstacle::TooFewNodes)
         } else if kind == FaultKind::PowerCut {
             power_cut_obstacle().map(Obstacle::Unsupported)
         } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
