@@ -90,7 +90,7 @@ Exit codes:
   0  the history satisfies the model
   1  the history violates the model
   2  the file cannot be read or is not valid; the message names the line
-  4  unknown: the check could not decide within its limits";
+  4  unknown: the check could not decide; the output says why";
 
 /// Checks the history and prints the results.
 pub(crate) fn run(options: &CheckOptions) -> CommandResult {

@@ -65,7 +65,12 @@ pub(super) fn warning(
     let compares = recorded.history.operations().iter().any(|operation| {
         matches!(operation.end, OpEnd::Ok(..)) && !matches!(operation.input.op, OpInput::Write(_))
     });
-    if *results.result(Consistency::Linearizable) != ModelResult::Holds {
+    if results.assumes_convergence {
+        Some(
+            "the last reads of a key differ. The model eventual holds only if a change of unknown outcome was still \
+             spreading, which this history cannot show.",
+        )
+    } else if *results.result(Consistency::Linearizable) != ModelResult::Holds {
         None
     } else if reads + writes == 0 {
         Some("no operation has succeeded, so this says nothing about the store.")
@@ -160,6 +165,10 @@ pub(super) fn describe_reason(recorded: &RecordedHistory, reason: &UndecidedReas
             let operation = &recorded.history.operations()[*place];
             let line = recorded.lines[operation.invoked];
             format!("{reason} (line {line}); this check needs unique values")
+        }
+        UndecidedReason::UnknownChange { operation: place } => {
+            let operation = &recorded.history.operations()[*place];
+            format!("{reason} (line {})", recorded.lines[operation.invoked])
         }
         _ => reason.to_string(),
     }

@@ -18,7 +18,8 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::{
-    causal, eventual,
+    causal,
+    eventual::{self, Doubt},
     facts::{Facts, Part},
     history::{History, Operation},
     linearizability::{Limits, ReachedLimit, SearchResult},
@@ -126,6 +127,11 @@ pub enum UndecidedReason {
         /// The index of the reading operation in the history.
         operation: usize,
     },
+    /// The last reads of a key violate eventual consistency, unless a change of unknown outcome takes effect later.
+    UnknownChange {
+        /// The index of that change in the history.
+        operation: usize,
+    },
 }
 
 /// The results for all consistency models.
@@ -134,6 +140,9 @@ pub struct ConsistencyReport {
     results: Vec<(Consistency, ModelResult)>,
     /// The counterexample if the history is not linearizable.
     pub counterexample: Option<Counterexample>,
+    /// True if eventual consistency holds only on an assumption: the last reads of a key differ in whether they see a
+    /// change of unknown outcome, which may still be spreading.
+    pub assumes_convergence: bool,
 }
 
 impl ConsistencyReport {
@@ -176,7 +185,11 @@ struct ModelChecker<'a> {
 
 impl<'a> ModelChecker<'a> {
     fn new(operations: &'a [Operation], limits: Limits) -> Self {
-        let report = ConsistencyReport { results: Vec::new(), counterexample: None };
+        let report = ConsistencyReport {
+            results: Vec::new(),
+            counterexample: None,
+            assumes_convergence: false,
+        };
         Self { operations, facts: Facts::new(operations), limits, report }
     }
 
@@ -275,14 +288,22 @@ impl<'a> ModelChecker<'a> {
         self.shrink_evidence(start, &self.facts.by_key(), &mut is_broken)
     }
 
-    fn check_eventual(&self) -> ModelResult {
-        match eventual::find_violation(&self.facts) {
-            Some((violation, is_shortest)) => {
-                let operations = self.facts.part(&violation).operation_indexes();
-                ModelResult::Violated(Evidence { operations, write_only: Vec::new(), is_shortest })
-            }
-            None => ModelResult::Holds,
+    fn check_eventual(&mut self) -> ModelResult {
+        if let Some((violation, is_shortest)) = eventual::find_violation(&self.facts) {
+            let operations = self.facts.part(&violation).operation_indexes();
+            return ModelResult::Violated(Evidence {
+                operations,
+                write_only: Vec::new(),
+                is_shortest,
+            });
         }
+        let doubt = eventual::find_doubt(&self.facts);
+        if let Some(Doubt::Unexplained(change)) = doubt {
+            let operation = self.facts.get(change).index;
+            return ModelResult::Unknown(UndecidedReason::UnknownChange { operation });
+        }
+        self.report.assumes_convergence = doubt.is_some();
+        ModelResult::Holds
     }
 
     fn check_session(&self, model: Consistency) -> ModelResult {
@@ -386,6 +407,9 @@ impl fmt::Display for UndecidedReason {
             Self::Ambiguous { .. } => {
                 formatter.write_str("several operations wrote a value that was read")
             }
+            Self::UnknownChange { .. } => formatter.write_str(
+                "the last reads of a key have not converged, but a change of unknown outcome may still take effect",
+            ),
         }
     }
 }

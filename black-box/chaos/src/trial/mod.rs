@@ -256,7 +256,7 @@ impl<'a> Trial<'a> {
     fn judge(&mut self, played: Step) -> Result<ScenarioVerdict, String> {
         // An inconsistent history is a violation even if the trial stopped early for another reason.
         let checked = match played {
-            Err(Stop::Undecided(_) | Stop::OutOfTime) => match self.check(false) {
+            Err(Stop::Undecided(_) | Stop::OutOfTime) => match self.check(None) {
                 Err(stop @ (Stop::Violated(_) | Stop::Misconfigured(_))) => Err(stop),
                 _ => played,
             },
@@ -474,7 +474,13 @@ impl<'a> Trial<'a> {
         let mut progress = self.workload.progress();
         let mut progress_at = began;
         let mut idle_rounds = 0;
-        while !requests.is_empty() && progress_at.elapsed() < limit && began.elapsed() < 3 * limit {
+        // Each round reads every diverged key from every node, so the rounds that a verdict needs can outlast the limit.
+        let idle_rounds_min =
+            if self.config.model == Consistency::Eventual { IDLE_ROUNDS_MIN } else { 0 };
+        while !requests.is_empty()
+            && (progress_at.elapsed() < limit || idle_rounds < idle_rounds_min)
+            && began.elapsed() < 3 * limit
+        {
             self.send_all(requests)?;
             requests = self.workload.review();
             idle_rounds += 1;
@@ -491,7 +497,7 @@ impl<'a> Trial<'a> {
             && progress_at.elapsed() >= limit
             && idle_rounds >= IDLE_ROUNDS_MIN
             && self.was_responsive_since(progress_at + limit / 2);
-        let mut checked = self.check(is_overdue);
+        let mut checked = self.check(is_overdue.then(|| progress_at - self.began));
         if is_overdue && let Err(Stop::Violated(violation)) = &mut checked {
             // Under eventual consistency the advice depends on the final reads, so the workload gives it.
             let advice = if violation.rule == BrokenRule::Model(Consistency::Eventual) {
@@ -504,19 +510,20 @@ impl<'a> Trial<'a> {
         checked?;
 
         if !requests.is_empty() {
-            return Err(self.undecided(
-                "Some of the written data could not be read back",
-                limit,
-                first,
-            ));
+            return Err(self.undecided(self.workload.describe_unfinished_review(), limit, first));
         }
         self.load.is_on = true;
         Ok(())
     }
 
-    fn check(&self, is_overdue: bool) -> Step {
+    /// Checks the history. If a review is overdue, `waited_from` is when its wait began.
+    fn check(&self, waited_from: Option<Duration>) -> Step {
         let first_fault = self.faults.first().map_or(Duration::MAX, |fault| fault.began);
-        self.workload
-            .check(&self.recorder.operations, workloads::Circumstances { is_overdue, first_fault })
+        let circumstances = workloads::Circumstances {
+            is_overdue: waited_from.is_some(),
+            waited_from: waited_from.unwrap_or_default(),
+            first_fault,
+        };
+        self.workload.check(&self.recorder.operations, circumstances)
     }
 }

@@ -1,5 +1,6 @@
 //! [`Workload`]: which requests are sent, and which checker judges them.
 
+mod convergence;
 mod payments;
 mod queue;
 mod registers;
@@ -22,6 +23,7 @@ use crate::{
 /// The prefix of every task name.
 pub(crate) const TASK_PREFIX: &str = "task-";
 const TAG_LETTERS: usize = 5;
+const UNREAD_DATA: &str = "Some of the written data could not be read back";
 /// The limits on the checker's search for a valid order of operations.
 pub const CHECKER_LIMITS: Limits = Limits { steps_max: 2_000_000, memory_bytes_max: 32 << 20 };
 
@@ -55,6 +57,8 @@ pub(crate) struct Circumstances {
     /// True if the review timed out although the cluster kept responding. Data that is still missing then counts as
     /// lost.
     pub(crate) is_overdue: bool,
+    /// If the review is overdue, when its wait began.
+    pub(crate) waited_from: Duration,
     pub(crate) first_fault: Duration,
 }
 
@@ -107,6 +111,11 @@ pub(crate) trait Workload {
 
     /// Returns a number that changes whenever the review makes progress.
     fn progress(&self) -> u64;
+
+    /// Says what an unfinished review still lacks.
+    fn describe_unfinished_review(&self) -> &'static str {
+        UNREAD_DATA
+    }
 
     fn check(&self, operations: &[Operation], circumstances: Circumstances) -> Step;
 
@@ -244,22 +253,54 @@ mod tests {
     /// Checks an eventually consistent history: a write of "a", and reads that return `values`. The reads alternate
     /// between two nodes.
     fn check_eventual(values: &[Option<&str>], is_last_review: bool) -> Result<(), Stop> {
-        let write = json!({ "type": "write", "key": "1", "value": "a" });
-        let mut operations = vec![completed(0, 0, write, json!({}))];
+        check_eventual_after(&[("a", Outcome::Done(json!({})))], values, is_last_review)
+    }
+
+    /// Like [`check_eventual`], after these writes. The wait begins once each node has been read.
+    fn check_eventual_after(
+        writes: &[(&str, Outcome)],
+        values: &[Option<&str>],
+        is_last_review: bool,
+    ) -> Result<(), Stop> {
+        let mut operations = Vec::new();
+        for (index, (value, outcome)) in writes.iter().cloned().enumerate() {
+            let write = json!({ "type": "write", "key": "1", "value": value });
+            let client = 2 + index as u64;
+            operations.push(Operation { client, outcome, ..completed(index, 0, write, json!({})) });
+        }
         for (index, value) in values.iter().enumerate() {
             let read = json!({ "type": "read", "key": "1" });
-            operations.push(completed(index + 1, index % 2, read, json!({ "value": value })));
+            let read = completed(operations.len(), index % 2, read, json!({ "value": value }));
+            operations.push(Operation { client: read.node as u64, ..read });
         }
 
         let mut workload = create_with(2, "model = 'eventual'");
-        workload.begin_review(1, is_last_review);
+        workload.begin_review(writes.len(), is_last_review);
         for (index, operation) in operations.iter().enumerate() {
             workload.observe(index, operation, &mut Rng::new(1));
         }
-        workload.check(
-            &operations,
-            Circumstances { is_overdue: is_last_review, first_fault: Duration::MAX },
-        )
+        let circumstances = Circumstances {
+            is_overdue: is_last_review,
+            waited_from: operations[writes.len() + 1].began,
+            first_fault: Duration::MAX,
+        };
+        workload.check(&operations, circumstances)
+    }
+
+    #[test]
+    fn despite_an_unknown_write_replicas_that_differ_for_the_whole_wait_have_not_converged() {
+        let writes = [("a", Outcome::Done(json!({}))), ("b", Outcome::Unknown)];
+        let check = |values: [Option<&str>; 4]| check_eventual_after(&writes, &values, true);
+        for (other, evidence) in [(Some("b"), &[0, 1, 2, 3, 4, 5][..]), (None, &[0, 2, 3, 4, 5])] {
+            let checked = check([Some("a"), other, Some("a"), other]);
+            let Err(Stop::Violated(violation)) = checked else { panic!("{checked:?}") };
+            assert_eq!(violation.evidence, evidence);
+        }
+
+        let late = check([Some("a"), None, Some("a"), Some("b")]);
+        let Err(Stop::Undecided(reason)) = late else { panic!("{late:?}") };
+        assert!(reason.contains("unknown outcome"), "{reason}");
+        check([Some("a"), None, Some("b"), Some("b")]).unwrap();
     }
 
     #[test]
@@ -298,9 +339,14 @@ mod tests {
             workload.observe(index, &operations[index], &mut rng);
         }
         [false, true].map(|is_overdue| {
-            match workload
-                .check(&operations, Circumstances { is_overdue, first_fault: Duration::MAX })
-            {
+            match workload.check(
+                &operations,
+                Circumstances {
+                    is_overdue,
+                    waited_from: Duration::ZERO,
+                    first_fault: Duration::MAX,
+                },
+            ) {
                 Ok(()) => None,
                 Err(Stop::Violated(violation)) => Some(violation.rule.name()),
                 Err(stop) => panic!("{stop:?}"),

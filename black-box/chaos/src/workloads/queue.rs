@@ -152,7 +152,7 @@ impl Workload for Queue {
     fn check(
         &self,
         operations: &[Operation],
-        Circumstances { is_overdue, first_fault }: Circumstances,
+        Circumstances { is_overdue, first_fault, .. }: Circumstances,
     ) -> Step {
         let has_read_back =
             operations.iter().filter_map(taken).any(|task| self.accepted.contains(task));

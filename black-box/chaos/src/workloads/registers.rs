@@ -3,16 +3,22 @@
 //! Most keys are used only briefly, so that a lost write is not overwritten before a read can detect the loss. One hot
 //! key is used from one review to the next, so that its writes race.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use history_checker::{
     Consistency, ConsistencyReport, Event, EventKind, History, ModelResult, OpInput, OpOutput,
-    Process,
+    Process, UndecidedReason,
 };
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{CHECKER_LIMITS, Circumstances, FollowUp, Workload, require_read_back, violation};
+use super::{
+    CHECKER_LIMITS, Circumstances, FollowUp, UNREAD_DATA, Workload,
+    convergence::find_steady_replicas, require_read_back, violation,
+};
 use crate::{
     BrokenRule, Config, Operation, Outcome,
     recorder::{OperationEvent, events},
@@ -40,12 +46,16 @@ struct Key {
 }
 
 impl Key {
+    /// True if the latest reads of the review returned different values.
+    fn has_diverged(&self) -> bool {
+        self.reviewed.values().map(|read| &read.value).collect::<BTreeSet<_>>().len() > 1
+    }
+
     /// Tells diverged replicas apart from a write that no replica returns. Returns `None` if neither is the case.
     fn explain_final_reads(&self) -> Option<&'static str> {
-        let values: BTreeSet<_> = self.reviewed.values().map(|read| &read.value).collect();
-        if values.len() > 1 {
+        if self.has_diverged() {
             Some("The replicas still differ. If they need longer to converge, raise `recovery`.")
-        } else if self.is_acknowledged && values.contains(&None) {
+        } else if self.is_acknowledged && self.reviewed.values().any(|read| read.value.is_none()) {
             Some("An acknowledged write is missing on every node that served a final read.")
         } else {
             None
@@ -196,7 +206,10 @@ impl Registers {
         match ConsistencyReport::check(&to_history(operations, indexes), CHECKER_LIMITS)
             .result(self.model)
         {
-            ModelResult::Holds => Ok(None),
+            // `check_convergence` judges the keys with unknown writes, because it has all reads of the review.
+            ModelResult::Holds | ModelResult::Unknown(UndecidedReason::UnknownChange { .. }) => {
+                Ok(None)
+            }
             ModelResult::Violated(evidence) => {
                 Ok(Some(evidence.operations.iter().map(|at| indexes[*at]).collect()))
             }
@@ -204,6 +217,53 @@ impl Registers {
                 Err(Stop::Undecided(format!("The checker cannot decide: {reason}.")))
             }
         }
+    }
+
+    /// After an overdue review, judges the keys that have not converged although the checker found no violation.
+    fn check_convergence(&self, operations: &[Operation], waited_from: Duration) -> Step {
+        let mut reads: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for (index, read) in operations.iter().enumerate().skip(self.review_first) {
+            if read.kind() == "read"
+                && let Some(number) = self.number_of(read.text("key"))
+            {
+                reads.entry(number).or_default().push(index);
+            }
+        }
+
+        let mut undecided = Ok(());
+        for (number, reads) in reads {
+            let key = &self.keys[number];
+            let Some(explanation) = key.explain_final_reads() else { continue };
+            let steady = find_steady_replicas(operations, &reads, self.node_count, waited_from);
+            let values: BTreeSet<_> = steady.iter().map(|replica| replica.value).collect();
+            let is_missing_everywhere = !key.has_diverged() && steady.len() == key.reviewed.len();
+            if values.len() > 1 || is_missing_everywhere {
+                let mut evidence: Vec<usize> =
+                    steady.iter().flat_map(|replica| replica.reads).collect();
+                if is_missing_everywhere {
+                    let name = operations[reads[0]].text("key");
+                    evidence.extend(operations.iter().rposition(|write| {
+                        write.is_acknowledged_write() && write.text("key") == name
+                    }));
+                }
+                let summary = format!(
+                    "These reads returned the same values during the whole wait, which violates the model eventual. \
+                     {explanation}"
+                );
+                return violation(
+                    BrokenRule::Model(self.model),
+                    summary,
+                    with_writes(operations, evidence),
+                );
+            }
+            undecided = Err(Stop::Undecided(format!(
+                "The replicas of {}{number} have not converged, but their responses changed during the wait. A write \
+                 with an unknown outcome may have taken effect late, so this proves no violation. Raise `recovery`, \
+                 or run the test again.",
+                self.prefix
+            )));
+        }
+        undecided
     }
 
     fn check_linearizability(&self, operations: &[Operation], judged: Vec<usize>) -> Step {
@@ -346,10 +406,15 @@ impl Workload for Registers {
         self.unreviewed.len() as u64
     }
 
+    fn describe_unfinished_review(&self) -> &'static str {
+        let has_diverged = self.unreviewed.iter().any(|key| self.keys[*key].has_diverged());
+        if has_diverged { "The replicas did not agree" } else { UNREAD_DATA }
+    }
+
     fn check(
         &self,
         operations: &[Operation],
-        Circumstances { is_overdue, .. }: Circumstances,
+        Circumstances { is_overdue, waited_from, .. }: Circumstances,
     ) -> Step {
         let values: BTreeSet<&str> = operations.iter().filter_map(Operation::stored).collect();
         let has_read_back = operations.iter().filter_map(found).any(|value| values.contains(value));
@@ -363,6 +428,9 @@ impl Workload for Registers {
         let judged = self.judged(operations, is_overdue);
         if self.model != Consistency::Linearizable {
             let Some(mut evidence) = self.find_evidence(operations, &judged)? else {
+                if is_overdue && self.model == Consistency::Eventual {
+                    return self.check_convergence(operations, waited_from);
+                }
                 return Ok(());
             };
             let mut summary =
@@ -389,6 +457,16 @@ impl Workload for Registers {
 /// The value that a read has returned.
 fn found(operation: &Operation) -> Option<&str> {
     operation.result()?["value"].as_str()
+}
+
+/// Adds the writes of the values that the reads in `evidence` returned, so that a story shows where each comes from.
+fn with_writes(operations: &[Operation], mut evidence: Vec<usize>) -> Vec<usize> {
+    let values: BTreeSet<&str> =
+        evidence.iter().filter_map(|index| found(&operations[*index])).collect();
+    let is_source =
+        |index: &usize| operations[*index].stored().is_some_and(|value| values.contains(value));
+    evidence.extend((0..operations.len()).filter(is_source));
+    evidence
 }
 
 /// Classifies a linearizability violation on one key, based on the last read in the evidence.

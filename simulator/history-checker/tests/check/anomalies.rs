@@ -8,6 +8,7 @@
 use crate::support::push;
 use archipel_history_checker::{
     Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult, OpInput, OpOutput,
+    UndecidedReason,
 };
 
 fn history(script: &str) -> History {
@@ -256,6 +257,19 @@ fn replicas_never_agree() {
          2 r x 2",
         ["[0, 1, 2]!", "+", "+", "+", "+", "[0, 1, 2, 3]", "sequential"],
     );
+}
+
+#[test]
+fn a_write_of_unknown_outcome_does_not_hide_that_the_last_reads_differ() {
+    let check = |reads: &str| {
+        let script = format!("1 w x 1\n2 w x 2 ?\n{reads}");
+        let report = ConsistencyReport::check(&history(&script), Limits::default());
+        (report.result(Consistency::Eventual).clone(), report.assumes_convergence)
+    };
+    let unknown = ModelResult::Unknown(UndecidedReason::UnknownChange { operation: 1 });
+    assert_eq!(check("3 r x 1\n4 r x -"), (unknown, false));
+    assert_eq!(check("3 r x 2\n4 r x 1"), (ModelResult::Holds, true));
+    assert_eq!(check("3 r x -\n3 r x 2\n4 r x 2"), (ModelResult::Holds, false));
 }
 
 #[test]

@@ -26,7 +26,9 @@ fn compare_with_definitions(history: &History) -> Vec<bool> {
         .into_iter()
         .map(|model| {
             let holds = match report.result(model) {
-                ModelResult::Holds => true,
+                // By the definition, a key with a change of unknown outcome cannot fail to converge.
+                ModelResult::Holds
+                | ModelResult::Unknown(UndecidedReason::UnknownChange { .. }) => true,
                 ModelResult::Violated(evidence) => {
                     check_evidence(history, model, evidence);
                     false
@@ -129,7 +131,9 @@ fn compare_decided_models(history: &History) -> usize {
     let report = ConsistencyReport::check(history, Limits::default());
     let is_decided = |model: &Consistency| {
         let undecided = match report.result(*model) {
-            ModelResult::Holds => return check_decided_model(history, *model, true),
+            ModelResult::Holds | ModelResult::Unknown(UndecidedReason::UnknownChange { .. }) => {
+                return check_decided_model(history, *model, true);
+            }
             ModelResult::Violated(_) => return check_decided_model(history, *model, false),
             ModelResult::Unknown(reason) => reason,
         };
@@ -329,7 +333,10 @@ fn small_limits_leave_models_undecided_but_never_wrong() {
         let report = ConsistencyReport::check(&history, limits);
         for model in Consistency::ALL {
             match report.result(model) {
-                ModelResult::Holds => assert!(satisfies(&history, model), "{model:?}"),
+                ModelResult::Holds
+                | ModelResult::Unknown(UndecidedReason::UnknownChange { .. }) => {
+                    assert!(satisfies(&history, model), "{model:?}");
+                }
                 ModelResult::Violated(evidence) => check_evidence(&history, model, evidence),
                 ModelResult::Unknown(reason) => {
                     assert!(matches!(reason, UndecidedReason::Limit(_)), "{model:?}: {reason}");

@@ -31,7 +31,8 @@ fn results(history: &History) -> String {
         ModelResult::Unknown(
             UndecidedReason::Limit(_)
             | UndecidedReason::TooLong { .. }
-            | UndecidedReason::Ambiguous { .. },
+            | UndecidedReason::Ambiguous { .. }
+            | UndecidedReason::UnknownChange { .. },
         ) => '?',
     };
     Consistency::ALL.into_iter().map(mark).collect()
