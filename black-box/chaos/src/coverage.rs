@@ -1,6 +1,6 @@
 //! What a scenario has tested: the effects of its faults, and what each node did with its requests.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use node_tester::language::Language;
 
@@ -229,20 +229,31 @@ impl ScenarioReport {
         )
     }
 
-    fn describe_random_faults(&self) -> String {
-        let count = |kind: &FaultKind| {
-            let times = self
-                .faults
-                .iter()
-                .filter(|fault| fault.kind == *kind && fault.has_effect)
-                .map(|fault| fault.began);
+    /// Counts the faults that had an effect, as in "3 kill, 1 kill of 2 nodes, 1 kill-all".
+    fn count_faults(&self) -> String {
+        let mut parts = Vec::new();
+        for kind in FaultKind::ALL {
+            // One fault may be split into several records that share their start time.
+            let mut sizes: BTreeMap<Duration, usize> = BTreeMap::new();
+            for fault in self.faults.iter().filter(|fault| fault.kind == kind && fault.has_effect) {
+                *sizes.entry(fault.began).or_default() += fault.nodes.len();
+            }
+            let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+            for size in sizes.into_values() {
+                let name = if kind == FaultKind::KillAll && size < self.nodes.len() {
+                    format!("kill of {size} nodes")
+                } else {
+                    kind.name().to_owned()
+                };
+                *counts.entry(name).or_default() += 1;
+            }
+            parts.extend(counts.iter().map(|(name, count)| format!("{count} {name}")));
+        }
+        parts.join(", ")
+    }
 
-            // Count distinct start times, because one fault may be split into several records that share their start
-            // time.
-            let count = times.collect::<BTreeSet<_>>().len();
-            (count > 0).then(|| format!("{count} {}", kind.name()))
-        };
-        let faults = FaultKind::ALL.iter().filter_map(count).collect::<Vec<_>>().join(", ");
+    fn describe_random_faults(&self) -> String {
+        let faults = self.count_faults();
         let faults = if faults.is_empty() { "none with an effect" } else { &faults };
         let time = |fault: &LeaderFault| {
             if let Effect::Takeover { after, .. } = fault.effect { Some(after) } else { None }
@@ -264,6 +275,15 @@ mod tests {
     use std::path::PathBuf;
 
     use super::{Duration, Effect, FaultKind, LeaderFault, Scenario, ScenarioReport};
+    use crate::Fault;
+
+    #[test]
+    fn the_summary_counts_a_kill_as_kill_all_only_if_it_hit_all_nodes() {
+        let kill = |nodes: &[usize], began_s| Fault::example(FaultKind::KillAll, nodes, began_s);
+        let mut report = ScenarioReport::not_run(Scenario::Random, "", 3, PathBuf::new());
+        report.faults = vec![kill(&[0], 1), kill(&[1], 1), kill(&[0, 1], 2), kill(&[2], 2)];
+        assert_eq!(report.count_faults(), "1 kill of 2 nodes, 1 kill-all");
+    }
 
     #[test]
     fn the_summary_names_every_targeted_node_with_the_duration_of_its_fault() {
