@@ -42,7 +42,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-pub use cluster::{Addresses, Cluster, Unflushed, log_excerpt};
+pub use cluster::{Addresses, Cluster, Unflushed, expand_tabs, log_excerpt};
 pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
 pub use disk::{Loss, LossKind, PowerCut};
@@ -133,7 +133,7 @@ pub fn run(
         let mut on_step = |step: &str| observer.on_step(scenario, step);
         let mut attempts =
             Attempts { scenario, rng: &mut rng, schedule: &mut schedule, on_step: &mut on_step };
-        let report = attempts.run(&mut config, &folder)?;
+        let report = attempts.run(&mut config, &folder).map_err(|error| expand_tabs(&error))?;
 
         let is_undecided = matches!(report.verdict, ScenarioVerdict::Undecided(_));
         have_all_passed &=

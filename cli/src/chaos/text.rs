@@ -2,7 +2,7 @@
 
 use std::{fmt::Write, time::Duration};
 
-use ::chaos::{ScenarioReport, ScenarioVerdict, Violation, log_excerpt};
+use ::chaos::{ScenarioReport, ScenarioVerdict, Violation, expand_tabs, log_excerpt};
 use command::table::{escape_line, truncate};
 
 use super::files::TIMELINE;
@@ -83,7 +83,11 @@ pub(super) fn logs(report: &ScenarioReport, factor: usize) -> Vec<(&str, Vec<Str
         _ => ((0..report.nodes.len()).collect(), Duration::MAX, LOG_LINES),
     };
     let names = nodes.into_iter().map(|node| report.nodes[node].as_str());
-    names.map(|name| (name, log_excerpt(&report.folder, name, until, count * factor))).collect()
+    let excerpt = |name: &str| -> Vec<String> {
+        let lines = log_excerpt(&report.folder, name, until, count * factor);
+        lines.iter().map(|line| expand_tabs(line)).collect()
+    };
+    names.map(|name| (name, excerpt(name))).collect()
 }
 
 fn story(report: &ScenarioReport, violation: &Violation) -> String {

@@ -134,6 +134,12 @@ pub fn log_excerpt(folder: &Path, name: &str, until: Duration, count: usize) -> 
     last.iter().map(|line| strip_colours(line)).collect()
 }
 
+/// Replaces tabs by spaces in output that is shown to the user, where an escaped tab would appear as `\t`.
+#[must_use]
+pub fn expand_tabs(output: &str) -> String {
+    output.replace('\t', "    ")
+}
+
 /// Removes the ANSI sequences that set colours and text styles, such as `ESC [ 1;31 m`.
 fn strip_colours(line: &str) -> String {
     const INTRODUCER: &str = "\x1b[";
@@ -152,7 +158,12 @@ fn strip_colours(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::strip_colours;
+    use super::{expand_tabs, strip_colours};
+
+    #[test]
+    fn the_tabs_of_a_stack_trace_become_spaces() {
+        assert_eq!(expand_tabs("\tat Main.run"), "    at Main.run");
+    }
 
     #[test]
     fn colour_sequences_are_removed_and_all_other_text_stays() {

@@ -19,7 +19,7 @@ use std::{
 use fault_proxy::Network;
 use process_runner::{FairClock, Process, ScratchFolder, find_on_path};
 
-pub use self::logs::log_excerpt;
+pub use self::logs::{expand_tabs, log_excerpt};
 pub use self::power::Unflushed;
 pub(crate) use self::{logs::Log, placeholders::identity, task::Task};
 use self::{

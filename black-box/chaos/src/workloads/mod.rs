@@ -304,6 +304,14 @@ mod tests {
     }
 
     #[test]
+    fn the_evidence_for_diverged_replicas_has_the_write_of_each_value_that_was_read() {
+        let writes = ["a", "b"].map(|value| (value, Outcome::Done(json!({}))));
+        let checked = check_eventual_after(&writes, &[Some("b"), None], true);
+        let Err(Stop::Violated(violation)) = checked else { panic!("{checked:?}") };
+        assert_eq!(violation.evidence, [0, 1, 2, 3]);
+    }
+
+    #[test]
     fn under_eventual_consistency_writes_may_stay_invisible_until_the_last_review() {
         check_eventual(&[None, None], false).unwrap();
         assert!(matches!(check_eventual(&[None, None], true), Err(Stop::Undecided(_))));

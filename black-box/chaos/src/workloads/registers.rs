@@ -442,6 +442,7 @@ impl Workload for Registers {
             {
                 summary = format!("{summary} {explanation}");
                 evidence.extend(self.keys[number].reviewed.values().map(|read| read.index));
+                evidence = with_writes(operations, evidence);
             }
             return violation(BrokenRule::Model(self.model), summary, evidence);
         }
