@@ -474,7 +474,7 @@ impl<'a> Trial<'a> {
         let mut progress = self.workload.progress();
         let mut progress_at = began;
         let mut idle_rounds = 0;
-        // Each round reads every diverged key from every node, so the rounds that a verdict needs can outlast the limit.
+        // Each round reads every diverged key from every node, so the required rounds can outlast the limit.
         let idle_rounds_min =
             if self.config.model == Consistency::Eventual { IDLE_ROUNDS_MIN } else { 0 };
         while !requests.is_empty()
