@@ -147,8 +147,8 @@ sentences! {
     OFFERS_VALUE: Notable, Some(&STORED_ON_NEAREST), "systems/dht/src/node/maintenance.rs#offer_values",
         "Node {1} is new, and near a value that node {0} stores. Node {0} asks whether node {1} already has that \
          value.",
-        "Le nœud {1} est nouveau, et proche d'une valeur que stocke le nœud {0}. Le nœud {0} lui demande s'il l'a \
-         déjà.";
+        "Le nœud {1} est nouveau, et proche d'une valeur que stocke le nœud {0}. Le nœud {0} demande si le nœud \
+         {1} l'a déjà.";
     COPIES_VALUE: Notable, Some(&STORED_ON_NEAREST), "systems/dht/src/node/maintenance.rs#hand_over",
         "Node {1} is new, and near a value that node {0} stores. Node {0} sends it a copy.",
         "Le nœud {1} est nouveau, et proche d'une valeur que stocke le nœud {0}. Le nœud {0} lui en envoie une copie.";

@@ -97,7 +97,8 @@ sentences! {
         "Le nœud {0} livre son « hint » : il envoie {1} au nœud qui doit l'avoir, le nœud {2}.";
     REMOVES_HINT: Notable, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/hand_off.rs#take_hand_off",
         "All replicas of {1} have received the hint that node {0} kept for them, so node {0} deletes its copy.",
-        "Tous les réplicas de {1} ont reçu le « hint » que le nœud {0} gardait pour eux : il supprime sa copie.";
+        "Tous les réplicas de {1} ont reçu le « hint » que le nœud {0} gardait pour eux : le nœud {0} \
+         supprime donc sa copie.";
     SUSPECTS: Notable, Some(&FAILURE_DETECTION), "systems/dynamo/src/node/members.rs#is_suspected",
         "Node {0} has not heard from some nodes for three seconds: {1}. It stops sending them requests.",
         "Le nœud {0} n'a plus de nouvelles de certains nœuds depuis trois secondes : {1}. Il ne les interroge plus.";
