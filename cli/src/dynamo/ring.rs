@@ -199,7 +199,10 @@ mod tests {
         let lines =
             |names| describe_state(&api::read(&json!({ "members": members, "waitsFor": names })));
         assert_eq!(lines(json!(["a"])), ["The last change has not yet reached a."]);
-        assert!(lines(json!(["a", "b"]))[0].contains("without b. A node that will never return"));
+        assert!(
+            lines(json!(["a", "b"]))[0]
+                .contains("no response from b. A node that will never return")
+        );
     }
 
     #[test]

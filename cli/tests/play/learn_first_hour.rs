@@ -83,7 +83,7 @@ fn the_front_page_names_the_subject_and_starts_or_continues_the_course() {
         wait_for_page(browser, page);
     }
     browser.open(&address(&learn, "index"));
-    expect_primary(browser, "Continue where you stopped");
+    expect_primary(browser, "Continue where you left off");
     assert!(text_of(browser, ".start small").ends_with("a work queue · Demo"));
     browser.open(&format!("http://{}/fr/", learn.host));
     press_primary(browser, "Reprendre");

@@ -60,7 +60,7 @@ fn a_seed_always_gives_the_same_story_and_the_printed_command_reproduces_the_shr
     fs::write(&main, fs::read_to_string(&main).unwrap().replace("node.run()", &note)).unwrap();
     assert_eq!(learner.run("pay-once", repeat).stdout, failed.stdout);
     assert_eq!(fs::read_to_string(starts).unwrap(), "..");
-    learner.run("pay-once", "lab check --seed 1 --part 3").expect(2, "it looks like");
+    learner.run("pay-once", "lab check --seed 1 --part 3").expect(2, "expected a value such as");
 }
 
 #[test]

@@ -59,7 +59,7 @@ def submissions():
     yield "'007", {"007/main.py": solved}, "passed"
     yield "many", {"many.zip": pack({f"{n}.py": "" for n in range(2001)})}, "more than 2000 files"
     yield "packed", {"packed.rar": b"Rar!"}, "Unpack packed.rar"
-    yield "bzip", {"bzip.zip": pack(folder, zipfile.ZIP_BZIP2)}, "unusual compression"
+    yield "bzip", {"bzip.zip": pack(folder, zipfile.ZIP_BZIP2)}, "unsupported compression"
     yield "loop", {"loop/main.py": "while True: pass"}, "archipel lab check --lab echo"
 
 

@@ -137,7 +137,7 @@ fn a_submission_that_takes_too_long_is_ended_and_a_report_that_cannot_be_written
         .expect(2, "cannot be written");
     let output = teacher.run("lab check --lab echo --timeout 1s --jobs 1 --json class");
     let rows: Value = serde_json::from_str(&output.stdout).unwrap();
-    assert!(rows[0]["error"].as_str().unwrap().contains("ended after 1s"), "{rows}");
+    assert!(rows[0]["error"].as_str().unwrap().contains("stopped after 1s"), "{rows}");
     assert_eq!([&rows[0]["score"], &rows[1]["name"]], [&Value::Null, &json!("bob")]);
 }
 
@@ -285,7 +285,7 @@ fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
     let line = "lab grade --lab echo --worksheet canvas.csv class";
     teacher
         .run(&format!("{line} --layout plain"))
-        .expect(2, "None of its students has a submission");
+        .expect(2, "No student in this worksheet has a submission");
     teacher
         .run(&format!("{line} --layout moodle"))
         .expect(2, "no submission in the layout `moodle`");

@@ -60,9 +60,10 @@ fn the_list_and_the_hints_follow_the_rule_that_was_broken() {
     assert!(learner.run(".", "lab list").success().contains("breaks charge-once"));
     let list: Value = serde_json::from_str(&learner.run(".", "lab list --json").success()).unwrap();
     assert!(list[1]["brokenRule"] == "charge-once" && list[1]["solved"] == false, "{list}");
-    for expected in
-        [" for the rule `charge-once`: Before you subtract", ": A copy has a new `msg_id`"]
-    {
+    for expected in [
+        " for the rule `charge-once`: Before you subtract",
+        ": A retried payment carries a new `msg_id`",
+    ] {
         let hint = learner.run("pay-once", "lab hint").success();
         assert!(hint.starts_with("Hint 1 of ") && hint.contains(expected), "{hint}");
     }

@@ -138,7 +138,7 @@ fn compose_writes_its_files_once_and_quotes_the_command() {
     );
 
     fs::remove_file(folder.path().join("Dockerfile")).unwrap();
-    compose(&[]).expect(2, "has compose.yaml already");
+    compose(&[]).expect(2, "already contains compose.yaml");
     assert_eq!(read("compose.yaml"), cluster);
     assert!(!folder.path().join("Dockerfile").exists());
 

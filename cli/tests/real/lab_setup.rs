@@ -89,7 +89,7 @@ fn the_courses_container_needs_no_sources_and_replaces_no_file() {
     for ports in compose.lines().filter(|line| line.contains("ports: [")) {
         assert_eq!(ports.matches("\"127.0.0.1:").count(), ports.split(',').count(), "{ports}");
     }
-    write().expect(2, "has Dockerfile, compose.yaml already");
+    write().expect(2, "already contains Dockerfile, compose.yaml");
 }
 
 #[test]

@@ -250,7 +250,7 @@ fn a_crash_and_a_warning_are_explained_in_french() {
     let warning = folder.check("--scene two-payments --lang fr", 1);
     assert!(
         warning.contains("Voici peut-être la cause :")
-            && warning.contains("comparez l'orthographe"),
+            && warning.contains("vérifiez l'orthographe"),
         "{warning}"
     );
 }

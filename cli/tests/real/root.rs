@@ -101,7 +101,7 @@ fn a_root_password_that_cannot_take_effect_is_refused() {
     let check = |system| run(&["node", "--check", "--system", system, "--dir", &dir, &option]);
     check("bank").expect(2, "has no option --root-password-file");
     fs::write(folder.join("root-password"), "\n").unwrap();
-    check("chat").expect(2, "is no password");
+    check("chat").expect(2, "is not a valid password");
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn plain_text_and_untrusted_certificates_get_a_clear_error() {
     run_refused(
         &[&args[..], &["--cacert", &other]].concat(),
         3,
-        "of an authority that is not trusted here",
+        "issued by an authority that is not trusted here",
     );
     let message = "A client at 127.0.0.1 was refused: it does not use TLS";
     let log = secure.log("node1");

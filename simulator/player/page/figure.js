@@ -1,9 +1,10 @@
 // A cluster as a figure in another page: the picture, a sentence, and the controls that this page requests.
-// docs/play.md has an example. The address is that of a run, with these parameters:
+// docs/learn/simulated-cluster.md has an example. The address is that of a run, with these parameters:
 //
 //   controls=play,step,time,faults,break   the visible controls; with `break`, nodes, links and messages can be clicked
 //   view=logs                              what is drawn; views.js lists the views
-//   names=  places=  offer=  hide=         its story: see names.js, places.js, offer.js and docs/play.md
+//   names=  places=  offer=  hide=         its story: see names.js, places.js, offer.js and
+//                                          docs/learn/simulated-cluster.md
 //   paper=1450                             the moment that is printed
 //   question=1                             the run waits for a prediction, and for archipel-replay
 //   theme=dark  lang=fr  speed=0.025  play=1  until=2000

@@ -76,7 +76,8 @@ function nameRequest(request) {
 }
 
 /**
- * A moment as a figure shows it. `hidden` has the topics that it leaves out; docs/play.md lists them.
+ * A moment as a figure shows it. `hidden` has the topics that it leaves out;
+ * docs/learn/simulated-cluster.md lists them.
  * @param {Moment} moment
  * @param {Set<string>} hidden
  * @param {boolean} isPlain

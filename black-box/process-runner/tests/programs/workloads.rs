@@ -265,7 +265,7 @@ fn wrong_register_transactions_are_caught() {
         r#"node.reply(request, {"type": "txn_ok", "txn": steps})"#,
         r#"node.reply(request, {"type": "txn_ok", "txn": steps}) if clock % 7 else node.error(request, 30, "")"#,
     );
-    assert_caught(&options, &[abort], "G1a", "promises no effect");
+    assert_caught(&options, &[abort], "G1a", "failed with a definite error");
     options.consistency_models = vec![ConsistencyModel::SnapshotIsolation];
     assert_caught(&options, &[], "lost-update", "neither saw the other's write");
 }

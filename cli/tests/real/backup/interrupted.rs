@@ -53,7 +53,7 @@ fn a_node_does_not_start_after_an_interrupted_restore_until_the_restore_is_rerun
         // A second restore that is refused does not make the unfinished folder usable.
         harness::run(&mut command_for(&node, ["restore", "missing"])).expect(2, "cannot be read");
         harness::run(node.command().arg("--check")).expect(2, "is unfinished");
-        harness::run(&mut node.command()).expect(2, "repeat that command");
+        harness::run(&mut node.command()).expect(2, "no longer running, repeat it");
         let doctor = run(&["doctor", "--json", "--dir", node.folder.to_str().unwrap()]);
         assert!(doctor.stdout.contains("unfinished-restore"), "{doctor:?}");
 

@@ -91,7 +91,7 @@ fn each_system_each_server_and_each_port_has_a_row() {
         folder_listing::read_dir(folder).unwrap().map(|server| server.unwrap().file_name());
     let servers = servers
         .map(|server| server.into_string().unwrap())
-        .filter(|name| name != "framework" && name != "system-access")
+        .filter(|name| !["README.md", "framework", "system-access"].contains(&name.as_str()))
         // The server of a learner's program is `course/serve`.
         .chain(["lab".to_owned()]);
     assert_eq!(
