@@ -38,6 +38,8 @@ impl MemoryBudget {
         let measure = framework::process_usage::resident_bytes;
         if measure().is_some() {
             limits.resident = Some(host_io::MemoryLimit { bytes: self.total_bytes, measure });
+            // Larger flushes make fewer sorted runs. The writes that may wait behind a flush stay the same.
+            limits.flush_bytes_max = 3 * self.share;
         }
     }
 

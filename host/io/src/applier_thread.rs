@@ -232,11 +232,12 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         progress.is_complete
     }
 
-    /// Counted work does not show that rows came from the file, so the time counts too in tables beyond the cache. The
-    /// consensus thread then parses the next requests while the applier's thread reads.
+    /// Counted work does not show that rows came from the file, so the time counts too if the tables are not in memory.
+    /// The consensus thread then parses the next requests while the applier's thread reads.
     fn was_last_batch_long(&self) -> bool {
         let Shared { metrics, limits, .. } = &*self.shared;
-        let exceeds_cache = metrics.tables_used_bytes.get() > limits.tables_cache_bytes as u64;
+        let exceeds_cache = metrics.tables_used_bytes.get() > limits.tables_cache_bytes as u64
+            && metrics.is_data_resident.get() == 0;
         self.applier.was_last_entry_long() || exceeds_cache && self.last_apply_time > SHORT_TIME_MAX
     }
 

@@ -233,6 +233,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             live: self.size.with_growth(*grown).zip(bytes),
             free: self.file.free_bytes(),
             cache: self.cache_bytes,
+            is_resident: bytes.is_some_and(|bytes| self.row_cache().keeps_all_of(bytes)),
         };
         let commit = |write: &dyn Fn(&FlushWriter<'_>) -> Result<Option<Manifest>, FatalError>| {
             let bulk_load = self.begin_bulk_load()?;

@@ -54,8 +54,7 @@ fn the_doctor_names_a_memory_limit_with_which_the_data_fits_again() {
     let mut server = Server::archipel_with(1, &["--memory-mib", "256"]);
     write(&mut server.open(0), 0..160);
     let recommended = wait_for("the status says that the data does not fit", || {
-        let memory = memory_of(&mut server, 0);
-        memory["recommendedMib"].as_u64().filter(|mib| *mib >= 384)
+        memory_of(&mut server, 0)["recommendedMib"].as_u64()
     });
     assert_values(&mut server.open(0), 160);
     let addresses = server.cluster().addresses();

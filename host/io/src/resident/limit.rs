@@ -7,9 +7,6 @@ const MIB: u64 = 1 << 20;
 /// A node under load needs this much memory besides the row cache, plus a quarter of its limit.
 const BASE_BYTES: u64 = 64 * MIB;
 
-/// The keys are not spread perfectly evenly, so the first shards of the cache are full when it is this full.
-const FULL_PERCENT: u64 = 94;
-
 /// The recommended limit lets the data grow by this much.
 const GROWTH_PERCENT: u64 = 25;
 
@@ -44,20 +41,13 @@ impl MemoryLimit {
 
     /// Estimates whether keys and values of `data_bytes` fit into a cache with this usage.
     pub(super) fn assess(self, data_bytes: u64, cache: RowCacheUsage) -> DataMemory {
-        // The cached rows are a sample of all rows, so they show what headers and indexes add. A small sample is
-        // dominated by the empty slots of the indexes.
-        let overhead_bytes = if cache.pair_bytes < MIB {
-            0
-        } else {
-            scale(data_bytes, cache.used_bytes - cache.pair_bytes, cache.pair_bytes)
-        };
-        let needed_bytes = scale(data_bytes + overhead_bytes, 100, FULL_PERCENT);
-        let recommended_limit_bytes = (needed_bytes > cache.capacity_bytes).then(|| {
+        let recommended_limit_bytes = (!cache.has_room_for(data_bytes)).then(|| {
+            let needed_bytes = cache.capacity_for(data_bytes);
             // If the data would fit but requests have displaced it, the limit must grow by what they took.
             let released_bytes =
                 (self.row_cache_bytes() as u64).saturating_sub(cache.capacity_bytes);
-            let cache_bytes = scale(needed_bytes, 100 + GROWTH_PERCENT, 100) + released_bytes;
-            scale(cache_bytes + BASE_BYTES, 4, 3).next_multiple_of(ROUNDING_BYTES)
+            let cache_bytes = needed_bytes / 100 * (100 + GROWTH_PERCENT) + released_bytes;
+            ((cache_bytes + BASE_BYTES) / 3 * 4).next_multiple_of(ROUNDING_BYTES)
         });
         DataMemory {
             limit_bytes: self.bytes,
@@ -65,12 +55,6 @@ impl MemoryLimit {
             recommended_limit_bytes,
         }
     }
-}
-
-/// `value * numerator / denominator`, without an overflow in between.
-fn scale(value: u64, numerator: u64, denominator: u64) -> u64 {
-    let scaled = u128::from(value) * u128::from(numerator) / u128::from(denominator);
-    u64::try_from(scaled).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

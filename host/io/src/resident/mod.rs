@@ -44,6 +44,9 @@ pub(crate) struct ResidentThread<N: Node> {
     database: Weak<FileDatabase>,
     /// `None` once preloading has finished.
     preload: Option<PreloadPosition>,
+    /// True while the tables are those that the node found at its start. Preloading then waits for their verification,
+    /// because the replay of the log is slow until the verification has filled the Bloom filters.
+    is_first_generation: bool,
     next_report: Instant,
 }
 
@@ -51,7 +54,16 @@ impl<N: Node> ResidentThread<N> {
     pub(crate) fn new(shared: Arc<Shared<N>>, limit: MemoryLimit) -> Self {
         let now = Instant::now();
         let guard = MemoryGuard::new(limit.bytes, now);
-        Self { shared, limit, guard, database: Weak::new(), preload: None, next_report: now }
+        let database = shared.generations.current().as_ref().map_or_else(Weak::new, Arc::downgrade);
+        Self {
+            shared,
+            limit,
+            guard,
+            database,
+            preload: Some(PreloadPosition::default()),
+            is_first_generation: true,
+            next_report: now,
+        }
     }
 
     pub(crate) fn run(&mut self) {
@@ -76,12 +88,15 @@ impl<N: Node> ResidentThread<N> {
     fn step(&mut self, database: &Arc<FileDatabase>) -> Result<Duration, FatalError> {
         if !self.database.ptr_eq(&Arc::downgrade(database)) {
             self.database = Arc::downgrade(database);
+            self.is_first_generation = false;
             self.preload = Some(PreloadPosition::default());
         }
         let process_bytes = (self.limit.measure)().unwrap_or(0);
         self.adjust_cache(database, process_bytes);
         self.report(database);
-        if let Some(position) = &mut self.preload {
+        let may_preload =
+            !self.is_first_generation || self.shared.metrics.tables_verified.get() > 0;
+        if may_preload && let Some(position) = &mut self.preload {
             match database.preload(position, PRELOAD_BYTES)? {
                 PreloadProgress::Unfinished => return Ok(Duration::ZERO),
                 PreloadProgress::Postponed => return Ok(SHORT_POLL),
@@ -113,5 +128,7 @@ impl<N: Node> ResidentThread<N> {
         let data_bytes = self.shared.metrics.tables_used_bytes();
         let memory = self.limit.assess(data_bytes, database.row_cache().usage());
         *lock(&self.shared.metrics.data_memory) = Some(memory);
+        let is_resident = memory.recommended_limit_bytes.is_none() && self.preload.is_none();
+        self.shared.metrics.is_data_resident.set(u64::from(is_resident));
     }
 }

@@ -55,6 +55,12 @@ const HOT_ROW_BYTES_MAX: usize = 1024;
 /// A resident row may take this fraction of a shard.
 const RESIDENT_ROWS_PER_SHARD_MIN: usize = 8;
 
+/// Keys are not spread perfectly evenly, so the first shards are full when the whole cache is this full.
+const FULL_PERCENT: u64 = 94;
+
+/// With fewer bytes of rows, the empty slots of the indexes dominate the usage.
+const SAMPLE_BYTES_MIN: u64 = 1 << 20;
+
 /// The number of flushes that a state of the tables contains, counted from the creation of the cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Version(u64);
@@ -79,6 +85,23 @@ pub struct RowCacheUsage {
     pub used_bytes: u64,
     /// The limit of `used_bytes`. Released shards do not count.
     pub capacity_bytes: u64,
+}
+
+impl RowCacheUsage {
+    /// Estimates the capacity with which a cache would contain keys and values of `data_bytes`.
+    #[must_use]
+    pub fn capacity_for(self, data_bytes: u64) -> u64 {
+        // The cached rows are a sample of all rows, so they show what headers and indexes add.
+        let is_sample = self.pair_bytes >= SAMPLE_BYTES_MIN;
+        let used_percent = if is_sample { 100 * self.used_bytes / self.pair_bytes } else { 100 };
+        data_bytes.saturating_mul(used_percent) / FULL_PERCENT
+    }
+
+    /// True if keys and values of `data_bytes` probably fit into the cache.
+    #[must_use]
+    pub fn has_room_for(self, data_bytes: u64) -> bool {
+        self.capacity_for(data_bytes) <= self.capacity_bytes
+    }
 }
 
 /// The outcome of [`RowCache::preload`].
@@ -218,6 +241,11 @@ impl RowCache {
             usage.capacity_bytes += shard.capacity() as u64;
         }
         usage
+    }
+
+    /// True if this cache keeps all rows, and keys and values of `data_bytes` fit into it.
+    pub(crate) fn keeps_all_of(&self, data_bytes: u64) -> bool {
+        self.is_resident && self.usage().has_room_for(data_bytes)
     }
 
     /// Returns at least `bytes` of memory to the operating system, or else all of it. Whole shards are released, and

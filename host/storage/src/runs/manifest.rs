@@ -22,6 +22,22 @@ use crate::key_filter::{BloomFilter, KEYS_PER_WORD};
 /// This many runs of one level are merged into one run of the next level. A pair is written once for each level.
 pub(super) const FANOUT: usize = 16;
 
+/// When merges begin. Merging later writes less, but takes more space, and a scan has to search more runs.
+#[derive(Clone, Copy)]
+pub(super) struct MergePolicy {
+    /// A full merge begins once hidden pairs exceed this many quarters of the size of the others.
+    garbage_quarters_max: u64,
+    /// Levels are merged only once there are this many runs that are not part of a merge.
+    runs_min: usize,
+}
+
+impl MergePolicy {
+    /// For data that is looked up in the file.
+    pub(super) const EAGER: Self = Self { garbage_quarters_max: 3, runs_min: FANOUT };
+    /// For data that is looked up in memory. Usually a full merge is due before any level is merged.
+    pub(super) const LAZY: Self = Self { garbage_quarters_max: 8, runs_min: 3 * FANOUT };
+}
+
 /// The runs of a generation. A generation without runs has no manifest.
 ///
 /// Invariant: the inputs of a merge are adjacent. They follow their target, or are the oldest runs if that is the main
@@ -98,10 +114,9 @@ impl Manifest {
         self.runs.iter().map(|run| run.keys_max).sum()
     }
 
-    /// True if hidden pairs have more than three quarters of the size of the others. A full merge rewrites all pairs,
-    /// so a lower limit would save space, and write more for each flush.
-    pub(super) const fn has_much_garbage(&self, live_bytes: u64) -> bool {
-        self.stored_bytes > live_bytes + live_bytes / 4 * 3
+    /// True if hidden pairs take so much space that a full merge is due.
+    pub(super) const fn has_much_garbage(&self, live_bytes: u64, policy: MergePolicy) -> bool {
+        self.stored_bytes > live_bytes + live_bytes / 4 * policy.garbage_quarters_max
     }
 
     /// Starts to merge all runs into the main tree, unless some are on their way there.
@@ -112,7 +127,10 @@ impl Manifest {
     }
 
     /// Starts a merge wherever a level has enough runs that are not part of one.
-    pub(super) fn start_level_merges(&mut self, filter_bytes: usize) {
+    pub(super) fn start_level_merges(&mut self, filter_bytes: usize, policy: MergePolicy) {
+        if self.runs.iter().filter(|run| run.target.is_none()).count() < policy.runs_min {
+            return;
+        }
         while let Some(first) = self.runs.windows(FANOUT).rposition(|runs| self.can_merge(runs)) {
             let keys_max = self.runs[first..][..FANOUT].iter().map(|run| run.keys_max).sum();
             let level = self.runs[first].level + 1;

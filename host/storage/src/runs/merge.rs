@@ -44,11 +44,13 @@ impl Space {
     /// The steps that follow a flush. The pages of each should fit into redb's write buffer, which has half of its
     /// cache. redb would read an evicted page again to compute its checksum, and then write it a second time.
     pub(crate) fn merge_steps(self, flush: &Flush, manifest: &Manifest) -> Vec<MergeStep> {
+        if !self.allows_runs(flush) {
+            return Vec::new();
+        }
         let bytes = PACE * flush.changes.pair_bytes();
         let count = bytes.div_ceil(1 + self.cache as u64 / 4).clamp(1, STEPS_MAX);
         let steps_of = |target| (0..count).map(move |_| MergeStep { target, bytes: bytes / count });
-        let targets = manifest.targets().into_iter().filter(|_| self.allows_runs(flush));
-        targets.flat_map(steps_of).collect()
+        manifest.targets().into_iter().flat_map(steps_of).collect()
     }
 }
 

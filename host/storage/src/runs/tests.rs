@@ -240,6 +240,40 @@ fn full_merges_leave_full_pages() {
 }
 
 #[test]
+fn resident_data_is_merged_later_unless_the_disk_is_short_of_room() {
+    // Returns the bytes that overwrites write, and the most bytes that were hidden for each 100 live ones.
+    let overwrite = |resident_bytes: Option<usize>, free_bytes: Option<u64>| {
+        let mut store = Store::new(10);
+        store.flush([3000, 0, 0]);
+        store.memory.free_bytes = free_bytes;
+        store.restart();
+        if let Some(bytes) = resident_bytes {
+            store.database.keep_resident(bytes);
+        }
+        let mut hidden_max = 0;
+        let written = store.bytes_written_by(|store| {
+            for _ in 0..150 {
+                store.flush([0, 150, 0]);
+                hidden_max = hidden_max.max(100 * store.hidden_bytes() / store.live_bytes());
+                assert!(store.runs().len() < 5 * FANOUT);
+            }
+        });
+        store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
+        store.assert_totals();
+        (written, hidden_max)
+    };
+    let (eager_written, eager_hidden) = overwrite(None, None);
+    let (lazy_written, lazy_hidden) = overwrite(Some(4 << 20), None);
+    assert!(
+        eager_hidden < 100 && (200..230).contains(&lazy_hidden),
+        "{eager_hidden} {lazy_hidden}"
+    );
+    assert!(lazy_written < eager_written, "{lazy_written} and {eager_written} bytes");
+    assert!(overwrite(Some(100_000), None).1 < 100, "the data does not fit into memory");
+    assert!(overwrite(Some(4 << 20), Some(1_700_000)).1 < 100, "the disk has little room");
+}
+
+#[test]
 fn a_small_run_ends_without_rewriting_the_main_tree() {
     let mut store = Store::with_cache(7, 2 << 20);
     store.memory.is_nearly_full.store(true, Ordering::Relaxed);

@@ -9,7 +9,10 @@ use kernel::{
 use redb::{AccessGuard, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Manifest, manifest::Run};
+use super::{
+    Manifest,
+    manifest::{MergePolicy, Run},
+};
 use crate::{PAIRS, Slice, fatal_error, key_filter::KeyFilter};
 
 /// Smaller tables get no runs, unless the cache is small too. A flush changes most of their pages several times, so
@@ -26,6 +29,9 @@ const KEYS_PER_DELETION_MAX: u64 = 1000;
 /// The most disk space that a flush and its merge steps are assumed to need, per byte of the flush in memory.
 const SPACE_PER_FLUSHED_BYTE: u64 = 16;
 
+/// Merges are postponed only while the disk has this many times the size of the data free.
+const FREE_BYTES_PER_LIVE_BYTE_MIN: u64 = 4;
+
 pub(super) type Tree<'t> = Table<'t, Slice, Slice>;
 
 /// The sizes in bytes that determine whether a flush gets a run.
@@ -35,6 +41,8 @@ pub(crate) struct Space {
     pub(crate) live: Option<(u64, u64)>,
     pub(crate) free: u64,
     pub(crate) cache: usize,
+    /// True if the row cache has room for all the data.
+    pub(crate) is_resident: bool,
 }
 
 impl Space {
@@ -42,6 +50,13 @@ impl Space {
     pub(super) fn allows_runs(self, flush: &Flush) -> bool {
         let (_, live) = self.live.unwrap_or_default();
         self.free > live + SPACE_PER_FLUSHED_BYTE * flush.changes.bytes()
+    }
+
+    /// Merges are postponed while lookups do not need the file, and the disk has ample room for hidden pairs.
+    fn merge_policy(self) -> MergePolicy {
+        let (_, live) = self.live.unwrap_or_default();
+        let has_ample_room = self.free / FREE_BYTES_PER_LIVE_BYTE_MIN > live;
+        if self.is_resident && has_ample_room { MergePolicy::LAZY } else { MergePolicy::EAGER }
     }
 }
 
@@ -102,10 +117,11 @@ impl<'t> FlushWriter<'t> {
         if has_space {
             let should_end_runs =
                 deletes_much && deletions * KEYS_PER_DELETION_MAX > manifest.keys_max();
-            if should_end_runs || manifest.has_much_garbage(live) {
+            let policy = self.space.merge_policy();
+            if should_end_runs || manifest.has_much_garbage(live, policy) {
                 manifest.start_full_merge();
             }
-            manifest.start_level_merges(self.space.cache);
+            manifest.start_level_merges(self.space.cache, policy);
         }
         manifest.digest = flush.meta.digest;
         self.finish(manifest)
