@@ -374,16 +374,22 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     fn install(&mut self, meta: &SnapshotMeta, generation: Generation) -> Result<(), FatalError> {
         let database = self.shared.generations.get(generation);
         if let Some(limit) = self.shared.limits.resident {
-            // Readers may keep the old generation open for long, and the memory suffices for only one cache.
-            self.database.row_cache().release(usize::MAX);
             database.keep_resident(limit.row_cache_bytes());
         }
-        self.applier.install(database.begin_read()?, meta, &mut self.outputs)?;
-        self.database = database;
+        let old_rows = self.database.row_cache();
+        self.switch_database(database);
+        // Readers may keep the old generation open for long, and the memory suffices for only one cache.
+        old_rows.release(usize::MAX);
+        self.applier.install(self.database.begin_read()?, meta, &mut self.outputs)?;
         self.update_flush_bytes();
         self.deliver_outputs();
         self.shared.inbox.push(Event::SnapshotInstalled { index: meta.last.index });
         Ok(())
+    }
+
+    fn switch_database(&mut self, database: Arc<FileDatabase>) {
+        *lock(&self.shared.applied_database) = Arc::downgrade(&database);
+        self.database = database;
     }
 
     fn finish_flushes(&mut self, flushed: Vec<FlushOutcome>) -> Result<(), FatalError> {
@@ -394,7 +400,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
                     let (view, new_database) = result?;
                     if Arc::ptr_eq(&database, &self.database) {
                         self.applier.finish_flush(view, &mut self.outputs);
-                        self.database = new_database;
+                        self.switch_database(new_database);
                         self.update_flush_bytes();
                     }
                 }

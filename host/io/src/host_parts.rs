@@ -113,6 +113,7 @@ impl HostParts {
             traces: config.traces,
             metrics,
             generations: Generations::default(),
+            applied_database: Mutex::new(Arc::downgrade(&contents.tables)),
             published: PublishedState::new(node.status(), transport.status()),
             has_failed: AtomicBool::new(false),
             has_held_flush: AtomicBool::new(false),

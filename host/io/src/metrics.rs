@@ -210,7 +210,7 @@ pub(crate) struct Metrics {
     /// `u64::MAX` until it is known.
     pub(crate) tables_used_bytes: Counter,
     pub(crate) data_memory: Mutex<Option<DataMemory>>,
-    /// 1 while all data is in the row cache.
+    /// 1 while the data fits into the row cache, and has been loaded.
     pub(crate) is_data_resident: Counter,
     /// How often the database file was rewritten on request.
     pub(crate) tables_rewritten: Counter,

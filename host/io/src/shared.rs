@@ -1,6 +1,6 @@
 //! State that the threads of a host share with each other and with handles.
 
-use std::sync::{Arc, Mutex, atomic::AtomicBool};
+use std::sync::{Arc, Mutex, Weak, atomic::AtomicBool};
 
 use kernel::{FatalError, Index, Node, PeerId};
 use log::DiskOperation;
@@ -11,7 +11,7 @@ use crate::{
     applier_thread::ApplierWork,
     clock::Clock,
     config::{Limits, NoticeSink},
-    database::{FlushOutcome, FlushWork},
+    database::{FileDatabase, FlushOutcome, FlushWork},
     folder::Layout,
     generations::Generations,
     inbox::Inbox,
@@ -42,6 +42,8 @@ pub(crate) struct Shared<N: Node> {
     pub(crate) tickets: Tickets,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) generations: Generations,
+    /// The generation that the applier reads. After a snapshot, it changes before the current one of `generations`.
+    pub(crate) applied_database: Mutex<Weak<FileDatabase>>,
     pub(crate) space: Space,
     pub(crate) published: PublishedState<N>,
     /// True once the node has failed. From then on, nothing becomes durable.

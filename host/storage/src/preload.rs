@@ -18,7 +18,7 @@ pub struct PreloadPosition(Vec<u8>);
 pub enum PreloadProgress {
     /// More pairs remain.
     Unfinished,
-    /// A flush is being written, so nothing was read.
+    /// A flush or a compaction is in progress, so nothing was read.
     Postponed,
     /// All pairs were read, or the cache is full.
     Finished,
@@ -26,7 +26,7 @@ pub enum PreloadProgress {
 
 impl<P: DatabaseFile> TablesDatabase<P> {
     /// Loads about `bytes` of pairs into the row cache, and advances `position`. Each call uses a read transaction of
-    /// its own, so preloading keeps no old pages in the file. It never waits for a flush.
+    /// its own, so preloading keeps no old pages in the file. It never waits for a flush or a compaction.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
@@ -36,7 +36,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         bytes: usize,
     ) -> Result<PreloadProgress, FatalError> {
         catch_panics(self.file(), || {
-            let Some(trees) = self.open_trees_unless_flushing()? else {
+            let Some(trees) = self.try_open_trees()? else {
                 return Ok(PreloadProgress::Postponed);
             };
             let mut read_bytes = 0;
@@ -51,7 +51,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
                     return Ok(ControlFlow::Break(()));
                 }
                 read_bytes += pair.key.len() + pair.value.len();
-                match trees.rows.preload(trees.version, pair.key, pair.value) {
+                match trees.rows.cache.preload(trees.rows.version, pair.key, pair.value) {
                     Preloaded::Stored => stored += 1,
                     Preloaded::Refused => refused += 1,
                     Preloaded::TooLong => {}

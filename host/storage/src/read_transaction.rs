@@ -11,7 +11,9 @@ use kernel::{
     DurableView, FatalError, TableId, TablesMeta,
     tables::{KeyGroup, PREFETCHED_KEYS_MAX, head_of},
 };
-use redb::{Range, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
+use redb::{
+    Database, Range, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableHandle,
+};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
@@ -19,7 +21,7 @@ use crate::{
     catch_panics::{Guarded, catch_panics},
     fatal_error,
     leaf_index::{LeafIndex, Lookup},
-    row_cache::{RowCache, Version},
+    row_cache::VersionedCache,
     runs::{Manifest, Run, RunFilter, for_each_version},
     tables_database::read_meta,
 };
@@ -37,9 +39,7 @@ pub(crate) struct Trees {
     hashed_table: Option<TableId>,
     /// An index for that table, if it is too large for the page cache. It covers the runs, then the main tree.
     index: Option<LeafIndex>,
-    /// The generation's row cache, and the version of this commit in it.
-    pub(crate) rows: Arc<RowCache>,
-    pub(crate) version: Version,
+    pub(crate) rows: VersionedCache,
 }
 
 /// A run at one commit.
@@ -121,17 +121,25 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     }
 
     pub(crate) fn open_trees(&self) -> Result<Trees, FatalError> {
-        self.open_trees_with(self.manifest().as_ref())
+        let manifest = self.manifest();
+        self.open_trees_with(&self.engine(), manifest.as_ref())
     }
 
-    /// As [`TablesDatabase::open_trees`], but returns `None` instead of waiting for a flush.
-    pub(crate) fn open_trees_unless_flushing(&self) -> Result<Option<Trees>, FatalError> {
-        self.try_manifest().map(|manifest| self.open_trees_with(manifest.as_ref())).transpose()
+    /// As [`TablesDatabase::open_trees`], but returns `None` instead of waiting for a flush or a compaction.
+    pub(crate) fn try_open_trees(&self) -> Result<Option<Trees>, FatalError> {
+        let Some((manifest, engine)) = self.try_manifest().zip(self.try_engine()) else {
+            return Ok(None);
+        };
+        self.open_trees_with(&engine, manifest.as_ref()).map(Some)
     }
 
     /// The caller has locked the manifest, so no flush is in progress.
-    fn open_trees_with(&self, manifest: Option<&Manifest>) -> Result<Trees, FatalError> {
-        let transaction = self.engine().begin_read().map_err(fatal_error)?;
+    fn open_trees_with(
+        &self,
+        engine: &Database,
+        manifest: Option<&Manifest>,
+    ) -> Result<Trees, FatalError> {
+        let transaction = engine.begin_read().map_err(fatal_error)?;
         let mut meta = read_meta(&transaction, self.file())?;
         let mut runs = Vec::new();
         if let Some(manifest) = manifest {
@@ -142,15 +150,13 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             }
         }
         let main = transaction.open_table(PAIRS).map_err(fatal_error)?;
-        let rows = self.row_cache();
         Ok(Trees {
             meta,
             main,
             runs,
             hashed_table: manifest.map(|manifest| manifest.table),
             index: manifest.and_then(|manifest| self.leaf_index(manifest)),
-            version: rows.latest(),
-            rows,
+            rows: self.rows().clone(),
         })
     }
 
@@ -177,11 +183,11 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
             }
             catch_panics(self.database.file(), || self.trees.get(key))
         };
-        self.trees.rows.get_or_read(self.trees.version, key, read)
+        self.trees.rows.cache.get_or_read(self.trees.rows.version, key, read)
     }
 
     fn prefetch(&self, group: &mut KeyGroup<'_>) {
-        self.trees.rows.prefetch(group);
+        self.trees.rows.cache.prefetch(group);
         let Some(first) = group.keys().first() else { return };
         let mut hashes = [0; PREFETCHED_KEYS_MAX];
         let hashes = &mut hashes[..group.keys().len()];

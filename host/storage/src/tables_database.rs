@@ -26,7 +26,7 @@ use crate::{
     data_size::{self, DataSize},
     fatal_error,
     key_filter::KeyFilter,
-    row_cache::RowCache,
+    row_cache::{RowCache, VersionedCache},
     runs::{FlushWriter, Manifest, Space, for_each_version},
 };
 
@@ -36,8 +36,9 @@ pub struct TablesDatabase<P: DatabaseFile> {
     file: Arc<P>,
     pub(crate) size: Arc<DataSize>,
     pub(crate) filter: Arc<KeyFilter>,
-    /// Replaced only while the manifest is locked.
-    rows: Mutex<Arc<RowCache>>,
+    /// The row cache, with the version of this file's last commit. A copy of the file takes the cache over, so the
+    /// cache itself may be at a later version. Changed only while the manifest is locked.
+    rows: Mutex<VersionedCache>,
     /// The runs as of the last commit. Locked while a flush is written.
     manifest: Mutex<Option<Manifest>>,
     pub(crate) cache_bytes: usize,
@@ -139,7 +140,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         let file = Arc::new(move_into_place()?);
         let database = Guarded::new(copy.database.into_inner(), &file);
         // The copy contains the same pairs, so the cached rows stay valid.
-        let rows = Mutex::new(self.row_cache());
+        let rows = Mutex::new(self.rows().clone());
         Ok(Arc::new(Self { file, rows, database, ..copy }))
     }
 
@@ -186,16 +187,16 @@ impl<P: DatabaseFile> TablesDatabase<P> {
 
     /// The manifest, unless a flush has locked it.
     pub(crate) fn try_manifest(&self) -> Option<MutexGuard<'_, Option<Manifest>>> {
-        match self.manifest.try_lock() {
-            Ok(manifest) => Some(manifest),
-            Err(TryLockError::Poisoned(error)) => Some(error.into_inner()),
-            Err(TryLockError::WouldBlock) => None,
-        }
+        unless_locked(self.manifest.try_lock())
     }
 
     /// The cache that new read transactions use.
     pub fn row_cache(&self) -> Arc<RowCache> {
-        Arc::clone(&self.rows.lock().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.rows().cache)
+    }
+
+    pub(crate) fn rows(&self) -> MutexGuard<'_, VersionedCache> {
+        self.rows.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps all rows in memory for as long as they fit into `bytes`, instead of only the hot ones. This affects the
@@ -203,8 +204,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     pub fn keep_resident(&self, bytes: usize) {
         // Earlier transactions keep the old cache. No flush changes it any more, so it stays valid for them.
         let _no_flush = self.manifest();
-        let rows = Arc::new(RowCache::resident(bytes));
-        *self.rows.lock().unwrap_or_else(PoisonError::into_inner) = rows;
+        *self.rows() = VersionedCache::new(RowCache::resident(bytes));
     }
 
     /// The file of this generation.
@@ -247,7 +247,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             bulk_load.finish(&flush.meta, bytes, manifest.as_ref()).map(|()| manifest)
         };
         *manifest = commit(&|writer| writer.write(flush, manifest.clone(), digest))?;
-        self.row_cache().apply(&flush.changes);
+        let version = self.row_cache().apply(&flush.changes);
+        self.rows().version = version;
         *grown = flush.growth_bytes;
         let steps = manifest.as_ref().map(|manifest| space.merge_steps(flush, manifest));
         for step in steps.unwrap_or_default() {
@@ -282,6 +283,19 @@ impl<P: DatabaseFile> TablesDatabase<P> {
 
     pub(crate) fn engine(&self) -> RwLockReadGuard<'_, Database> {
         self.database.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The engine, unless a compaction has locked it.
+    pub(crate) fn try_engine(&self) -> Option<RwLockReadGuard<'_, Database>> {
+        unless_locked(self.database.try_read())
+    }
+}
+
+fn unless_locked<G>(attempt: Result<G, TryLockError<G>>) -> Option<G> {
+    match attempt {
+        Ok(guard) => Some(guard),
+        Err(TryLockError::Poisoned(error)) => Some(error.into_inner()),
+        Err(TryLockError::WouldBlock) => None,
     }
 }
 
@@ -388,8 +402,8 @@ fn new_filter(cache_bytes: usize) -> Arc<KeyFilter> {
 }
 
 /// The cache of hot rows may also use half as much memory as the page cache.
-fn new_row_cache(cache_bytes: usize) -> Mutex<Arc<RowCache>> {
-    Mutex::new(Arc::new(RowCache::for_hot_rows(cache_bytes / 2)))
+fn new_row_cache(cache_bytes: usize) -> Mutex<VersionedCache> {
+    Mutex::new(VersionedCache::new(RowCache::for_hot_rows(cache_bytes / 2)))
 }
 
 fn open_database(file: &CheckedFile, cache_bytes: usize) -> Result<Database, FatalError> {

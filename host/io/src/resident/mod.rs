@@ -17,7 +17,7 @@ use std::{
 };
 
 use ::storage::{PreloadPosition, PreloadProgress};
-use kernel::{FatalError, Node};
+use kernel::{DiskSpace, FatalError, Node};
 
 use crate::{database::FileDatabase, inbox::Event, mailbox::lock, shared::Shared};
 use guard::{Adjustment, MemoryGuard};
@@ -54,7 +54,7 @@ impl<N: Node> ResidentThread<N> {
     pub(crate) fn new(shared: Arc<Shared<N>>, limit: MemoryLimit) -> Self {
         let now = Instant::now();
         let guard = MemoryGuard::new(limit.bytes, now);
-        let database = shared.generations.current().as_ref().map_or_else(Weak::new, Arc::downgrade);
+        let database = lock(&shared.applied_database).clone();
         Self {
             shared,
             limit,
@@ -69,13 +69,13 @@ impl<N: Node> ResidentThread<N> {
     pub(crate) fn run(&mut self) {
         let mut wait = Duration::ZERO;
         while !self.shared.queues.resident.closes_within(wait) {
-            let Some(database) = self.shared.generations.current() else {
+            let Some(database) = lock(&self.shared.applied_database).upgrade() else {
                 return;
             };
             match self.step(&database) {
                 Ok(next_wait) => wait = next_wait,
                 // The file was replaced meanwhile, so its errors no longer matter.
-                Err(_) if !self.shared.generations.contains(&database) => {}
+                Err(_) if !self.shared.generations.contains(&database) => wait = SHORT_POLL,
                 Err(error) => {
                     self.shared.inbox.push(Event::Fail(error));
                     return;
@@ -94,9 +94,9 @@ impl<N: Node> ResidentThread<N> {
         let process_bytes = (self.limit.measure)().unwrap_or(0);
         self.adjust_cache(database, process_bytes);
         self.report(database);
-        let may_preload =
-            !self.is_first_generation || self.shared.metrics.tables_verified.get() > 0;
-        if may_preload && let Some(position) = &mut self.preload {
+        if self.may_preload()
+            && let Some(position) = &mut self.preload
+        {
             match database.preload(position, PRELOAD_BYTES)? {
                 PreloadProgress::Unfinished => return Ok(Duration::ZERO),
                 PreloadProgress::Postponed => return Ok(SHORT_POLL),
@@ -104,6 +104,15 @@ impl<N: Node> ResidentThread<N> {
             }
         }
         Ok(if process_bytes > self.limit.bytes / 2 { SHORT_POLL } else { LONG_POLL })
+    }
+
+    fn may_preload(&self) -> bool {
+        let Shared { metrics, space, .. } = &*self.shared;
+        let awaits_verification = self.is_first_generation && metrics.tables_verified.get() == 0;
+        // Space is reclaimed by compacting the file, which is impossible while a read transaction is open.
+        let lacks_space =
+            space.gauge().level() >= DiskSpace::Tight || metrics.tables_lack_space.get() != 0;
+        !awaits_verification && !lacks_space
     }
 
     fn adjust_cache(&mut self, database: &FileDatabase, process_bytes: u64) {
@@ -126,9 +135,13 @@ impl<N: Node> ResidentThread<N> {
         }
         self.next_report = now + REPORT_INTERVAL;
         let data_bytes = self.shared.metrics.tables_used_bytes();
-        let memory = self.limit.assess(data_bytes, database.row_cache().usage());
+        let usage = database.row_cache().usage();
+        let memory = self.limit.assess(data_bytes, usage);
         *lock(&self.shared.metrics.data_memory) = Some(memory);
-        let is_resident = memory.recommended_limit_bytes.is_none() && self.preload.is_none();
+        // The cache lacks the writes since the last flush, and rows that are too long for it.
+        let is_mostly_cached = usage.pair_bytes > data_bytes / 2;
+        let is_resident =
+            usage.has_room_for(data_bytes) && self.preload.is_none() && is_mostly_cached;
         self.shared.metrics.is_data_resident.set(u64::from(is_resident));
     }
 }

@@ -25,7 +25,7 @@ mod tests;
 use std::{
     array,
     sync::{
-        PoisonError, RwLock, RwLockWriteGuard,
+        Arc, PoisonError, RwLock, RwLockWriteGuard,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -74,6 +74,20 @@ pub struct RowCache {
     /// The size limit of a key with its value.
     pair_bytes_max: usize,
     is_resident: bool,
+}
+
+/// A cache, and the version of one commit in it.
+#[derive(Clone, Debug)]
+pub(crate) struct VersionedCache {
+    pub(crate) cache: Arc<RowCache>,
+    pub(crate) version: Version,
+}
+
+impl VersionedCache {
+    /// An empty cache for the last commit.
+    pub(crate) fn new(cache: RowCache) -> Self {
+        Self { version: cache.latest(), cache: Arc::new(cache) }
+    }
 }
 
 /// The memory of a [`RowCache`], in bytes.
@@ -136,8 +150,7 @@ impl RowCache {
         }
     }
 
-    /// The version of a read transaction that begins now. The caller must exclude flushes.
-    pub(crate) fn latest(&self) -> Version {
+    fn latest(&self) -> Version {
         Version(self.latest.load(Ordering::SeqCst))
     }
 
@@ -189,8 +202,9 @@ impl RowCache {
         if is_stored { Preloaded::Stored } else { Preloaded::Refused }
     }
 
-    /// Applies the writes of a flush that has just been committed. No read transaction may begin meanwhile.
-    pub(crate) fn apply(&self, changes: &MemTable) {
+    /// Applies the writes of a flush that has just been committed, and returns its version. No read transaction of that
+    /// version may begin before this returns.
+    pub(crate) fn apply(&self, changes: &MemTable) -> Version {
         let since = Version(self.latest.fetch_add(1, Ordering::SeqCst) + 1);
         let mut writes = changes.iter().peekable();
         let mut group = Vec::with_capacity(PREFETCHED_KEYS_MAX);
@@ -210,6 +224,7 @@ impl RowCache {
                 }
             }
         }
+        since
     }
 
     /// Prefetches the rows of a group of keys. The keys that the cache does not appear to contain stay in the group.

@@ -226,7 +226,7 @@ impl Shard {
         }
         if self.block.is_none() {
             // If the system has no memory for the block, the keys of this shard are read from the file.
-            self.block = MmapMut::map_anon(self.capacity).ok();
+            self.block = map_block(self.capacity);
         }
         self.block.is_some()
     }
@@ -279,6 +279,15 @@ impl Shard {
     fn rows_mut(&mut self) -> &mut [u8] {
         self.block.as_deref_mut().unwrap_or_default()
     }
+}
+
+fn map_block(bytes: usize) -> Option<MmapMut> {
+    let block = MmapMut::map_anon(bytes).ok()?;
+    // With transparent huge pages, nearly empty blocks would take their whole capacity. A kernel that lacks huge pages
+    // rejects the advice, and does not need it.
+    #[cfg(target_os = "linux")]
+    let _ = block.advise(memmap2::Advice::NoHugePage);
+    Some(block)
 }
 
 impl Row<'_> {

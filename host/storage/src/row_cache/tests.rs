@@ -19,7 +19,7 @@ use super::{
     Preloaded, RowCache, Version,
     shard::{Admission, Row, Shard},
 };
-use crate::{PreloadPosition, PreloadProgress, runs::tests::Store};
+use crate::{PreloadPosition, PreloadProgress, runs::tests::Store, tests::Memory};
 
 const TABLE: TableId = TableId(16);
 
@@ -292,6 +292,21 @@ fn after_preloading_beside_flushes_no_read_of_a_stored_key_touches_the_file() {
     }
     assert_eq!(store.memory.reads.load(Ordering::Relaxed), reads_before);
     assert_eq!(store.database.row_cache().usage().pair_bytes, store.live_bytes());
+}
+
+#[test]
+fn a_file_that_its_copy_has_replaced_cannot_put_old_rows_into_their_shared_cache() {
+    let mut store = Store::new(9);
+    store.flush([300, 0, 0]);
+    store.database.keep_resident(8 << 20);
+    let old = Arc::clone(&store.database);
+    let old_model = store.model.clone();
+    let file = Memory::default();
+    store.database = old.copy(file.clone(), 32 << 10, || Ok(file)).unwrap();
+    store.flush([0, 100, 200]);
+    old.preload(&mut PreloadPosition::default(), usize::MAX).unwrap();
+    store.assert_reads(&*old.begin_read().unwrap(), &old_model);
+    store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
 }
 
 #[test]
