@@ -112,7 +112,7 @@ fn a_flipped_bit_in_a_log_is_found_before_the_node_is_started() {
 }
 
 #[test]
-fn refusing_an_entry_is_not_offered_for_damaged_tables() {
+fn doctor_does_not_suggest_the_refuse_entry_option_when_the_tables_are_damaged() {
     let (mut cluster, _) = start_node("kv", &[]);
     cluster.nodes[0].stop();
     let dir = &cluster.nodes[0].folder;

@@ -64,7 +64,7 @@ fn package(folder: &Folder) -> PathBuf {
 }
 
 #[test]
-fn containers_get_the_linux_program_that_a_package_has_installed() {
+fn compose_copies_the_linux_binary_shipped_in_the_release_package() {
     let folder = Folder::new("lab-package");
     let program = package(&folder);
     fs::write(folder.join("main.py"), "").unwrap();

@@ -457,7 +457,7 @@ impl Client {
         }
     }
 
-    /// Like [`Client::target`], with the spelling of [`Client::partner_name`].
+    /// Like [`Client::target`], but for a direct conversation, returns the nickname as the other user spells it.
     pub(crate) async fn displayed_target(&self, room: &Bytes) -> String {
         self.partner_name(room).await.unwrap_or_else(|| self.target(room))
     }

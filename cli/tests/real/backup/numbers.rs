@@ -17,7 +17,7 @@ fn number(text: &Value) -> u64 {
 }
 
 #[test]
-fn a_snapshot_of_etcd_is_restored_with_its_revision_and_a_warning_unless_a_bump_is_given() {
+fn restoring_an_etcd_snapshot_warns_of_reused_revisions_unless_bump_skips_them() {
     let (old, port) = start_node("kv", &[]);
     put_key(port, "k", "first");
     let file = back_up(&old);

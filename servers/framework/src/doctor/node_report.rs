@@ -73,8 +73,8 @@ impl NodeReport {
         }
         let own = &self.status;
         let is_foreign = !own.cluster.is_empty() && own.cluster != reference.status.cluster;
-        // Tell a joining node from a first member of another cluster. A first member has a member list from the
-        // start, and the reference cluster does not list its id.
+        // Distinguish a joining node from an initial member of another cluster. An initial member starts with a member
+        // list, and the reference cluster does not list its id.
         let is_listed = reference.members().iter().any(|member| member.id == own.node.id);
         let was_started_to_join = is_listed || own.members.is_empty();
         is_foreign && was_started_to_join && own.log.last == 0 && !reference.is_fenced()
