@@ -190,7 +190,7 @@ pub(super) fn rpc_error_text(status: &Status) -> String {
 pub(super) fn fatal_error(error: &FatalError) -> Status {
     if *error == FatalError::ViewRevoked {
         return Status::resource_exhausted(
-            "etcdserver: the snapshot was ended, since the disk is nearly full",
+            "etcdserver: the snapshot was aborted because the disk is nearly full",
         );
     }
     tracing::error!("A read failed: {error}.");

@@ -88,7 +88,8 @@ impl EtcdService {
         let node = &self.node_server.node;
         if node.free_disk_bytes().is_some_and(|room| room < node.metrics().tables_file_bytes) {
             return Err(Status::failed_precondition(
-                "etcdserver: the disk has too little space for a second file of the tables",
+                "etcdserver: the disk has too little space to defragment, which needs room for a second copy of the \
+                 database file",
             ));
         }
         let deadline = Instant::now() + DEFRAGMENT_TIMEOUT;

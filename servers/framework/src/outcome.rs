@@ -66,8 +66,8 @@ pub(crate) fn not_open() -> ApiError {
 
 /// The client has used one idempotency key for two requests. Only the first one was executed.
 pub fn key_reused_error() -> ApiError {
-    let message = "Not done: this client has already used this X-Serial, its idempotency key, for another request. \
-                   Use a new number for each request, and repeat a request without changes.";
+    let message = "Not done: this client has already used this X-Serial, its idempotency key, for another request. Use \
+                   a new number for each request, and send exactly the same request when you retry.";
     ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "serial_used", message)
 }
 

@@ -48,7 +48,7 @@ fn decode(key: &Key, text: &str) -> Option<Context> {
 
 pub(super) fn invalid_context() -> ApiError {
     let message = "The context does not belong to this key. Read the key, and send the field \"context\" or the header \
-                   X-Context as they were received.";
+                   X-Context exactly as you received it.";
     ApiError::bad_request("bad_context", message)
 }
 

@@ -42,9 +42,9 @@ impl ObjectMetrics {
     }
 
     fn write(&self, page: &mut MetricsPage) {
-        let help = "Number of values (siblings) in the registers that reads and changes at this node have returned.";
+        let help = "Number of values (siblings) in each register that this node returned for a read or a write.";
         self.siblings.write(page, "dynamo_siblings", help);
-        let help = "Sizes of the objects that reads and changes at this node have returned, with their versions.";
+        let help = "Size of each object that this node returned for a read or a write, including its version metadata.";
         self.bytes.write(page, "dynamo_object_bytes", help);
     }
 }
@@ -62,7 +62,7 @@ pub(super) async fn write(store: &LeaderlessStore, page: &mut MetricsPage) {
     );
     page.gauge(
         "dynamo_operations",
-        "Reads and changes in progress that this node coordinates.",
+        "Number of read and write operations that this node is currently coordinating.",
         count(status.operations),
     );
     page.gauge(
@@ -93,7 +93,7 @@ fn write_repairs(page: &mut MetricsPage, repairs: &RepairCounts) {
     );
     page.counter(
         "dynamo_handoff_objects_total",
-        "Objects that this node stored as a fallback node, and has handed off to the replicas that it can reach.",
+        "Objects that this node stored as a fallback node, and later handed off to their reachable replicas.",
         repairs.handed_off_objects,
     );
     page.counter(

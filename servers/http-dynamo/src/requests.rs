@@ -159,8 +159,8 @@ async fn execute(
         Response::Listed(_) => panic!("only a listing ends with a page"),
         Response::TooLarge(bytes_max) => {
             let message = format!(
-                "Not done: the key would hold more than {} KiB. If it has siblings, read them, and write the value \
-                 that replaces them with the context. Otherwise remove something, or use several keys.",
+                "Not done: the key would hold more than {} KiB. If it has siblings, read them, and replace them by \
+                 writing one value with the context of that read. Otherwise remove something, or use several keys.",
                 bytes_max / 1024
             );
             Err(ApiError::too_large("object_too_large", message).with_limit(bytes_max as usize))

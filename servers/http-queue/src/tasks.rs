@@ -55,7 +55,8 @@ fn parse_position(text: &str) -> Result<ListPosition, ApiError> {
     let position = numbers
         .and_then(|(first, second)| Some(ListPosition(first.parse().ok()?, second.parse().ok()?)));
     position.ok_or_else(|| {
-        let message = "The parameter \"after\" must be the `after` of the previous page.";
+        let message =
+            "The parameter \"after\" must be copied from the field `after` of the previous page.";
         ApiError::bad_request("bad_query", message)
     })
 }

@@ -191,7 +191,7 @@ fn refusal_error(refusal: Refusal) -> ApiError {
                 .with(|body| body.animal = Some(animal.0))
         }
         Refusal::NoSuchOrder => {
-            new(StatusCode::NOT_FOUND, "not_found", "GET /basket returns the number to order.")
+            new(StatusCode::NOT_FOUND, "not_found", "GET /basket returns the order number to use.")
         }
         Refusal::EmptyBasket => new(conflict, "empty", "Put an animal into the basket first."),
         Refusal::FullBasket => new(conflict, "full", "Order the animals in the basket first."),

@@ -142,7 +142,7 @@ pub(super) async fn list(
         (_, None) => return Err(access::unauthenticated()),
         (Some(wanted), Some(own_name)) if wanted != own_name => {
             return Err(ApiError::forbidden(
-                "Customers can list only their own orders. The customer root can list all.",
+                "Customers can list only their own orders. Only root can list all orders.",
             ));
         }
         (_, own_name) => own_name,

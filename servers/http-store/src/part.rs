@@ -27,7 +27,8 @@ impl Cursor {
         if text.is_none_or(is_cursor) {
             return Ok(Self(text.map(str::to_owned)));
         }
-        let message = "The parameter \"after\" must be the `after` of the previous part.";
+        let message =
+            "The parameter \"after\" must be copied from the field `after` of the previous part.";
         Err(ApiError::bad_request("bad_query", message))
     }
 

@@ -90,7 +90,7 @@ async fn read_backlog(
         if decoder.received.len() > bytes_max {
             sleep(STALL_MAX.min(deadline.saturating_duration_since(Instant::now()))).await;
             return BacklogEnd::Refused(format!(
-                "ERR Not executed: more than {} MiB of requests waited while this client read no replies. Send \
+                "ERR Not executed: more than {} MiB of requests piled up while this client read no replies. Send \
                  smaller pipelines.",
                 bytes_max >> 20
             ));

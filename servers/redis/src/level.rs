@@ -37,7 +37,9 @@ pub(super) fn execute(session: &mut Session, reply: &mut Reply, name: &str, args
             reply.ok();
         }
         (_, Some(WriteConcern::Leader), _) => {
-            reply.error(b"ERR Writes that may be lost are possible over HTTP only");
+            reply.error(
+                b"ERR The level leader, at which writes may be lost, is available over HTTP only",
+            );
         }
         (_, Some(write), _) if rest.is_empty() => {
             session.level.write = write;

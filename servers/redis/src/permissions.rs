@@ -133,8 +133,8 @@ impl Session {
             && users.permitted_names(user).is_some()
         {
             let text = format!(
-                "NOPERM User {user} may run scripts when all nodes run the new version. Until then only users who may \
-                 read and write all keys can run them."
+                "NOPERM User {user} cannot run scripts until all nodes run the new version. For now, only users who \
+                 may read and write all keys can run them."
             );
             return Some(text.into_bytes());
         }

@@ -106,8 +106,8 @@ impl Client {
                     let address =
                         self.session.address.map(|address| address.to_string()).unwrap_or_default();
                     tracing::warn!(
-                        "The Redis subscriber at {address} is disconnected: it or this node has fallen too far behind \
-                         the published messages."
+                        "The Redis subscriber at {address} is disconnected: either the subscriber or this node has \
+                         fallen too far behind the published messages."
                     );
                     return NextStep::Close;
                 }

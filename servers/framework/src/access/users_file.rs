@@ -192,7 +192,8 @@ impl Users {
         for (role, permissions) in &config.roles {
             for NamePermission { names, .. } in permissions {
                 warnings.extend(likely_mistake(names).map(|advice| {
-                    format!("The role {role:?} has a permission for the name {names:?}, exactly as written. {advice}")
+                    format!("The role {role:?} has a permission for the name {names:?}, which is matched exactly as \
+                        written. {advice}")
                 }));
             }
         }

@@ -60,8 +60,8 @@ fn fenced_node(report: &NodeReport, reference: &NodeReport) -> Finding {
 
 fn wrong_cluster(report: &NodeReport, reference: &NodeReport) -> Finding {
     let problem = format!(
-        "{} at {} has joined the wrong cluster: it has stored the cluster id of a node in --join that was fenced or \
-         belonged to another cluster. The members refuse it, so it has no data.",
+        "{} at {} has joined the wrong cluster: it got its cluster id from a node in --join that was fenced or \
+         belonged to another cluster. The members refuse its connections, so it has no data.",
         report.name(),
         report.address
     );

@@ -125,7 +125,7 @@ fn refused_node(reason: &str) -> Finding {
         "The node's data folder was replaced, or deleted and created again. Stop that node, move its data folder away, \
          and let it join as a new member: `archipel docs replace-disk` lists the commands."
     } else {
-        "The network works. Correct the options or the certificate of the node that the reason names, and restart it."
+        "The network works. Correct the options or the certificate of the node named above, and restart that node."
     };
     Finding::problem("refused", format!("Nodes refuse to talk to each other: {reason}"), advice)
 }
@@ -177,7 +177,8 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
                 reference.status.term
             ),
             "The old leader is cut off from the other nodes: check the network between their peer ports. No \
-             acknowledged write is lost: until it is back, it refuses requests or reports their outcome as unknown.",
+             acknowledged write is lost: until the old leader reconnects, it refuses requests or reports their outcome \
+             as unknown.",
         )
     };
     let is_cut_off =

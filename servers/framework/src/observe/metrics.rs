@@ -75,7 +75,11 @@ fn raft_metrics(node: &NodeHandle, page: &mut MetricsPage) {
         "Index of the last entry on this node's disk.",
         status.durable.0,
     );
-    page.gauge("raft_base_index", "Index of the entry after which the log begins.", status.base.0);
+    page.gauge(
+        "raft_base_index",
+        "Index of the entry just before the first entry in the log.",
+        status.base.0,
+    );
     page.gauge("raft_requests_waiting", "Requests without a response yet.", status.waiting);
     page.gauge("raft_voters", "Number of voters.", status.membership.voters.len() as u64);
     page.gauge("raft_disk_full", "1 if the disk is full.", as_number(status.disk_full));
@@ -170,7 +174,7 @@ fn turn_metrics(server: &CommonServer, page: &mut MetricsPage) {
     let host = server.node.metrics();
     page.describe(
         "consensus_turn_seconds",
-        "Duration of a turn of the consensus thread.",
+        "Duration of a turn (one loop iteration) of the consensus thread.",
         "histogram",
     );
     page.histogram("consensus_turn_seconds", &[], &host.turn_times);
@@ -182,7 +186,8 @@ fn turn_metrics(server: &CommonServer, page: &mut MetricsPage) {
     page.float_sample("consensus_longest_turn_seconds", &[], seconds(host.turn_us_max));
     page.gauge(
         "consensus_turn_work_max",
-        "Most client work in one turn of the consensus thread since the node started, in work units.",
+        "Largest amount of client work, in work units, that the consensus thread has done in one turn since the node \
+         started.",
         host.turn_work_max,
     );
 }

@@ -36,7 +36,7 @@ impl StorageLimit {
         name: "idempotency_key_bytes",
         refuses: true,
         advice: "At the limit, writes of new clients are refused if they have an idempotency key. Keys expire after an \
-                 hour. Let clients keep their X-Client-Id or chat session, or enlarge the disks.",
+                 hour. Make clients reuse their X-Client-Id or chat session, or enlarge the disks.",
     };
     /// The quota of the key/value store.
     pub const QUOTA: Self = Self {
@@ -49,7 +49,7 @@ impl StorageLimit {
     pub const NICKNAMES: Self = Self {
         name: "nicknames",
         refuses: true,
-        advice: "At the limit, new nicknames are refused until reservations end. Let clients keep their nicknames.",
+        advice: "At the limit, new nicknames are refused until reservations end. Make clients reuse their nicknames.",
     };
     /// The rooms of the chat.
     pub const ROOMS: Self = Self {
@@ -67,7 +67,8 @@ impl StorageLimit {
     pub const SUBSCRIPTIONS: Self = Self {
         name: "subscription_bytes",
         refuses: false,
-        advice: "At the limit, the subscribers of further channels are not counted. Use fewer or shorter channels.",
+        advice: "At the limit, the subscribers of further channels are not counted. Use fewer channels or shorter \
+            channel names.",
     };
     /// The store's scripts from `SCRIPT LOAD`.
     pub const LOADED_SCRIPTS: Self = Self {

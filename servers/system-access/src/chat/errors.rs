@@ -47,7 +47,7 @@ pub fn chat_error(error: ChatError) -> ApiError {
 /// The error for a serial that a client has used for two different messages. The first one was posted.
 fn serial_used() -> ApiError {
     let message = "Not sent: this session has used the same serial for another message. Give each message its own \
-                   serial, and repeat a message unchanged.";
+                   serial, and send exactly the same message when you retry.";
     ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "serial_used", message)
 }
 
