@@ -70,10 +70,10 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
     let listener = framework::server::listen(&wanted.to_string()).map_err(|error| {
         CommandError::usage(translate!(
             language,
-            "The class server cannot listen on {wanted}: {error}. If it is not already running, change --port or \
-             --listen.",
-            "Le serveur de la classe ne peut pas écouter sur {wanted} : {error}. S'il n'est pas déjà lancé, changez \
-             --port ou --listen."
+            "The class server cannot listen on {wanted}: {error}. Check whether a class is already running. Otherwise \
+             change --port or --listen.",
+            "Le serveur de la classe ne peut pas écouter sur {wanted} : {error}. Vérifiez si une classe est déjà \
+             lancée. Sinon, changez --port ou --listen."
         ))
     })?;
     let port = listener.local_addr().unwrap_or(wanted).port();

@@ -19,8 +19,9 @@ use serde_json::json;
 pub(crate) type NodeOptionsParser = fn(&[String]) -> CommandResult<NodeOptions>;
 
 /// The warning for a restore that reuses revision numbers.
-const BUMP_WARNING: &str = "The revisions after this backup will be used again. If clients of the old cluster hold \
-                            watches or locks, restore into an empty folder with --bump 1000000000 instead.";
+const BUMP_WARNING: &str = "Revision numbers that were issued after this backup will be used again. If clients of the \
+                            old cluster hold watches or locks, restore into an empty folder with --bump 1000000000 \
+                            instead.";
 
 /// Create a node's data folder from a backup.
 ///

@@ -70,7 +70,7 @@ impl<'i> ImportJob<'i> {
         tokio::select! {
             result = self.clean_up(result) => result?,
             signal = signals.next() => return Err(CommandError::new(Exit::Unavailable, format!(
-                "Stopped by {} while cleaning up. The Redis-compatible store may keep keys that were copied.",
+                "Stopped by {} while cleaning up. The Redis-compatible store may still contain keys that were copied.",
                 signal.name()
             ))),
         }
@@ -219,7 +219,7 @@ impl<'i> ImportJob<'i> {
         } else {
             let keys = bookmarks.join(" and ");
             format!(
-                " To copy them anyway, delete {keys} from the Redis-compatible store, and start the import again."
+                " To copy all keys anyway, delete {keys} from the Redis-compatible store, and start the import again."
             )
         };
         CommandError::usage(format!(

@@ -62,7 +62,7 @@ impl LiveCopy<'_, '_> {
 
         match resumed {
             Some(_) if is_scan => {
-                Err(self.job.cannot_resume("--method scan cannot continue it").await)
+                Err(self.job.cannot_resume("it cannot be resumed with --method scan").await)
             }
             None if is_scan => self.scan().await,
             resumed => self.replicate(&info, resumed).await,

@@ -216,7 +216,7 @@ impl Report {
         };
         self.say(&format!(
             "{copied}, and changes are copied as they happen. Switch your clients to the Redis-compatible store. Then \
-             press Ctrl-C here: until then, no key expires there."
+             press Ctrl-C here. Key expiry in the store is paused until you do."
         ));
     }
 

@@ -157,7 +157,8 @@ fn decode(text: &str) -> Result<String, String> {
                 rest = &tail[2..];
             }
             (b'%', None) => {
-                return Err("The login in the URL has a % without two hexadecimal digits. Write %25 for a %.".into());
+                return Err("The login in the URL has a % without two hexadecimal digits after it. Write a literal % as \
+                    %25.".into());
             }
             (byte, _) => {
                 bytes.push(*byte);

@@ -103,8 +103,8 @@ impl Target {
                 Exit::Refused,
                 format!(
                     "{address} refuses to list its keys: {text}. The import needs the commands SCAN, DUMP, PEXPIRETIME \
-                     and PTTL there. Unless you use --method scan, only the final comparison needs them, and \
-                     --no-check skips it."
+                     and PTTL on that server. Without --method scan, they are needed only for the final comparison, \
+                     which you can skip with --no-check."
                 ),
             ));
         }
@@ -213,8 +213,8 @@ pub(crate) fn refusal(reply: &Reply) -> CommandError {
             "If its memory is full, raise maxmemory. Then start the same import again."
         }
         _ if text.contains("unknown command") => {
-            "Use --to to give the Redis addresses of a Redis-compatible store. All its nodes must run this version of \
-             archipel."
+            "Check that --to lists the Redis addresses of a Redis-compatible store. All its nodes must run this \
+             version of archipel."
         }
         _ => "To resume, start the same import again within an hour.",
     };

@@ -179,7 +179,7 @@ fn suspicious_path(setting: &Arg, text: &str) -> Option<String> {
     if setting.get_value_parser().type_id() != TypeId::of::<PathBuf>() || Path::new(text).exists() {
         None
     } else if text.starts_with('~') {
-        Some(format!("only a shell replaces the ~ in {text:?}; write the full path"))
+        Some(format!("only a shell expands the ~ in {text:?}; write the full path"))
     } else {
         (text.trim() != text).then(|| format!("{text:?} begins or ends with a space"))
     }

@@ -14,7 +14,7 @@ pub(crate) fn check(options: &NodeOptions) -> CommandResult<()> {
     let system = options.system;
     if options.learner {
         return Err(CommandError::usage(format!(
-            "All nodes of the system {system} are equal. Leave --learner out."
+            "All nodes of the system {system} are equal, so there are no learners. Leave --learner out."
         )));
     }
     let timing = [
@@ -35,7 +35,7 @@ pub(crate) fn check(options: &NodeOptions) -> CommandResult<()> {
     ];
     if let Some((option, _)) = log.iter().find(|(_, is_given)| *is_given) {
         return Err(CommandError::usage(format!(
-            "The system {system} keeps no log for other nodes and no earlier versions. Leave {option} out."
+            "The system {system} keeps neither a replicated log nor a history of earlier versions. Leave {option} out."
         )));
     }
     Ok(())

@@ -301,7 +301,7 @@ fn resume(
     let fits_options = has_same_options(identity.cluster, cluster);
     if names_cluster(options) && options.join.is_empty() && !fits_options {
         return Err(CommandError::usage(format!(
-            "The data folder {} belongs to another cluster than the one that these options describe. Choose another \
+            "The data folder {} belongs to another cluster, not to the one that these options describe. Choose another \
              folder with --dir. If the folder is right, start the node with the same --peers and --cluster-token as \
              the first time, or without them. To change the members of a running cluster, use `archipel member`.",
             folder.display()

@@ -84,8 +84,8 @@ pub(crate) async fn log_bootstrap(node: NodeKind, cluster: ClusterId) {
         let has_joined = |node: &&NodeId| **node != host_io::founder_id(cluster, &name(node));
         if membership.voters.iter().filter(has_joined).count() > membership.voters.len() / 2 {
             return tracing::warn!(
-                "The cluster has grown. Add --no-bootstrap to this node's options: if it lost its data folder while \
-                 no member could reach it, it would create a second cluster."
+                "The cluster has grown. Add --no-bootstrap to this node's options. Without that option, the node would \
+                 create a second cluster if it lost its data folder while no member could reach it."
             );
         }
     }

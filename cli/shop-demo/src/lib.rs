@@ -282,8 +282,8 @@ async fn set_up(demo: Arc<ShopDemo>, port: u16) {
             Some(200) => break,
             Some(401) => {
                 println!(
-                    "This shop has a customer root, who alone can sell animals and see all orders. The bank's \
-                     address is unchanged since the last start."
+                    "This shop has a customer named root, and only root can sell animals and see all orders. Only root \
+                     can set the bank's address too, so the address from the last start is kept."
                 );
                 break;
             }

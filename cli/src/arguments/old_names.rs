@@ -120,7 +120,8 @@ pub(super) fn note_kill(matches: &ArgMatches) {
     let lists = ["nemesis", "actions", "deeds"].map(|id| matches.try_get_raw(id).ok().flatten());
     if lists.into_iter().flatten().flatten().any(|list| mentions_kill(&list.to_string_lossy())) {
         eprintln!(
-            "archipel: Here `kill` is the old name of `power-cut`: the node loses unflushed data. Write `power-cut`."
+            "archipel: Here `kill` is the old name of `power-cut`: the node loses unflushed data. Write `power-cut` \
+             instead."
         );
     }
 }

@@ -171,7 +171,7 @@ fn missing_writes(stopped: &StoppedNode) -> Option<String> {
     let missing = names(membership, |node| !electors.contains(node));
     let (is, has) = if missing.contains(' ') { ("are", "have") } else { ("is", "has") };
     Some(format!(
-        "The backup may lack acknowledged writes: only a majority of the voters is sure to hold all writes, and \
+        "The backup may lack acknowledged writes: a complete backup needs the folders of a majority of the voters, but \
          {missing} {is} missing here or {has} a damaged log. If their data folders can still be read, add each with \
          --dir."
     ))

@@ -324,7 +324,7 @@ fn write_junit(options: &ChaosOptions, cases: &[TestCase]) -> CommandResult<()> 
     // overwrite the configuration.
     if path.extension() == Some("toml".as_ref()) || *path == options.file {
         return Err(CommandError::usage(format!(
-            "The report would replace {}. Give the report its own name, as in --junit report.xml.",
+            "The report would replace {}. Give the report a different file name, as in --junit report.xml.",
             path.display()
         )));
     }

@@ -67,8 +67,8 @@ pub(super) fn warning(
     });
     if results.assumes_convergence {
         Some(
-            "the last reads of a key differ. The model eventual holds only if a change of unknown outcome was still \
-             spreading, which this history cannot show.",
+            "the last reads of a key differ. Eventual consistency holds only if a change of unknown outcome was still \
+             spreading, and this history cannot show whether it was.",
         )
     } else if *results.result(Consistency::Linearizable) != ModelResult::Holds {
         None

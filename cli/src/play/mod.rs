@@ -223,10 +223,9 @@ pub(crate) fn write_files<'a>(
 pub(crate) fn files_for_web_servers() -> CommandResult<impl Iterator<Item = &'static PageFile>> {
     pages().map(|pages| pages.iter().chain(&*EDITOR_FILES)).ok_or_else(|| {
         CommandError::usage(
-            "For other web servers, the page needs the simulated cluster as WebAssembly, but this program was built \
-             without it. In the source folder, `cargo xtask site` builds the whole course. Or run `cargo xtask \
-             play` and build the program again, or use a released package. Without --out, this command works as it \
-             is.",
+            "--out needs the simulated cluster as WebAssembly, but this program was built without it. Use a released \
+             package, or run `cargo xtask play` in the source folder and rebuild the program. To export the whole \
+             course from source, run `cargo xtask site`. To view the page locally, leave out --out.",
         )
     })
 }

@@ -148,7 +148,8 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
     let progress = Progress::new(options.cluster.json);
     let with_progress = |count: u64, line: u64, error: CommandError| {
         let message = format!(
-            "{} The error occurred at line {line}. Tasks added before it: {count}. Continue with `tail -n +{line}`.",
+            "{} The error occurred at line {line}. Tasks added before it: {count}. To resume at that line, pipe the \
+             input through `tail -n +{line}`.",
             error.message
         );
         CommandError { message, ..error }

@@ -76,8 +76,8 @@ fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
 
 fn print(speeds: &[Speed]) {
     print_line(format_args!(
-        "One thread, seconds of CPU time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
-         encoded, no trace."
+        "Measured on one thread, in seconds of CPU time. Settings: heartbeat 50 ms, all kinds of faults, tables in \
+         memory, messages not encoded, no trace."
     ));
     let mut table = Table::new(&[
         "nodes",

@@ -87,7 +87,7 @@ pub(super) async fn run(options: &CacheOptions) -> CommandResult {
         format_duration(quantile(0.99))
     );
     println!(
-        "  {} reads returned a stale value, which had been replaced at most {} earlier.",
+        "  {} reads returned a stale value, at most {} after it had been replaced.",
         statistics.stale,
         format_duration(statistics.age_max)
     );

@@ -195,7 +195,7 @@ impl ClusterFolder {
             let Some(port) = port else {
                 if given.is_some() {
                     return Err(CommandError::usage(format!(
-                        "The system {} has no port for clients of another protocol. Leave {option} out.",
+                        "The system {} has no separate port for beanstalkd, Redis or IRC clients. Leave {option} out.",
                         self.system
                     )));
                 }

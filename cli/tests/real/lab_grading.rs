@@ -289,7 +289,7 @@ fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
     teacher
         .run(&format!("{line} --layout moodle"))
         .expect(2, "no submission in the layout `moodle`");
-    teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "would replace this file");
+    teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "would replace this worksheet");
 }
 
 #[test]

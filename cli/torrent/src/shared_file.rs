@@ -47,7 +47,9 @@ impl SharedFile {
         // Check that the file really ends here: some special files report a length of 0, and other files may be
         // growing.
         if file.read_at(&mut [0], length)? > 0 {
-            return Err(io::Error::other("it is longer than its reported length. Share a copy"));
+            return Err(io::Error::other(
+                "it is longer than its reported length. Copy it to a regular file, and share the copy",
+            ));
         }
         Ok(Self { file, shared: SeededFile::new(info, pieces) })
     }

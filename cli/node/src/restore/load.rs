@@ -53,7 +53,8 @@ impl Restore {
     pub fn of_snapshot(node: &NodeOptions, file: &Path) -> CommandResult<Self> {
         if node.system != System::default() {
             return Err(CommandError::usage(format!(
-                "The file contains keys and values, but this would be a node of {}: leave --system out.",
+                "The file contains data for the key/value store, but the node would run the system {}: leave --system \
+                 out.",
                 node.system
             )));
         }
@@ -156,7 +157,7 @@ impl MarkedFolder {
     /// Extends an error to say that the folder stays marked as unfinished.
     fn leave_unfinished(&self, error: &CommandError) -> CommandError {
         let message = format!(
-            "{} Nothing was restored, and no node starts in {} until this command has succeeded or that folder is \
+            "{} Nothing was restored, and a node cannot start in {} until this command has succeeded or that folder is \
              emptied.",
             error.message,
             self.path.display()

@@ -65,8 +65,8 @@ fn options_warning(node: &NodeOptions) -> Option<String> {
     let missing: Vec<_> = missing.map(|(name, _)| (*name).to_owned()).collect();
     (!missing.is_empty()).then(|| {
         format!(
-            "The node's options lack {}. If the old cluster was protected in this way, that protection is lost: a \
-             backup does not contain it. In that case, start all nodes with the old cluster's security options.",
+            "The node's options lack {}. If the old cluster was protected in this way, start all nodes with the old \
+             cluster's security options: a backup does not contain them, so that protection is lost otherwise.",
             enumerate(&missing)
         )
     })

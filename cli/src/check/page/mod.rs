@@ -74,8 +74,8 @@ fn introduction(recorded: &RecordedHistory, witness: &Counterexample) -> String 
     let explanation = if witness.is_longest {
         "The history is linearizable up to this operation's response, but not once the response is included."
     } else {
-        "Whether the history before this operation's response is linearizable could not be decided within the \
-         limits."
+        "The check could not decide within its limits whether the history before this operation's response is \
+         linearizable."
     };
     format!(
         "<p class=\"lead\">For <b>{key}</b>, no valid order includes this operation:</p>\n\

@@ -22,8 +22,7 @@ pub(super) fn addresses(system: &RunningSystem, chosen_port: Option<u16>) -> Str
     if ![0, system.ports[0]].contains(&expected) {
         lines.push(translate!(
             *language,
-            "Another system or program is running, so these ports are used instead of {expected} and the following \
-             ports.",
+            "Another system or program is running, so these ports are used instead of those starting at {expected}.",
             "Un autre système ou programme tourne : ces ports remplacent {expected} et les suivants."
         ));
     }

@@ -120,7 +120,9 @@ fn customers_see_their_own_orders_and_root_sees_all() {
     assert_eq!(numbers(&all["orders"], "payment"), numbers(&payments["payments"], "number"));
 
     services.restart("calls");
-    wait_until("the shop warns", || services.output().contains("This shop has a customer root"));
+    wait_until("the shop warns", || {
+        services.output().contains("This shop has a customer named root")
+    });
     let path = fill_basket(&services, &tokens[0]);
     assert_eq!(pay(&services, &path, &tokens[0], &order)["state"], "paid");
 }

@@ -176,8 +176,8 @@ impl GradeOptions {
         let journal = Journal::open(path).unwrap_or_else(|error| {
             warn(&translate!(
                 language,
-                "If you interrupt grading, it will start over, because {shown} cannot be written: {error}.",
-                "Une correction interrompue repartira de zéro, car {shown} ne peut pas être écrit : {error}."
+                "{shown} cannot be written: {error}. If you interrupt grading, it will start over.",
+                "{shown} ne peut pas être écrit : {error}. Une correction interrompue repartira de zéro."
             ));
             Journal::default()
         });
@@ -218,8 +218,8 @@ impl GradeOptions {
         let mut reports = self.class.reports();
         if reports.any(|report| [place(path), place(&copy)].contains(&place(report))) {
             return Err(refuse(language.choose([
-                "A report would replace this file or its copy. Give --csv and --junit other names.",
-                "Un rapport remplacerait ce fichier ou sa copie. Donnez d'autres noms à --csv et à --junit.",
+                "A report would replace this worksheet or its filled-in copy. Give --csv and --junit other names.",
+                "Un rapport remplacerait ce fichier ou sa copie remplie. Donnez d'autres noms à --csv et à --junit.",
             ])));
         }
         check_writable(&copy)?;
