@@ -298,9 +298,10 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
         stream.write_all(request.repeat(BURST).as_bytes()).unwrap();
         read_enough(&mut stream, |text| text.matches(response).count() == BURST || is_enough(text))
     };
-    // The shortest time in which the limit allows a whole burst.
-    let all = BURST / REQUESTS_PER_SECOND - 1;
-    let least = Duration::from_secs(u64::try_from(all).unwrap()).mul_f64(0.8);
+    // The shortest time in which the limit allows a whole burst. One second's worth of requests passes at once.
+    let burst_seconds = BURST / REQUESTS_PER_SECOND - 1;
+    // The test requires only 80% of that time, to leave a margin for imprecise timing.
+    let least = Duration::from_secs(u64::try_from(burst_seconds).unwrap()).mul_f64(0.8);
     match protocol.over_limit {
         // The burst is retried, because earlier requests may have used up the limit, and a slow node may not reach it.
         OverLimit::Refused(refusal) => wait_until("a part of a burst is refused", || {

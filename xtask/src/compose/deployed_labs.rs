@@ -1,5 +1,5 @@
-//! Follows the pages that deploy a lab, in PowerShell. Where a page sends its reader to the browser, this asks the
-//! nodes for what the browser would show.
+//! Runs the PowerShell commands from the book's pages on deploying a lab. Where a page says to open a browser, the test
+//! queries the nodes instead.
 
 use harness::{TIMEOUT, command, run, wait_for, wait_until, wait_until_within};
 use serde_json::Value;
