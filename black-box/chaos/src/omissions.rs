@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_needs_no_fault_unless_the_file_and_the_scenarios_ask_for_one() {
+    fn a_run_may_inject_no_fault_unless_both_the_file_and_the_scenarios_ask_for_one() {
         assert!(!of_single_node("faults = ['pause']", &[Scenario::NoFault]).has_tested_no_fault);
         assert!(!of_single_node("faults = []", &Scenario::ALL).has_tested_no_fault);
         assert!(!of_single_node("", &Scenario::ALL).has_tested_no_fault);

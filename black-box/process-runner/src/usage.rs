@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn quick_turns_make_up_for_earlier_slow_ones_but_not_for_later_ones() {
+    fn quick_turns_offset_earlier_slow_turns_but_earn_no_credit_for_later_ones() {
         let mut overrun = Overrun::default();
         let ms = Duration::from_millis;
         let times =

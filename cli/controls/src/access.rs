@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_clusters_pages_count_as_own_pages() {
+    fn only_pages_served_by_the_cluster_count_as_a_trusted_origin() {
         let of = |host: &'static str, origin: &'static str| {
             let mut headers = HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]);
             if !origin.is_empty() {

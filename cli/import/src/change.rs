@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_written_by_clients_are_removed_from_a_change_in_any_database() {
+    fn a_change_from_the_source_is_stripped_of_client_written_keys_in_any_database() {
         for (sent, rest, is_loss) in [
             ("del a theirs b", Some("del a b"), false),
             ("unlink theirs", None, false),

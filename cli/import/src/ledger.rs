@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn dropped_revisions_count_as_client_writes_until_they_are_confirmed() {
+    fn revisions_dropped_from_the_ledger_count_as_client_writes_until_they_are_confirmed() {
         for has_clients in [false, true] {
             let mut own = OwnRevisions { has_clients, ..OwnRevisions::through(5) };
             (1..=RANGES_MAX as u64 + 1).for_each(|number| own.add(number * 10));

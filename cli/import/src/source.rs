@@ -92,7 +92,7 @@ mod tests {
     use super::SourceInfo;
 
     #[test]
-    fn version_databases_and_offset_are_parsed_from_info() {
+    fn info_output_yields_the_version_and_the_databases_and_the_offset() {
         let info = SourceInfo::parse(
             "# Server\r\nredis_version:7.0.12\r\nmaster_repl_offset:42\r\n# Keyspace\r\n\
              db0:keys=1,expires=0,avg_ttl=0\r\ndb12:keys=9,expires=0,avg_ttl=0\r\n",

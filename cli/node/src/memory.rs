@@ -68,7 +68,7 @@ mod tests {
     use super::{MIB_MIN, MemoryBudget};
 
     #[test]
-    fn all_parts_together_take_at_most_half() {
+    fn all_buffers_and_caches_together_take_at_most_half_of_the_memory_budget() {
         let mut host = host_io::Limits::default();
         let mut raft = raft::Config::default();
         let mut server = framework::Limits::default();

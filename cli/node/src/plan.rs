@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn all_first_members_derive_the_same_cluster_id_and_membership() {
+    fn all_initial_members_derive_the_same_cluster_id_and_membership() {
         let one = bootstrap("--name node1 --port 3000 --peers node2:3000,node3:3000");
         let two = bootstrap("--name node2 --port 3000 --peers node3:3000,node1:3000");
         let (
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn all_first_members_can_use_the_same_list_of_peers() {
+    fn all_initial_members_can_use_the_same_list_of_peers() {
         let list = "--peers a=one:3000,b=two:3000,c=three:3000";
         let start_mode_of = |name: &str| bootstrap(&format!("--name {name} {list}"));
         let (

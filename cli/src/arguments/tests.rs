@@ -71,7 +71,7 @@ fn the_commands_in_the_help_can_be_pasted_into_bash_and_zsh() {
 }
 
 #[test]
-fn a_command_without_its_group_is_suggested() {
+fn a_subcommand_typed_without_its_group_gets_the_full_command_as_a_suggestion() {
     let suggest = |line: &str| {
         let error = Arguments::command().try_get_matches_from(words(line)).unwrap_err();
         suggest_group(error, &words(line)).to_string()
@@ -191,7 +191,7 @@ fn old_spellings_mean_the_same_as_the_current_ones() {
 }
 
 #[test]
-fn the_name_of_a_fault_chooses_a_scenario_of_chaos() {
+fn chaos_accepts_a_fault_name_in_place_of_a_scenario_name() {
     let options = |names| {
         format!("{:?}", parse(words(&format!("chaos --scenario {names}"))).unwrap().command)
     };
@@ -254,7 +254,7 @@ fn a_value_that_is_not_a_number_gets_advice() {
 }
 
 #[test]
-fn the_help_begins_with_the_course_and_the_version_names_the_format() {
+fn the_help_begins_with_the_course_and_the_version_output_includes_the_format_version() {
     let mut root = super::command();
     let help = root.render_help().to_string();
     assert!(

@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn every_operation_has_a_plot_and_every_step_its_points() {
+    fn each_operation_gets_a_plot_with_points_for_every_step() {
         let steps = [
             step(Operation::Put, 1, 900),
             step(Operation::Put, 16, 4000),

@@ -93,7 +93,7 @@ mod tests {
     use super::{NodeReport, refuse};
 
     #[test]
-    fn an_entry_that_another_member_has_applied_is_not_refused() {
+    fn refusing_an_entry_is_not_allowed_if_another_member_has_applied_it() {
         let status = json!({ "node": { "name": "b" }, "applied": 12 });
         let report = NodeReport::of(status);
         let result =

@@ -335,7 +335,7 @@ mod tests {
     use super::{is_in_place, values};
 
     #[test]
-    fn handoff_has_ended_when_only_a_partitions_replicas_store_it_and_they_agree() {
+    fn handoff_is_complete_when_a_partition_is_stored_only_on_its_replicas_and_they_agree() {
         let partitions = [vec![0, 1], vec![1, 2]];
         let has_ended =
             |hashes: [[Option<&str>; 2]; 3]| is_in_place(&partitions, &hashes.map(Vec::from));

@@ -124,7 +124,7 @@ mod tests {
     use super::print_change;
 
     #[test]
-    fn the_outcome_of_a_change_on_too_few_nodes_is_unknown() {
+    fn a_write_that_reaches_too_few_nodes_has_an_unknown_outcome() {
         let exit = |status, code| {
             let body = json!({ "code": code, "error": "No." });
             print_change(Reply { status, revision: None, body }, false).unwrap_err().exit

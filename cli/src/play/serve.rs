@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_for_other_machines_accepts_addresses_but_no_names() {
+    fn a_server_open_to_other_machines_accepts_any_ip_address_as_host_but_no_domain_name() {
         for (host, on_loopback, elsewhere) in [
             ("localhost:7500", true, true),
             ("[::1]:7500", true, true),

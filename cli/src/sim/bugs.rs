@@ -72,7 +72,7 @@ mod tests {
     use std::fs;
 
     #[test]
-    fn a_failure_is_added_once() {
+    fn the_same_failure_is_added_to_the_corpus_only_once() {
         let parent = harness::Folder::new("bugs");
         let corpus = parent.join("bugs");
         let found = |what: &str| FoundBug { kind: BugKind::Safety, description: what.to_owned() };

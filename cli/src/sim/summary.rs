@@ -164,7 +164,7 @@ mod tests {
     use engine::Counters;
 
     #[test]
-    fn each_name_is_the_name_of_a_counter() {
+    fn every_name_in_the_summary_refers_to_an_existing_counter() {
         let counted = Counters::default().each().map(|(name, _)| name);
         for name in FAULTS.iter().chain(CLIENTS) {
             assert!(counted.contains(name), "{name}");

@@ -105,7 +105,7 @@ fn messages_that_were_written_during_an_outage_are_sent_once_and_in_order() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_text_is_sent_as_it_was_written_or_stays_in_the_field() {
+fn a_message_is_sent_as_typed_or_else_stays_in_the_input_field() {
     let node = start_chat(&[]);
     let mut browser = Browser::start();
     open(&mut browser, &node);

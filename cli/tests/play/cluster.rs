@@ -83,7 +83,7 @@ fn leader(browser: &mut Browser) -> u16 {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_page_distinguishes_another_nodes_silence_from_that_of_its_own_node() {
+fn the_page_distinguishes_a_silent_peer_from_silence_of_the_node_that_serves_the_page() {
     let nodes = Nodes::start(3, &[], &[]);
     let mut browser = Browser::start();
     browser.resize(1280, 900);

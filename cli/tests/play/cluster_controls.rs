@@ -38,7 +38,7 @@ fn wait_for_label(browser: &mut Browser, names: &str, text: &str) {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
+fn a_learner_can_cut_a_link_and_stop_a_node_and_see_the_effect_on_clients() {
     let port = free_port();
     let nodes = Nodes::start(3, &[&format!("--controls=127.0.0.1:{port}")], &[]);
     let page = nodes.page();

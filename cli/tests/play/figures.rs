@@ -309,7 +309,7 @@ fn a_figure_works_with_the_keyboard() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_run_that_answers_a_prediction_plays_in_view_and_can_be_played_again() {
+fn answering_a_prediction_scrolls_to_its_run_which_can_be_replayed() {
     let course = Course::start();
     let mut browser = Browser::start();
     browser.resize(390, 740);

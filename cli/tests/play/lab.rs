@@ -99,7 +99,7 @@ fn watch_failure(folder: &Folder, lab: &str, options: &[&str]) -> (PlayServer, B
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_failed_run_opens_at_its_failure_and_page_down_stops_there() {
+fn a_failed_run_opens_at_its_failure_and_the_page_down_key_stops_there() {
     let folder = Folder::new("lab-play-failure");
     let (_server, mut browser) = watch_failure(&folder, "pay-once", &["--seed", "1"]);
     let at_failure = includes("#sequence .failure[aria-current]", "is broken");

@@ -137,7 +137,7 @@ fn a_program_that_does_not_start_shows_its_error_and_line() {
 }
 
 #[test]
-fn a_second_start_runs_the_saved_program_and_otherwise_changes_nothing() {
+fn starting_again_restarts_the_nodes_only_if_the_program_has_changed_or_crashed() {
     let up = Up::start("one-node");
     let start_again = || {
         let options = ["lab", "up", "--no-open", "--lang=en"];
@@ -253,7 +253,7 @@ fn the_store_of_the_pet_shop_keeps_its_data_during_a_restart() {
 }
 
 #[test]
-fn a_system_ends_with_the_course_or_when_the_page_starts_another() {
+fn a_running_system_stops_when_the_course_server_dies_or_the_page_starts_another_system() {
     let mut learn = start_course();
     let start = |lab: &str| {
         let text = code(Lab::named(lab).unwrap(), CodeLanguage::Python, Version::Solution);

@@ -44,7 +44,7 @@ pub(super) fn start_with_program(lab: &str, file: &str, program: &str) -> Up {
 }
 
 #[test]
-fn a_lost_write_is_traced_to_its_message_through_a_cut_and_a_flush() {
+fn a_lost_write_is_traced_to_the_message_that_overwrote_it_despite_a_partition_and_a_flush() {
     // Only n2 replicates its writes, so they replace the writes of n0.
     let program = r#"
 from node import Disk, Node
@@ -128,7 +128,7 @@ fn a_node_in_an_endless_loop_loses_its_role_and_shows_its_line() {
 
 #[test]
 #[ignore = "starts many processes: `cargo xtask ci --only play` runs it"]
-fn the_traffic_of_a_project_is_recorded_also_at_a_cut() {
+fn the_traffic_of_a_project_is_recorded_even_while_a_partition_holds_it_back() {
     for (project, sender, request, response) in [
         ("queue-server", "producer", "PUT ", "OK "),
         ("store-server", "n1", "GET /status", "200 {"),

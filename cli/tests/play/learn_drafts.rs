@@ -42,7 +42,7 @@ fn download(browser: &mut Browser, button: &str, folder: &Folder) -> PathBuf {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn after_a_restart_the_old_tab_shows_the_program_and_the_new_address_saves_what_was_typed() {
+fn text_typed_in_an_old_tab_after_a_server_restart_is_saved_once_the_new_address_is_opened() {
     let mut learn = Learn::start(|_| {});
     let mut browser = Browser::start();
     browser.resize(1280, 720);
@@ -99,7 +99,7 @@ fn modules_are_downloaded_loaded_and_carried_over() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_computer() {
+fn each_site_keeps_its_own_drafts_and_one_download_moves_all_work_to_another_computer() {
     let site = Site::start();
     let mut browser = Browser::start();
     symlink(site.folder.join("course"), site.folder.join("course2")).unwrap();

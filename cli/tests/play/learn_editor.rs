@@ -41,7 +41,7 @@ fn wait_for_todo(browser: &mut Browser, step: &str) {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_keys_indent_close_brackets_comment_out_and_leave_the_editor() {
+fn the_editor_has_keys_for_indenting_and_closing_brackets_and_commenting_and_leaving() {
     let learn = Learn::start(|_| {});
     let browser = &mut Browser::start();
     open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
@@ -102,7 +102,7 @@ fn a_session_opens_at_its_first_todo_and_goes_through_its_steps() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn session_10_continues_the_program_of_session_9_also_beside_a_full_starter() {
+fn session_10_continues_the_program_of_session_9_even_if_a_full_starter_exists() {
     let learn = Learn::start(|_| {});
     let browser = &mut Browser::start();
     harness::run(learn.terminal().args(["lab", "new", "raft-log", "--python"])).success();

@@ -166,7 +166,7 @@ fn assert_typescript_works<T>(open: impl FnOnce(&str, &Folder) -> T) {
 
 #[test]
 #[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
-fn typescript_runs_and_fails_like_node_in_chromium() {
+fn in_chromium_typescript_gives_the_same_results_and_errors_as_in_nodejs() {
     assert_typescript_works(|address, _| {
         let mut browser = Browser::start();
         browser.call("Page.navigate", json!({ "url": address }));
@@ -176,7 +176,7 @@ fn typescript_runs_and_fails_like_node_in_chromium() {
 
 #[test]
 #[ignore = "needs Firefox and Node: `cargo xtask ci --only play` runs it"]
-fn typescript_runs_and_fails_like_node_in_firefox() {
+fn in_firefox_typescript_gives_the_same_results_and_errors_as_in_nodejs() {
     assert_typescript_works(|address, _| {
         let mut firefox = Firefox::start();
         firefox.open(address);
@@ -186,7 +186,7 @@ fn typescript_runs_and_fails_like_node_in_firefox() {
 
 #[test]
 #[ignore = "needs WebKit and Node: `cargo xtask ci --only play` runs it"]
-fn typescript_runs_and_fails_like_node_in_webkit() {
+fn in_webkit_typescript_gives_the_same_results_and_errors_as_in_nodejs() {
     assert_typescript_works(|address, profile| {
         // This browser needs a screen. Xvfb chooses a free one, and prints its number.
         let screen =

@@ -18,7 +18,7 @@ use crate::play::{
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn after_a_rehearsal_the_handout_has_the_whole_starter_and_no_answer() {
+fn a_handout_shows_the_whole_starter_and_none_of_what_the_teacher_has_typed_or_answered() {
     let learn = Learn::start(|_| {});
     let mut browser = Browser::start();
     let lab = Lab::named("raft-log").unwrap();

@@ -36,7 +36,7 @@ fn places(course: &Course, browser: &mut Browser) -> BTreeSet<String> {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_instructions_of_each_page_lead_to_what_it_promises() {
+fn following_the_instructions_of_each_page_gives_the_promised_result() {
     let course = Course::start();
     let mut browser = Browser::start();
     browser.resize(1280, 900);

@@ -93,7 +93,7 @@ fn on_a_phone_the_contents_the_search_and_the_syllabus_are_on_the_screen() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_short_answer_may_be_a_sentence_that_says_nothing_wrong() {
+fn a_short_answer_may_be_a_whole_sentence_if_nothing_in_it_is_wrong() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "en/glossary.html");

@@ -281,7 +281,7 @@ fn on_the_site_a_program_can_be_stopped_and_is_sandboxed() {
 
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
-fn on_the_site_work_is_kept_carried_over_downloaded_and_loaded() {
+fn on_the_site_work_can_be_saved_and_carried_over_and_downloaded_and_loaded() {
     let site = Site::start();
     let mut browser = Browser::start();
     let lab = named("work-queue");

@@ -152,7 +152,7 @@ fn a_remote_control_still_turns_the_slides_after_a_click_in_a_figure() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_question_and_its_figure_stay_during_the_vote_and_the_answer() {
+fn the_question_and_its_figure_stay_visible_during_the_vote_and_the_answer() {
     let course = Course::start();
     let mut browser = Browser::start();
     let visible = format!(
@@ -175,7 +175,7 @@ fn the_question_and_its_figure_stay_during_the_vote_and_the_answer() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn keys_blank_the_screen_open_the_overview_and_jump_to_a_slide() {
+fn slides_have_keys_to_blank_the_screen_and_open_the_overview_and_jump_to_a_slide() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "fr/sessions/08-slides.html");

@@ -37,7 +37,7 @@ fn canonical(learn: &Learn, name: &str) -> String {
 }
 
 #[test]
-fn a_second_start_opens_the_page_in_the_running_course_and_ends() {
+fn a_second_start_opens_the_page_on_the_running_server_and_exits() {
     let learn = Learn::start(|_| {});
     // These scripts replace the browser. A separate process writes them, because a file cannot be executed while a fork
     // of the test process has it open.
@@ -85,7 +85,7 @@ fn without_a_port_a_start_joins_the_running_course_unless_it_names_another_folde
 }
 
 #[test]
-fn only_the_user_can_read_the_secret_and_the_challenge_permits_nothing_else() {
+fn only_the_user_can_read_the_secret_and_the_challenge_is_valid_only_for_identifying_the_server() {
     let learn = Learn::start(|_| {});
     let file = file_of_server(&learn);
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o077, 0);
@@ -161,7 +161,7 @@ fn work_from_the_page_and_from_the_terminal_is_found_from_another_folder() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn in_another_folder_the_page_says_where_the_solved_lab_is_and_uses_it() {
+fn after_a_start_in_another_folder_the_page_offers_to_use_the_earlier_labs_folder() {
     let mut learn = Learn::start(|_| {});
     let browser = &mut Browser::start();
     browser.resize(1366, 680);

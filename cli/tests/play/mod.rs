@@ -252,7 +252,7 @@ fn step_through(seeds: std::ops::Range<u32>) {
 
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
-fn an_invalid_address_is_explained_and_each_story_has_an_address() {
+fn an_invalid_url_is_explained_and_a_story_has_a_url_of_its_own() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(1280, 720);

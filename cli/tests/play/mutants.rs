@@ -44,7 +44,7 @@ fn a_broken_guarantee_is_shown_when_it_happens() {
 /// A failed assertion ends the WebAssembly module in which the cluster runs.
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
-fn a_run_can_be_watched_further_after_its_check_has_failed_an_assertion() {
+fn a_run_can_still_be_stepped_through_after_its_check_has_failed_an_assertion() {
     for server in [PlayServer::start(), PlayServer::native()] {
         let mut browser = Browser::start();
         browser.resize(1280, 900);

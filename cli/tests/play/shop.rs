@@ -72,7 +72,7 @@ fn order(browser: &mut Browser, animal: &str) {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_customer_finds_an_order_again_whose_response_was_lost() {
+fn a_customer_can_recover_an_order_whose_response_was_lost() {
     let shop = Shop::start("calls");
     let mut browser = Browser::start();
     shop.open(&mut browser);

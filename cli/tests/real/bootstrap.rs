@@ -139,7 +139,7 @@ fn a_serving_erased_founder_is_fenced_by_three_of_five_earlier_voters_but_not_by
 }
 
 #[test]
-fn two_bootstraps_that_share_only_an_erased_node_do_not_mix() {
+fn two_clusters_that_share_only_an_erased_node_do_not_merge() {
     let mut cluster = cluster_without_node1();
     let ports = cluster.client_ports();
     cluster.nodes[2].kill();
@@ -171,7 +171,7 @@ fn an_initial_member_that_starts_late_restores_the_majority_after_another_fails(
 }
 
 #[test]
-fn no_write_is_lost_when_an_initial_member_is_erased_before_another_has_met_it() {
+fn no_write_is_lost_when_an_initial_member_is_erased_before_another_member_has_contacted_it() {
     let mut cluster = cluster_without_node1();
     cluster.nodes[2].kill();
     start(&mut cluster, &[0]);
@@ -187,7 +187,7 @@ fn no_write_is_lost_when_an_initial_member_is_erased_before_another_has_met_it()
 }
 
 #[test]
-fn erased_nodes_that_wait_for_all_form_a_cluster_only_when_no_node_has_data() {
+fn with_bootstrap_with_all_erased_nodes_form_a_new_cluster_only_if_no_node_has_data() {
     let mut cluster = Cluster::start("with-all", 3, &["--bootstrap-with-all"]);
     wait_until("the third node has stored all disks", || {
         fs::read_to_string(cluster.nodes[2].folder.join("founders"))

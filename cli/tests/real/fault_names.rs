@@ -97,7 +97,7 @@ fn name_fault(folder: &Folder, place: Place, name: &str, target: &str) -> (bool,
 }
 
 #[test]
-fn every_command_accepts_the_name_of_a_fault_or_names_the_nearest_one() {
+fn every_command_accepts_a_fault_name_or_suggests_the_nearest_one() {
     let folder = folder_with_program();
     let _up = Up::start_with(&["--forward-links"], &folder.join("cluster"), free_ports(3), 3, &[]);
     for (name, target, row) in TABLE {

@@ -89,7 +89,7 @@ node.run()
 }
 
 #[test]
-fn a_starter_fails_where_its_comment_says_and_a_solution_counts_as_progress() {
+fn a_starter_fails_the_scene_that_its_comment_names_and_a_solution_counts_as_progress() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
     let main = learner.0.join("pay-once/main.py");
@@ -242,7 +242,7 @@ fn a_watched_folder_is_checked_again_when_it_is_saved() {
 }
 
 #[test]
-fn a_teachers_variant_is_begun_and_checked_by_its_path_and_has_its_own_progress() {
+fn a_teachers_variant_is_created_and_checked_by_path_and_its_progress_is_tracked_separately() {
     let learner = Learner::new();
     fs::create_dir_all(learner.0.join("term/echo")).unwrap();
     let manifest = "\u{feff}variant-of = 'echo'\r\nseeds = 1\r\nhints = ['Read the page.']\r\n";
@@ -278,7 +278,7 @@ fn a_teachers_variant_is_begun_and_checked_by_its_path_and_has_its_own_progress(
 
 /// The files are the examples of `course/labs/README.md`.
 #[test]
-fn the_check_of_a_labs_own_folder_tries_its_solution_its_starter_and_its_mistakes() {
+fn verifying_a_lab_folder_checks_the_solution_and_the_starter_and_the_mistakes() {
     let learner = Learner::new();
     let readme = include_str!("../../../course/labs/README.md");
     let path = |file: &str| learner.0.join("unique-ids").join(file);
@@ -336,7 +336,7 @@ fn lab_check_accepts_every_solution_in_typescript() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_scene_that_has_failed_is_played_first_in_the_same_folder() {
+fn the_scene_that_failed_last_time_in_this_folder_is_played_first() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
     learner.run(".", "lab new pay-once --python --dir other").success();

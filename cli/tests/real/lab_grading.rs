@@ -127,8 +127,7 @@ fn a_failure_under_secret_seeds_is_reproduced_by_its_command() {
 }
 
 #[test]
-fn a_submission_that_takes_too_long_is_ended_and_a_report_that_cannot_be_written_is_refused_first()
-{
+fn grading_stops_a_slow_submission_and_refuses_an_unwritable_report_path_up_front() {
     let teacher = Teacher::new();
     fs::create_dir_all(teacher.0.join("class/bob")).unwrap();
     fs::write(teacher.0.join("class/ann.py"), "while True: pass").unwrap();
@@ -315,7 +314,7 @@ fn our_solution_gets_a_note_and_a_failure_becomes_feedback_in_moodle() {
 }
 
 #[test]
-fn a_program_that_is_graded_by_its_path_has_its_modules() {
+fn a_program_graded_by_path_can_import_its_modules() {
     let teacher = Teacher::new();
     teacher.write("begun/mine.py", &format!("import words\n{}", teacher.read("solved/main.py")));
     teacher.write("begun/words.py", "");

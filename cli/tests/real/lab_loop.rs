@@ -52,7 +52,7 @@ fn read(learner: &Learner, path: &str) -> String {
 }
 
 #[test]
-fn the_list_and_the_hints_follow_the_rule_that_was_broken() {
+fn the_lab_list_and_the_hints_refer_to_the_rule_that_was_broken() {
     let learner = Learner::new();
     assert!(learner.run(".", "lab list").success().contains("archipel lab new echo"));
     learner.run(".", "lab new pay-once --python").success();

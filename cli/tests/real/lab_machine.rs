@@ -36,7 +36,7 @@ impl Machine {
 }
 
 #[test]
-fn a_low_limit_of_open_files_is_raised_or_obeyed_or_reported() {
+fn a_low_open_file_limit_is_raised_if_possible_and_otherwise_respected_or_reported() {
     let machine = Machine::new("python");
     let large = format!("{TEST} --node-count 10");
     machine.run("ulimit -Sn 32", &large).success();

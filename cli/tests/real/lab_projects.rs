@@ -164,7 +164,7 @@ fn the_database_project_starts_from_the_learners_raft_if_it_is_solved_and_comple
 
 #[test]
 #[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
-fn only_the_starter_fails_without_a_story_and_hints_and_progress_follow() {
+fn only_the_unchanged_starter_fails_without_a_story_and_hints_and_progress_follow_the_stages() {
     let learner = with_queue();
     let lab = |line: &str, code, texts: &[&str]| {
         expect(&learner, "queue-server", &format!("lab {line}"), code, texts)
@@ -260,7 +260,7 @@ fn a_missing_package_is_explained_and_grading_uses_the_graders_packages() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only projects` runs it"]
-fn a_shop_pays_at_a_classmates_bank_and_is_not_blamed_for_it() {
+fn a_shop_can_pay_at_a_classmates_bank_and_is_not_blamed_if_that_bank_fails() {
     let learner = Learner::new();
     learner.run(".", "lab solution pet-shop --python --write ada").success();
     learner.run(".", "lab solution pet-shop --typescript --write ben").success();

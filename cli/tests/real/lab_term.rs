@@ -165,7 +165,7 @@ fn every_replaced_gradebook_is_kept_as_a_backup() {
 }
 
 #[test]
-fn a_hand_in_that_looks_like_an_export_stays_under_its_own_name() {
+fn a_hand_in_that_looks_like_a_moodle_export_keeps_the_name_of_its_sender() {
     let teacher = Teacher::new();
     teacher.write("class/hand-ins.json", "[]");
     teacher.write("class/echo/Eve/Ann Lee_1_assignsubmission_file/report.pdf", "");

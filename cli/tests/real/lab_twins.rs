@@ -22,7 +22,7 @@ fn run_in(folder: &Path, line: &str) -> CommandResult {
 }
 
 #[test]
-fn a_top_level_command_suggests_its_lab_twin_and_otherwise_behaves_as_in_any_folder() {
+fn in_a_lab_folder_a_top_level_command_suggests_the_lab_subcommand_but_behaves_as_usual() {
     let folder = learners_folder();
     let doctor = format!("doctor --json --timeout 100ms --cluster 127.0.0.1:{}", free_ports(1));
     for (name, line, twin) in [

@@ -142,7 +142,7 @@ fn keys_of_all_types_are_listed_and_read_in_parts() {
 }
 
 #[test]
-fn a_node_says_what_its_caller_may_do() {
+fn a_node_reports_the_permissions_of_its_caller() {
     let (_node, port) = start_node("kv", &[]);
     let everything = json!({ "user": null, "root": true, "read": true, "write": true });
     assert_eq!(get(port, "/access?name=bob").body, everything);

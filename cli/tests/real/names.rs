@@ -90,7 +90,7 @@ fn a_name_with_a_trailing_space_is_refused_with_its_line() {
 }
 
 #[test]
-fn a_compressed_backup_is_refused_with_the_tool_that_unpacks_it() {
+fn a_compressed_backup_is_refused_with_a_hint_on_how_to_unpack_it() {
     let folder = Folder::new("compressed");
     let file = folder.join("monday.backup");
     let tar = [&[b'a'; 257][..], b"ustar"].concat();

@@ -32,7 +32,7 @@ fn the_summary_is_short() {
 }
 
 #[test]
-fn former_options_give_the_same_run_and_former_fields_remain() {
+fn old_option_names_give_the_same_run_and_old_json_fields_are_still_printed() {
     let json = |options: &str| -> Value {
         let args: Vec<&str> = options.split(' ').chain(["--seed", "7", "--json"]).collect();
         serde_json::from_str(&sim(&args).1).expect("it is JSON")

@@ -136,7 +136,7 @@ fn the_users_of_the_store_also_apply_to_http() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_work_queue_has_users_in_a_file() {
+fn the_work_queue_enforces_the_permissions_in_its_users_file() {
     let folder = Folder::new("users-queue");
     let file = folder.join("users").display().to_string();
     let user = |args: &[&str], password: &str| queue_user(&file, args, password);

@@ -225,7 +225,7 @@ mod tests {
     use super::{ANNOUNCE_INTERVAL, Instant, LastAnnouncement};
 
     #[test]
-    fn an_announcement_with_few_copies_is_repeated_as_soon_as_there_are_new_nodes() {
+    fn an_under_replicated_announcement_is_repeated_as_soon_as_there_are_new_nodes() {
         let without_nodes = LastAnnouncement { at: Instant::now(), nodes: 0, copies: 1 };
         assert!(!without_nodes.is_due(0) && without_nodes.is_due(1));
         let with_enough_copies = LastAnnouncement { nodes: 20, copies: 8, ..without_nodes };

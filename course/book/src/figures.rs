@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_figure_in_which_the_reader_acts_says_what_it_offers() {
+    fn exactly_the_interactive_figures_list_the_actions_that_they_offer() {
         for figure in &*FIGURES {
             let is_broken = |exercise: &crate::Exercise| {
                 exercise.id == figure.id && matches!(exercise.task, crate::Task::Break { .. })

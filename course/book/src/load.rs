@@ -307,7 +307,8 @@ mod tests {
     }
 
     #[test]
-    fn the_estimate_counts_walkthroughs_and_the_longer_variant_but_not_folded_rules() {
+    fn the_time_estimate_includes_walkthroughs_and_the_longer_of_two_variants_but_not_folded_rules()
+    {
         let load = |text: &str| Load::of(text, Language::English);
         let folded = format!("a {{{{b|c d}}}}\n\n{FOLDED_RULES}\n\ne\n\n</details>\n\nf\n");
         assert_eq!(load(&folded).words, 4);

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_after_a_server_stay_in_its_container() {
+    fn the_windows_note_for_a_server_also_covers_the_commands_that_follow_it() {
         let notes = |page| with_notes(page, Language::English, "../");
         let page = notes("```sh\narchipel up -- --a\n```\n```console\n$ curl a:1\n```\n").unwrap();
         assert!(page.contains("archipel up --controls 0.0.0.0:3000 -- --listen 0.0.0.0 --a\n"));

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn only_comments_and_spacing_are_ignored() {
+    fn comparing_programs_ignores_only_comments_and_spacing() {
         use CodeLanguage::{Python, TypeScript};
         for (code_language, one, other, are_equal) in [
             (
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_of_our_solution_is_flagged_unless_the_gaps_are_short() {
+    fn a_copy_of_our_solution_is_flagged_unless_the_starter_leaves_little_to_write() {
         for (name, version, expected) in [
             ("raft-log", Version::Solution, true),
             ("raft-log", Version::Starter, false),

@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_scenes_that_the_starter_fails_give_points() {
+    fn points_are_awarded_only_for_scenes_that_the_starter_fails() {
         let plan = plan();
         let names: Vec<&str> = plan.scenes.iter().map(|scene| scene.name).collect();
         // The starter fails three written scenes, and so does not reach the generated ones, which are last.

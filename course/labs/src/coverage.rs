@@ -92,7 +92,7 @@ mod tests {
     use super::own_lines;
 
     #[test]
-    fn a_line_copied_from_the_starter_counts_as_the_learners_only_in_a_new_place() {
+    fn a_line_that_also_occurs_in_the_starter_is_the_learners_own_only_if_it_is_in_a_new_place() {
         let starter = "def get():\n    if is_old:\n        return\n    # TODO\n".to_owned();
         let source = "\ndef get():\n    if is_old:\n        # Why?\n        return\n    if is_full:\n        return\n";
         assert_eq!(Vec::from_iter(own_lines(source, &[starter]).into_keys()), [6, 7]);

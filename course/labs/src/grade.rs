@@ -571,7 +571,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_failure_the_written_scenes_get_a_limited_amount_of_work() {
+    fn after_a_failure_the_remaining_written_scenes_share_a_limited_work_budget() {
         let played = |plan, failing: usize| {
             let mut grade = Grade::new(plan);
             while let Some(Step::Scene(scene)) = grade.next_step()

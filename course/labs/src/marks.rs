@@ -224,7 +224,7 @@ def vote():
     }
 
     #[test]
-    fn code_marked_from_a_lab_is_in_that_labs_starter_and_in_no_earlier_program() {
+    fn code_marked_as_from_a_lab_appears_in_that_labs_starter_but_in_no_earlier_program() {
         let source = "# <from two>\n#: here()\nforward()\n# </from two>\n";
         let text = |two| render(source, "#", Language::English, |_| two);
         assert_eq!([Region::Later, Region::Current].map(text), ["here()\n", "forward()\n"]);

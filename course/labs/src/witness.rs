@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_of_raft_is_blamed_only_for_what_no_correct_cluster_sends() {
+    fn a_raft_node_is_blamed_only_for_messages_that_no_correct_cluster_would_send() {
         let raft = |messages: &[_]| rule("raft-together", messages);
         let first = |commit| ("n1", "n0", append(1, 1, json!(1.0), commit));
         let vote = ("n1", "n0", json!({ "type": "vote", "term": 1, "granted": true }));

@@ -131,7 +131,7 @@ fn heartbeat(state: &Value) -> Value {
 }
 
 #[test]
-fn a_write_overwritten_by_another_nodes_copy_is_reported_as_lost_with_the_message_that_did_it() {
+fn a_write_overwritten_by_replication_is_reported_as_lost_along_with_the_overwriting_message() {
     let mut story = Story::new();
     story.book(0, "Ada");
     story.book(2, "Ben");

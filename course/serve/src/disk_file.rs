@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_to_flushed_records_is_an_error_and_damage_after_them_truncates_the_disk() {
+    fn damage_to_flushed_records_is_an_error_but_a_damaged_unflushed_tail_is_truncated() {
         let folder = Folder::new("lab-damage");
         let (bytes, start, ends) = example(folder.path());
         for offset in start..bytes.len() {

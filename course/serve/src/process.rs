@@ -289,7 +289,7 @@ mod tests {
     use crate::queue::line_queue;
 
     #[tokio::test]
-    async fn a_program_that_does_not_read_its_full_input_is_reported_as_hanging() {
+    async fn a_program_that_stops_reading_its_input_is_reported_as_hanging() {
         let (mut stdin, _unread) = tokio::io::duplex(64 << 10);
         let (sender, input) = line_queue();
         assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_end_at_a_line_of_two_dashes() {
+    fn an_input_is_split_into_parts_at_each_line_of_two_dashes() {
         let parts: Vec<_> = split_parts(b"a--b\n--\n\n--\nc\n").collect();
         assert_eq!(parts, [&b"a--b"[..], b"", b"c\n"]);
     }

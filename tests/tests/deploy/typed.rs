@@ -293,7 +293,7 @@ fn matches_line(expected: &str, output: &str) -> bool {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
-fn zsh_does_not_recognize_comments_as_in_a_macos_terminal() {
+fn zsh_treats_comments_as_arguments_just_as_it_does_in_a_macos_terminal() {
     assert_eq!(Reader::new("a page", ZSH).execute("echo a # b").1, "a # b");
 }
 

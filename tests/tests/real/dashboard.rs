@@ -135,7 +135,7 @@ fn every_panel_of_the_dashboard_shows_something() {
 
 #[test]
 #[ignore = "needs prometheus: `cargo xtask ci --only real` runs it"]
-fn the_alert_for_old_backups_ends_with_a_backup() {
+fn a_new_backup_clears_the_alert_for_old_backups() {
     require_program("prometheus");
     const ALERT: &str = r#"ALERTS{alertname="ArchipelBackupTooOld"}"#;
     let cluster = Cluster::start_steady("backup-alert", 1, &[]);

@@ -19,7 +19,7 @@ fn wait_until_past(time_ms: u128) {
 }
 
 #[test]
-fn a_delay_that_begins_with_a_new_leader_does_not_end_early() {
+fn a_task_delayed_right_after_a_leader_change_is_not_delivered_early() {
     let mut cluster = Cluster::start("early-delay", 2, &["--system", "queue"]);
     cluster.wait_for_latest_format();
     // This idle second will be missing from the next leader's cluster time.
@@ -94,7 +94,7 @@ fn a_node_without_a_leader_serves_no_key_past_its_expiry_date() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_lease_expires_even_if_every_leader_dies_sooner_than_its_ttl() {
+fn a_lease_expires_even_if_no_leader_lives_as_long_as_the_ttl() {
     let mut cluster = Cluster::start("lease-kills", 3, &SHORT_REQUEST_TIMEOUT);
     cluster.wait_for_latest_format();
     let post = |cluster: &Cluster, path, body| {

@@ -138,7 +138,7 @@ fn delete_some(redis: &mut Connection, count: u64, one_in: u64) {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_full_store_deletes_restarts_and_accepts_writes_again() {
+fn a_store_with_a_full_disk_can_delete_keys_and_restart_and_then_accepts_writes_again() {
     let mut nodes = SmallCluster::start("store", &[200], &[]);
     assert!(nodes.doctor().contains("has room for only"), "{}", nodes.doctor());
     let count = fill(&mut nodes.redis(0), 1000);
@@ -237,7 +237,7 @@ fn a_full_node_that_is_not_written_to_can_be_backed_up() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_refused_write_of_one_client_does_not_refuse_the_deletion_of_another() {
+fn refusing_one_clients_write_does_not_block_another_clients_deletion() {
     let nodes = SmallCluster::start("store", &[100], &OPTIONS);
     nodes.leave_only_the_reserve();
     let mut clients: Vec<Connection> = (0..16).map(|_| nodes.redis(0)).collect();
@@ -273,7 +273,7 @@ fn large_value() -> String {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_full_key_value_store_deletes_and_compacts() {
+fn a_key_value_store_with_a_full_disk_can_delete_and_compact() {
     let mut nodes = SmallCluster::start("kv", &[100], &OPTIONS);
     let mut client = nodes.cluster.client(0);
     let count =
@@ -293,7 +293,7 @@ fn a_full_key_value_store_deletes_and_compacts() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_full_queue_completes_and_purges_tasks() {
+fn a_queue_with_a_full_disk_can_complete_and_purge_tasks() {
     let nodes = SmallCluster::start("queue", &[100], &OPTIONS);
     let mut client = nodes.cluster.client(0);
     let task = json!({ "type": "email", "payload": large_value(), "maxRetries": 1 });
@@ -319,7 +319,7 @@ fn a_full_queue_completes_and_purges_tasks() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_full_leaderless_store_deletes_on_all_replicas() {
+fn a_leaderless_store_with_full_disks_can_delete_on_all_replicas() {
     let nodes = SmallCluster::start("dynamo", &[90, 90, 90], &OPTIONS);
     let mut client = nodes.cluster.client(0);
     let body = json!({ "value": large_value() }).to_string();

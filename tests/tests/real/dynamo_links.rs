@@ -42,7 +42,7 @@ fn doctor_reports_a_cut_link_and_writes_are_routed_around_it() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_strict_delete_without_a_context_deletes_what_was_written_beyond_a_cut_link() {
+fn a_strict_delete_without_a_context_also_deletes_writes_from_the_other_side_of_a_cut_link() {
     let cluster = Cluster::start_with_network("dynamo-delete", 3, &["--system", "dynamo"]);
     cluster.network().cut(0, 1);
     cluster.network().cut(1, 0);

@@ -20,7 +20,7 @@ use crate::real::{
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn the_majority_serves_and_the_minority_refuses_and_later_catches_up() {
+fn the_majority_keeps_serving_while_the_minority_refuses_requests_and_later_catches_up() {
     partition(TIMEOUT);
 }
 

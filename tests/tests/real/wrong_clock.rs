@@ -33,7 +33,7 @@ fn restart(cluster: &mut Cluster, program: PathBuf) -> Client {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_start_with_an_absurd_clock_ends_no_delay() {
+fn starting_with_an_absurd_clock_delivers_no_delayed_task_early() {
     let mut cluster = Cluster::start("absurd-clock", 1, &["--system", "queue"]);
     cluster.wait_for_latest_format();
     let put = |client: &mut Client| {

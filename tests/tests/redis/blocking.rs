@@ -42,7 +42,7 @@ fn a_blocked_client_that_disconnects_behind_a_long_pipeline_takes_no_item() {
 }
 
 #[test]
-fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
+fn blocked_clients_are_served_in_order_and_a_moved_item_wakes_the_next_client() {
     let server = Server::archipel(1);
     let mut clients = [(); 4].map(|()| server.open(0));
     let mut other = server.open(0);
@@ -244,7 +244,7 @@ fn a_write_wakes_only_the_clients_that_it_affects() {
 }
 
 #[test]
-fn clients_that_wait_for_a_missing_disk_continue_when_it_returns() {
+fn clients_blocked_in_wait_continue_when_the_missing_replica_returns() {
     let mut server = Server::archipel(3);
     let leader = server.cluster().wait_for_leader();
     server.kill((leader + 1) % 3);

@@ -217,7 +217,7 @@ fn a_monitor_sees_the_commands_of_all_clients() {
 }
 
 #[test]
-fn programs_that_monitor_redis_find_their_fields() {
+fn info_has_the_fields_that_redis_monitoring_tools_read() {
     let server = Server::archipel(1);
     let mut client = open(&server);
     assert_eq!(client.execute(&["config", "resetstat"]).unwrap(), ok());

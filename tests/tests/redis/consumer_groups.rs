@@ -86,7 +86,7 @@ fn a_stream_may_have_the_name_of_an_option() {
 }
 
 #[test]
-fn idle_times_advance_between_entries_and_wake_a_client_that_claims() {
+fn idle_times_grow_without_log_entries_and_wake_a_client_that_is_waiting_to_claim() {
     let server = Server::archipel(1);
     let mut client = server.open(0);
     let mut execute = |line: &str| client.execute(&Vec::from_iter(line.split(' '))).unwrap();

@@ -100,7 +100,7 @@ fn writes_after_the_switch_survive_and_are_not_reported_as_differences() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_late_change_of_the_source_is_added_or_reported_but_overwrites_nothing() {
+fn a_late_change_at_the_source_is_applied_or_reported_but_never_overwrites_a_client_write() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);
@@ -376,7 +376,7 @@ fn a_resumed_import_distinguishes_earlier_client_writes_from_its_own() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_deleted_key_is_not_brought_back_because_another_has_expired() {
+fn a_key_deleted_by_a_client_stays_deleted_even_if_another_key_has_expired() {
     let (redis, archipel) = servers();
     let mut source = redis.open(0);
     let mut target = archipel.open(0);

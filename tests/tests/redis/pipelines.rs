@@ -50,7 +50,7 @@ fn all_requests(client: &mut Connection) -> Vec<(String, String)> {
 }
 
 #[test]
-fn every_command_shares_one_entry_with_the_writes_around_it() {
+fn every_command_in_a_pipeline_shares_one_log_entry_with_the_writes_around_it() {
     let server = Server::archipel(1);
     let mut client = server.open(0);
     let page = include_str!("../../../docs/store.md");

@@ -112,7 +112,7 @@ fn a_cursor_is_exact_as_a_float_and_valid_on_every_node() {
 }
 
 #[test]
-fn a_lower_limit_evicts_keys_without_another_write() {
+fn lowering_maxmemory_evicts_keys_without_another_write() {
     let server = Server::archipel(1);
     let mut client = server.open(0);
     let long = "x".repeat(1000);

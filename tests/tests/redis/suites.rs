@@ -230,7 +230,7 @@ fn run_pytest(server: &Server, selection: &[&str]) -> Results {
 
 #[test]
 #[ignore = "needs the sources of redis-py: `cargo xtask ci --only foreign` runs it"]
-fn the_tests_of_redis_py() {
+fn the_test_suite_of_redis_py_passes() {
     run_suite(REDIS_PY, |part| {
         let server = Server::archipel(3);
         let first = run_pytest(&server, part);
@@ -251,7 +251,7 @@ fn the_tests_of_redis_py() {
 
 #[test]
 #[ignore = "needs the sources of Redis: `cargo xtask ci --only foreign` runs it"]
-fn the_tests_of_redis() {
+fn the_test_suite_of_redis_passes() {
     run_suite(REDIS, |files| {
         let mut runtest = command(foreign("redis/runtest"));
         let server = Server::archipel(1);

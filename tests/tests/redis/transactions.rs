@@ -48,7 +48,7 @@ fn a_transaction_is_atomic_when_memory_is_full() {
 
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn redis_aborts_the_same_transactions() {
+fn real_redis_aborts_the_same_transactions_as_our_store() {
     check_watch_of_a_deleted_key(&Server::redis());
     check_full_memory(&Server::redis());
 }

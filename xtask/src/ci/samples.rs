@@ -14,7 +14,7 @@ pub(super) const LABS: &[&str] = &[
     "only_the_solution_passes_in_python",
     "only_the_solution_passes_in_typescript",
     // A project, beginning with its starter
-    "only_the_starter_fails_without_a_story_and_hints_and_progress_follow",
+    "only_the_unchanged_starter_fails_without_a_story_and_hints_and_progress_follow_the_stages",
     // Mutation testing
     "a_sample_of_mutants_is_rejected",
     // Right and wrong solutions of Maelstrom's workloads, and the virtual time in which all programs run
@@ -22,7 +22,7 @@ pub(super) const LABS: &[&str] = &[
     "wrong_logs_are_caught",
     "wrong_list_transactions_are_caught",
     "wrong_register_transactions_are_caught",
-    "python_waits_in_virtual_time_in_every_style",
+    "every_way_of_waiting_in_python_uses_virtual_time",
     // The advice that a learner gets after a small mistake
     "slips_in_python_get_their_advice",
     "slips_in_typescript_get_their_advice",
@@ -41,7 +41,7 @@ pub(super) const FAULTS: &[&str] = &[
     "no_acknowledged_item_is_lost_from_a_cart_after_kills",
     "a_fetch_continues_when_a_peer_dies",
     // What all systems on Raft share: partitions, damaged files, snapshots and changes of members.
-    "the_majority_serves_and_the_minority_refuses_and_later_catches_up",
+    "the_majority_keeps_serving_while_the_minority_refuses_requests_and_later_catches_up",
     "a_torn_write_at_the_end_is_cut_off_and_nothing_is_lost",
     "a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost",
     "a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small",
@@ -80,14 +80,14 @@ pub(super) const BROWSER: &[&str] = &[
     "answers_are_graded_and_stay_in_the_browser",
     "a_reader_breaks_a_cluster_with_a_bug",
     "a_lab_is_solved_in_each_language_with_the_folder_on_disk",
-    "after_a_restart_the_old_tab_shows_the_program_and_the_new_address_saves_what_was_typed",
+    "text_typed_in_an_old_tab_after_a_server_restart_is_saved_once_the_new_address_is_opened",
     // The player, with a simulated cluster and with a learner's program
     "single_keys_inject_and_repair_faults",
     "a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition",
     // The pages of a running cluster, of the chat and of the shop
     "a_key_is_found_changed_and_deleted",
     "messages_can_be_edited_deleted_and_found",
-    "a_customer_finds_an_order_again_whose_response_was_lost",
+    "a_customer_can_recover_an_order_whose_response_was_lost",
     // The files that `archipel sim` and `archipel check` write
     "the_page_of_a_simulated_run_steps_through_its_events",
     "the_page_of_a_history_shows_the_operation_that_no_order_explains",

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_for_skipping_the_random_scenario_names_only_the_listed_faults() {
+    fn a_skipped_random_scenario_is_explained_in_terms_of_the_listed_faults_only() {
         for node_count in [1, 2] {
             assert_eq!(
                 plan_random(node_count, &[FaultKind::Partition]).explain_lack_of_episodes(),

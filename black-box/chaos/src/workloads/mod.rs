@@ -288,7 +288,8 @@ mod tests {
     }
 
     #[test]
-    fn despite_an_unknown_write_replicas_that_differ_for_the_whole_wait_have_not_converged() {
+    fn replicas_that_differ_for_the_whole_wait_have_diverged_even_if_a_write_has_an_unknown_outcome()
+     {
         let writes = [("a", Outcome::Done(json!({}))), ("b", Outcome::Unknown)];
         let check = |values: [Option<&str>; 4]| check_eventual_after(&writes, &values, true);
         for (other, evidence) in [(Some("b"), &[0, 1, 2, 3, 4, 5][..]), (None, &[0, 2, 3, 4, 5])] {
@@ -304,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn the_evidence_for_diverged_replicas_has_the_write_of_each_value_that_was_read() {
+    fn the_evidence_for_diverged_replicas_includes_the_write_of_each_value_that_was_read() {
         let writes = ["a", "b"].map(|value| (value, Outcome::Done(json!({}))));
         let checked = check_eventual_after(&writes, &[Some("b"), None], true);
         let Err(Stop::Violated(violation)) = checked else { panic!("{checked:?}") };

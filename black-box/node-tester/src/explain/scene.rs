@@ -329,7 +329,8 @@ mod tests {
     }
 
     #[test]
-    fn a_story_mentions_the_loss_of_a_forwarded_request_if_the_violation_cites_it() {
+    fn a_story_mentions_the_loss_of_a_forwarded_request_if_the_violation_cites_the_original_request()
+     {
         let mut scene = Scene::default();
         let request = scene.add(Event::Received(message("c1", "n0", "write")));
         let forward = scene.add(Event::Sent(message("n0", "n1", "write")));

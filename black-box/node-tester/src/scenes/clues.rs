@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_type_of_the_protocol_is_never_called_a_misspelling() {
+    fn a_valid_message_type_is_never_reported_as_a_misspelling_of_another() {
         for (sent, wanted) in [("appended", "append"), ("get", "set"), ("get_ok", "set_ok")] {
             assert_eq!(clue(sent, wanted), None, "{sent}");
         }

@@ -738,7 +738,7 @@ mod tests {
     use super::Selection;
 
     #[test]
-    fn a_scene_without_steps_says_so_in_its_name() {
+    fn a_selection_of_zero_steps_is_printed_as_none() {
         for name in ["random-7:none", "random-7:"] {
             let selection = Selection::parse(name).unwrap();
             assert_eq!(selection.to_string(), "random-7:none");

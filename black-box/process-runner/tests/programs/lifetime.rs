@@ -56,7 +56,7 @@ fn a_child_with_its_own_session_and_environment_is_paused_and_killed_too() {
 }
 
 #[test]
-fn nothing_is_left_after_the_lab_was_killed() {
+fn killing_the_lab_leaves_no_process_and_no_folder_behind() {
     for signal in [Signal::INT, Signal::KILL] {
         let mut command = harness::command(env::current_exe().unwrap());
         command

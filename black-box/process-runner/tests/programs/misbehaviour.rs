@@ -64,7 +64,7 @@ fn a_line_that_is_not_a_message_is_quoted() {
 }
 
 #[test]
-fn a_message_without_a_line_break_is_found() {
+fn a_message_without_a_line_break_is_reported() {
     let found = check("no-line-break", LIMITS, "bad-line", "n0 has written `{");
     assert!(found.iter().all(|found| found.sentence.contains("without a line break")), "{found:?}");
 }
@@ -132,7 +132,7 @@ fn a_fork_is_reported_even_if_the_children_leave_the_group() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn node_programs_misbehave_in_virtual_time_as_in_real_time() {
+fn node_programs_misbehave_with_the_same_reports_in_virtual_time_as_in_real_time() {
     let cases = [
         ("", "n0 has exited with the code 0."),
         ("setTimeout(() => { throw new Error('late') }, 5000)", "n0 has crashed."),

@@ -81,7 +81,7 @@ fn disposing_of_a_timer_clears_it() {
 }
 
 #[test]
-fn python_pickles_dates_gives_threads_their_context_and_pauses_for_a_signal() {
+fn pickled_dates_and_thread_contexts_and_signal_pause_work_in_python() {
     for python in pythons() {
         let mut lockstep = Lockstep::new(vec![sample(&python, "corners.py", &[])]).unwrap();
         lockstep.start(0, 1, Clock::at(0)).unwrap();

@@ -59,13 +59,13 @@ fn check_styles(interpreter: &Path, file: &str, styles: &str) {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn python_waits_in_virtual_time_in_every_style() {
+fn every_way_of_waiting_in_python_uses_virtual_time() {
     pythons().iter().for_each(|python| check_styles(python, "styles.py", PYTHON_STYLES));
 }
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn nodejs_waits_in_virtual_time_in_every_style() {
+fn every_way_of_waiting_in_nodejs_uses_virtual_time() {
     nodes().iter().for_each(|node| check_styles(node, "styles.mjs", NODE_STYLES));
 }
 

@@ -156,7 +156,7 @@ fn succeeds(interpreter: &Path, arguments: &[&str]) -> bool {
 }
 
 #[test]
-fn nothing_survives_a_warm_start_of_python() {
+fn no_state_survives_a_warm_start_of_python() {
     for python in pythons() {
         if succeeds(&python, &["-c", "import sys; assert sys.version_info >= (3, 9)"]) {
             check_warm_starts(&python, CodeLanguage::Python, PYTHON, cfg!(unix));
@@ -166,7 +166,7 @@ fn nothing_survives_a_warm_start_of_python() {
 
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-fn nothing_survives_a_warm_start_of_node() {
+fn no_state_survives_a_warm_start_of_nodejs() {
     for node in nodes() {
         if succeeds(&node, &["--experimental-strip-types", "-e", "0"]) {
             let can_compile =
@@ -201,7 +201,7 @@ fn run_mixed_turns(lockstep: &mut Lockstep) -> Vec<Output> {
 }
 
 #[test]
-fn direct_turns_of_python_give_the_same_outputs_as_a_cold_start() {
+fn python_turns_that_bypass_json_give_the_same_outputs_as_a_cold_start() {
     let bypasses_library = LIBRARY_ONLY.replace("import Node", "import Node, os");
     for python in pythons() {
         if !succeeds(&python, &["-c", "import sys; assert sys.version_info >= (3, 9)"]) {

@@ -329,7 +329,7 @@ mod tests {
     use super::{ALL, System, by_name};
 
     #[test]
-    fn a_folder_without_a_system_belongs_to_the_key_value_store() {
+    fn an_empty_system_name_means_the_key_value_store() {
         assert_eq!(by_name("").unwrap().name(), "kv");
         assert_eq!(by_name("queue").unwrap().name(), "queue");
         assert!(by_name("chess").is_err());

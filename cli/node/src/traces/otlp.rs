@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_finds_the_request_in_its_own_trace() {
+    fn a_request_gets_a_linked_span_in_the_trace_of_its_caller() {
         let spans = spans("a", TracedWork::Request(Some(TraceContext { trace: 0xab, span: 0xcd })));
         let [request_span, caller_span] = &spans[..] else { panic!("{spans:?}") };
         assert_eq!(caller_span["traceId"], format!("{:032x}", 0xab));

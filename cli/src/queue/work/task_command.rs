@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_result_is_json_or_a_text() {
+    fn command_output_becomes_a_json_result_or_else_a_string() {
         assert_eq!(result(b"{\"sent\": 1.10}\n"), "{\"sent\": 1.10}");
         assert_eq!(result(b"hello world\n"), "\"hello world\"");
         assert_eq!(result(b"\n"), "null");

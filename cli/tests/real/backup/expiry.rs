@@ -8,7 +8,7 @@ use super::{TO_REDIS, redis, run_ok};
 use crate::real::cluster::start_node;
 
 #[test]
-fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
+fn keys_and_fields_that_expired_since_the_backup_are_never_read_after_a_restore() {
     let (mut old, port) = start_node("store", &[]);
     let date_ms = host_io::wall_ms() + 500;
     let key = format!("set key 1 pxat {date_ms}");

@@ -97,7 +97,7 @@ fn nodes_that_were_restored_differently_refuse_each_other() {
 }
 
 #[test]
-fn a_part_can_be_requested_again_and_a_fifth_backup_ends_the_first() {
+fn a_backup_part_can_be_requested_again_and_opening_a_fifth_backup_closes_the_first() {
     let (_node, port) = start_node("bank", &[]);
     let part = |number: u32| begin(port, "GET", &format!("/backups/first?part={number}"), "", "").0;
     call(port, "PUT /backups/first");

@@ -59,7 +59,7 @@ fn keys_keep_their_revisions_and_lost_revisions_are_compacted() {
 }
 
 #[test]
-fn task_ids_and_fencing_tokens_rise_and_sessions_continue() {
+fn after_a_restore_task_ids_and_fencing_tokens_keep_rising_and_retries_are_still_deduplicated() {
     let put = |port, serial: u32| {
         let session = format!("x-client-id: producer\r\nx-serial: {serial}\r\n");
         number(
@@ -109,7 +109,7 @@ fn the_revisions_of_the_replicated_store_rise_above_the_lost_ones() {
 }
 
 #[test]
-fn a_room_has_a_new_epoch_even_with_the_options_of_the_old_cluster() {
+fn a_restored_room_has_a_new_epoch_even_with_the_options_of_the_old_cluster() {
     let (old, port) = start_node("chat", &["--cluster-token", "same"]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let cluster = Cluster::at(&old.addresses()).unwrap();

@@ -40,7 +40,7 @@ fn read_anonymously(node: &Node) -> u16 {
 }
 
 #[test]
-fn authentication_is_on_from_the_first_request_and_stays_as_root_sets_it() {
+fn keep_auth_protects_the_first_request_and_a_late_member_does_not_undo_a_change_by_root() {
     let (_old, file) = snapshot_with_auth();
     let mut new = Cluster::new("keep-auth", 3);
     new.add_options(&["--cluster-token", "new"]);
@@ -63,7 +63,7 @@ fn authentication_is_on_from_the_first_request_and_stays_as_root_sets_it() {
 }
 
 #[test]
-fn authentication_is_dropped_with_a_warning_unless_the_options_need_it() {
+fn a_restore_turns_authentication_off_with_a_warning_unless_the_nodes_options_require_it() {
     let (old, file) = snapshot_with_auth();
     for command in ["restore", "import"] {
         let output = create(&[command, &file], &Node::new(&old.folder, command));

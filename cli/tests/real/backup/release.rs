@@ -39,7 +39,7 @@ fn start_stalled(args: &[&str], port: u16) -> (Process, ChildStdout, Vec<u8>) {
 }
 
 #[test]
-fn a_backup_blocked_on_its_pipe_is_released_at_the_node_on_a_signal_or_a_closed_pipe() {
+fn a_signal_or_a_closed_pipe_makes_the_node_release_a_blocked_backup() {
     let cluster = start_with_values("store", 1);
     let port = cluster.nodes[0].client_port;
     let address = cluster.addresses();

@@ -62,7 +62,7 @@ mod tests {
     use super::Slide;
 
     #[test]
-    fn a_slide_shows_only_what_its_prose_has() {
+    fn a_slide_can_insert_only_elements_from_its_own_prose() {
         let notes = "\n{{#figure a}}\n\n- b\n- c\n\n```console\n$ d\noutput\n$ e\n```\n";
         let fill = |body: &str| {
             Slide { body: body.into(), notes: notes.into(), ..Slide::default() }

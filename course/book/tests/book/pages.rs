@@ -222,7 +222,7 @@ fn each_project_ends_its_part_and_has_a_section_for_each_stage() {
 }
 
 #[test]
-fn mdbook_loads_every_widget_and_what_the_front_page_needs() {
+fn book_toml_lists_every_widget_and_every_asset_of_the_front_page() {
     let settings = include_str!("../../book.toml");
     let widgets = site_files().into_iter().filter(|name| name.starts_with("page/widgets/"));
     let front_page = ["page/actions.css", "page/front.css", "page/resume.js"].map(str::to_owned);

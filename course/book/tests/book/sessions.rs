@@ -34,7 +34,7 @@ fn a_solved_short_starter_is_the_program_that_its_part_deploys() {
 }
 
 #[test]
-fn the_contents_lead_to_each_page_once_and_a_lab_is_ticked_only_by_its_check() {
+fn the_table_of_contents_links_to_each_page_once_and_only_a_passed_check_ticks_a_lab() {
     let html = site_file("en/index.html").expect("the book has a first page").text;
     let contents =
         html.split("<nav id=\"contents\"").nth(1).and_then(|rest| rest.split("</nav>").next());

@@ -18,7 +18,7 @@ fn each_editor_comes_after_the_walkthrough_of_its_starter() {
 }
 
 #[test]
-fn a_walkthrough_shows_a_state_and_only_lines_of_the_readers_starter() {
+fn a_walkthrough_shows_an_example_state_and_quotes_only_lines_of_the_readers_starter() {
     let long = labs().map(|lab| (lab, Version::Starter, ""));
     let short = labs().filter(|lab| lab.has_short_starter());
     for (lab, version, suffix) in

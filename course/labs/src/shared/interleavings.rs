@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_may_lose_only_what_no_reply_has_shown() {
+    fn a_crash_may_lose_only_operations_whose_effect_no_reply_has_revealed() {
         let mut sum = with_open(&[1, 10, 100]);
         assert_eq!(sum.end(1, &11), Ok(()));
         sum.crash();

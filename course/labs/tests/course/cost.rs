@@ -71,7 +71,7 @@ fn variant(original: &str, lines: &str) -> &'static Lab {
 }
 
 #[test]
-fn a_variant_with_other_runs_shows_only_the_learners_cost() {
+fn a_variant_with_its_own_runs_shows_the_learners_cost_without_ours() {
     let program = r#"
 from node import Disk, Node
 node = Node()

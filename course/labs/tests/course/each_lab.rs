@@ -31,7 +31,7 @@ macro_rules! lab_tests {
 
             #[test]
             #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-            fn whole_alternatives_pass() {
+            fn complete_alternative_programs_pass() {
                 crate::correct::assert_other_programs_pass($name);
             }
 

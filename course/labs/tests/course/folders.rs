@@ -26,7 +26,7 @@ fn released_labs_keep_their_numbers_names_and_addresses() {
 }
 
 #[test]
-fn each_lab_has_both_pages_both_solutions_hints_and_edits_that_fit() {
+fn each_lab_has_pages_and_solutions_in_both_languages_and_has_hints_and_valid_mistakes() {
     for lab in labs() {
         let name = &lab.name;
         let folder = folder(&lab.name);

@@ -46,7 +46,7 @@ fn a_lab_gets_the_same_check_by_name_by_folder_and_as_an_unchanged_variant() {
 }
 
 #[test]
-fn a_model_judges_the_parts_that_a_teachers_lab_shares_with_the_models_lab() {
+fn a_teachers_lab_uses_another_labs_model_only_for_the_parts_that_they_share() {
     for (manifest, expected) in [
         ("variant-of = 'pay-once'; scenes = ['pay-once']", ["pay-once"; 3]),
         ("variant-of = 'pay-once'; scenes = 'pay-once/lost-reply'", ["pay-once", "", "pay-once"]),

@@ -113,7 +113,7 @@ fn a_story_has_the_acknowledgement_that_a_later_rejection_contradicts() {
 }
 
 #[test]
-fn a_follower_whose_timer_restarts_in_every_later_term_fails_once_logs_are_compared() {
+fn a_follower_that_resets_its_timer_on_every_higher_term_fails_in_the_labs_that_compare_logs() {
     for lab in ["raft-leaders", "raft-disk", "raft-clients", "raft-snapshots"] {
         let program = judge::edited(lab, &[(r#"if self.role != "follower":"#, "if True:")]);
         let story = story_in_scene(lab, "stale-candidate", &program);
@@ -133,7 +133,7 @@ fn a_cause_that_is_inferred_after_a_restart_is_hedged() {
 }
 
 #[test]
-fn an_early_commit_is_told_with_the_acknowledgements_of_earlier_terms() {
+fn the_story_of_an_early_commit_mentions_the_acknowledgements_from_earlier_terms() {
     let program = judge::mistake("raft-leaders", "keeps the acknowledgements of its earlier term");
     let story = story_in_scene("raft-leaders", "late-acknowledgement", &program);
     assert!(story.contains("n1 had acknowledged index 5 in term 1,"), "{story}");

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_never_changes_is_not_listed() {
+    fn no_leader_history_is_shown_if_the_leader_never_changes() {
         assert!(describe(&[(0, 1), (0, 1)]).is_empty());
     }
 

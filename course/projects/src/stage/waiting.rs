@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_loop_times_out_even_with_two_percent_of_a_processor() {
+    fn an_endless_loop_times_out_even_if_it_gets_only_two_percent_of_a_cpu() {
         assert_eq!(abandoned_after(5, 2), None);
     }
 

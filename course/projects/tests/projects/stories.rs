@@ -59,7 +59,7 @@ fn a_story_distinguishes_a_literal_backslash_from_a_newline() {
 
 /// A Python server prints canned Java and Go stack traces, so that the test needs neither runtime.
 #[test]
-fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
+fn an_error_early_in_a_long_log_is_shown_with_the_learners_line_and_without_library_frames() {
     let java = "\tat java.base/java.lang.Thread.run(Thread.java:840)\n".repeat(30);
     let go = "net/http.(*conn).serve()\n\t/usr/lib/go/src/net/http/server.go:1 +0xb9\n".repeat(15);
     for (file, error, frames) in [

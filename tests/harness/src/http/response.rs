@@ -126,7 +126,7 @@ mod tests {
     use super::Response;
 
     #[test]
-    fn chunks_are_joined_and_a_truncated_response_is_none() {
+    fn chunks_are_joined_and_a_truncated_response_does_not_parse() {
         let bytes =
             b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n4\r\n1\r\n2\r\n0\r\n\r\n";
         assert_eq!(Response::parse(bytes).unwrap().body, 42);

@@ -62,7 +62,7 @@ fn benchmark_timers_end_in_time() {
 /// Checks that the comparison can find a difference at all.
 #[test]
 #[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
-fn a_server_that_differs_is_found() {
+fn the_comparison_detects_a_difference_between_two_servers() {
     let one = Server::beanstalkd();
     let other = Server::beanstalkd();
     let script: Vec<Step> = vec![send(0, "put 1 0 10 1\r\na"), send(0, "peek-ready")];

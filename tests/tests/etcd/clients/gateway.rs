@@ -75,7 +75,7 @@ fn a_write_with_an_idempotency_key_takes_effect_once_under_both_prefixes() {
 }
 
 #[test]
-fn a_candidate_that_disconnects_leaves_the_queue_whatever_its_first_request_was() {
+fn a_lock_waiter_that_disconnects_leaves_the_queue_even_if_it_first_asked_for_the_version() {
     let cluster = Cluster::start(Program::Archipel, 1);
     for lease in [7, 8] {
         post(&cluster, "/v3/lease/grant", &json!({"ID": lease, "TTL": 3600}));

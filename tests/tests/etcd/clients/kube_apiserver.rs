@@ -157,7 +157,7 @@ fn names_in(list: &Value) -> Vec<String> {
 
 #[test]
 #[ignore = "needs kube-apiserver: `cargo xtask ci --only foreign` runs it"]
-fn objects_are_created_paged_watched_and_deleted_beside_large_lists_and_after_a_leader_kill() {
+fn the_api_server_handles_objects_during_large_list_requests_and_after_the_leader_is_killed() {
     let program = Program::under_test();
     let options: &[&str] = if program == Program::Archipel { &["--memory-mib=256"] } else { &[] };
     let mut cluster = Cluster::new(program, 3).start_with(options);

@@ -101,7 +101,7 @@ fn an_observer_that_requires_a_leader_gets_an_error_without_one() {
 }
 
 #[test]
-fn a_watch_at_a_fenced_node_ends_with_an_error_after_which_clients_reconnect() {
+fn a_watch_at_a_fenced_node_ends_with_unavailable_so_that_clients_reconnect() {
     let mut cluster = start(3);
     cluster.nodes[0].kill();
     fs::remove_dir_all(&cluster.nodes[0].folder).unwrap();

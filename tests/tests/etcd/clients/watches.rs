@@ -73,7 +73,7 @@ fn a_half_closed_stream_ends_only_once_it_has_no_live_watch() {
 }
 
 #[test]
-fn progress_is_held_back_until_the_store_reaches_the_start_of_every_watch() {
+fn a_progress_notification_waits_until_the_store_reaches_the_start_revision_of_every_watch() {
     let cluster = Cluster::start(Program::Archipel, 1);
     block_on(async {
         let channel = connect(&cluster.nodes[0]).await;

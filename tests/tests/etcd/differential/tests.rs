@@ -35,7 +35,7 @@ fn the_same_seed_generates_the_same_operations() {
 }
 
 #[test]
-fn every_flaw_changes_an_operation() {
+fn every_planted_flaw_affects_some_generated_operation() {
     let operations = draw::operations(1, 10 * HISTORY);
     for flaw in FLAWS {
         assert!(operations.iter().any(|one| touches(flaw, one)), "{}", flaw.name);

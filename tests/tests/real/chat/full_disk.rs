@@ -50,7 +50,7 @@ async fn post_burst(port: u16, name: &str) -> bool {
 
 #[tokio::test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-async fn a_full_chat_deletes_a_room_and_accepts_messages_again() {
+async fn a_chat_with_a_full_disk_can_delete_a_room_and_then_accepts_messages_again() {
     let nodes = SmallCluster::start("chat", &[100], &OPTIONS);
     let port = nodes.cluster.client_ports()[0];
     drop(connect_owner(port, "register").await);

@@ -80,7 +80,7 @@ fn a_ban_accepts_the_masks_that_clients_send_and_is_announced_and_listed() {
 }
 
 #[test]
-fn a_ban_covers_addresses_which_operators_do_not_see() {
+fn a_ban_can_match_addresses_without_revealing_them_to_operators() {
     let (_cluster, [mut anna, mut bo, mut vic]) = three_users("chat-irc-address");
     for (mask, stored) in [("*!*@127.0.0.*", "*!*@127.0.0.0/24"), ("127.0.0.1", "*!*@127.0.0.1/32")]
     {
@@ -170,7 +170,7 @@ fn an_invite_only_channel_keeps_its_users_and_lets_invited_ones_in() {
 }
 
 #[test]
-fn keys_limits_and_moderation_hold_on_all_nodes() {
+fn channel_keys_and_user_limits_and_moderation_are_enforced_on_all_nodes() {
     let (_cluster, [mut anna, mut bo, mut vic]) = three_users("chat-irc-modes");
     vic.send("PART #den");
     anna.read_line_with(" PART ");

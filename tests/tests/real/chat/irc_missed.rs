@@ -11,7 +11,7 @@ fn log_in(port: u16, name: &str) -> IrcClient {
 }
 
 #[test]
-fn a_simple_client_gets_what_was_said_after_it_left_a_quiet_channel() {
+fn a_client_without_capabilities_gets_the_messages_it_missed_in_a_previously_quiet_channel() {
     let (_cluster, ports) = start("chat-irc-quiet");
     let mut anna = IrcClient::connect_as(ports[0], "anna");
     // One channel has no message yet, and in the others nothing is said while anna is there.

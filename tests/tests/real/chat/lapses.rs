@@ -130,7 +130,7 @@ fn irc_history(client: &mut IrcClient) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn an_operator_without_a_password_who_reconnects_deletes_nothing() {
+async fn reconnecting_as_an_operator_without_a_password_deletes_no_history() {
     let node = Node::start("chat-lapse-reconnect").await;
     let (mut carol, _) = node.log_in("carol").await;
     let mut bob = node.take_over("bob");
@@ -219,7 +219,7 @@ async fn reading_a_closed_room_counts_as_using_it() {
 
 #[tokio::test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-async fn a_visitor_with_a_password_cannot_keep_a_channel_closed() {
+async fn a_registered_visitor_cannot_keep_a_channel_closed_after_leaving_it() {
     let node = Node::start("chat-lapse-account").await;
     node.create_public_room().await;
     let mut vic = node.take_over("vic");

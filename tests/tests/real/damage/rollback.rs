@@ -66,7 +66,7 @@ fn wait_until_fenced(node: &Node) {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_member_on_an_old_copy_stays_fenced_through_restarts_until_it_joins_again() {
+fn a_member_started_from_an_old_copy_stays_fenced_across_restarts_until_it_rejoins() {
     let mut cluster = Cluster::start("rollback", 3, &[]);
     let snapshot = take_outdated_snapshot(&mut cluster);
     cluster.nodes[1].kill();
@@ -135,7 +135,7 @@ fn restarted_members_detect_an_old_copy_and_accept_the_current_folder_again() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_member_that_the_leader_has_stopped_for_lost_entries_is_fenced_at_its_next_start() {
+fn a_member_that_exits_because_the_leader_detected_lost_entries_is_fenced_at_its_next_start() {
     let mut cluster = Cluster::start_steady("lost-entries", 3, &[]);
     let follower = (cluster.wait_for_leader() + 1) % 3;
     // The restored node reuses its last incarnation number, so only the leader can detect the rollback.

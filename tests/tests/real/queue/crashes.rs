@@ -51,7 +51,7 @@ fn a_dead_workers_task_is_delivered_again_after_its_lease() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn three_workers_share_twelve_tasks_and_one_of_them_leaves() {
+fn each_of_twelve_tasks_is_completed_once_although_one_of_three_workers_leaves() {
     let cluster = start("queue-twelve");
     let mut client = cluster.client(0);
     let ids: Vec<String> = (0..12)

@@ -14,7 +14,7 @@ fn put_and_delete(port: u16) {
 }
 
 #[test]
-fn short_beanstalkd_connections_share_one_stored_key() {
+fn short_lived_beanstalkd_connections_share_one_stored_idempotency_key() {
     let mut cluster = Cluster::new("queue-keys", 3);
     let port = cluster.add_ports("--beanstalkd-address")[0];
     cluster.start_all_steady(&SYSTEM);

@@ -323,7 +323,7 @@ fn enter_event_loop(client: &mut Beanstalk) {
 }
 
 #[test]
-fn a_client_on_an_event_loop_can_wait_get_long_replies_and_disconnect() {
+fn blocking_reserves_and_long_replies_and_disconnects_work_on_the_event_loop() {
     let mut cluster = Cluster::new("queue-event-loop", 1);
     let ports = cluster.add_ports("--beanstalkd-address");
     cluster.start_all_steady(&SYSTEM);

@@ -116,7 +116,7 @@ fn a_worker_finishes_its_task_before_it_stops() {
 
 /// When systemd stops a worker, it sends SIGTERM to all processes of the service.
 #[test]
-fn a_task_whose_command_is_stopped_too_loses_no_attempt() {
+fn a_task_loses_no_attempt_if_its_worker_and_its_command_are_terminated_together() {
     let cluster = start("queue-shell-service");
     let mut client = cluster.client(0);
     let id = put(&mut client, &email(1));

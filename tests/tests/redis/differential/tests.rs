@@ -49,7 +49,7 @@ fn large_collections_get_the_same_replies_as_from_redis() {
 /// Checks that the comparison can find a difference at all.
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
-fn a_server_that_differs_is_found() {
+fn the_comparison_detects_a_difference_between_two_servers() {
     let one = Server::release(Release::Redis8, &[]);
     let other = Server::release(Release::Redis8, &[]);
     let request = |args: &[&str]| -> Request { args.iter().map(|arg| (*arg).to_owned()).collect() };

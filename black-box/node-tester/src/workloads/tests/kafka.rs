@@ -76,7 +76,7 @@ fn offsets_must_increase_for_each_client_and_polls_must_not_skip_messages() {
 }
 
 #[test]
-fn a_message_is_lost_only_if_polls_passed_it_or_stopped_finding_anything() {
+fn a_message_is_lost_only_if_a_poll_skips_it_or_a_final_poll_comes_back_empty() {
     three_sends().poll(0, json!([[20, 2], [30, 3]])).assert_breaks("lost-message", &[0, 3]);
     let mut script = three_sends();
     script.begin_final_phase().poll(0, json!([[10, 1]])).assert_valid();

@@ -157,7 +157,7 @@ fn an_empty_history_is_valid_for_every_workload() {
 }
 
 #[test]
-fn a_request_stays_the_same_when_others_are_left_out() {
+fn a_generated_request_does_not_depend_on_the_requests_generated_before_it() {
     for workload in [
         WorkloadKind::Broadcast,
         WorkloadKind::PnCounter,
@@ -221,7 +221,7 @@ fn ids_that_are_equal_only_after_rounding_are_not_duplicates() {
 }
 
 #[test]
-fn a_malformed_reply_is_noted_and_is_a_violation_only_if_nothing_else_succeeds() {
+fn a_malformed_reply_is_a_violation_if_no_request_succeeds_and_otherwise_only_a_note() {
     let mut script = Script::new(WorkloadKind::UniqueIds);
     let violation = script
         .then(0, generate(), json!({ "id": 1, "node": 0 }))
@@ -234,7 +234,7 @@ fn a_malformed_reply_is_noted_and_is_a_violation_only_if_nothing_else_succeeds()
 }
 
 #[test]
-fn a_request_type_must_fail_ten_times_under_faults_to_count_as_never_succeeding() {
+fn under_faults_a_request_type_is_reported_as_never_succeeding_only_after_ten_failures() {
     let write = json!({ "type": "write", "key": 0, "value": 1 });
     let mut script = Script::new(WorkloadKind::LinKv);
     script.options.nemeses.insert(Nemesis::Partition);

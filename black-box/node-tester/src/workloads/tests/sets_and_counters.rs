@@ -38,7 +38,7 @@ fn broadcast_ending_with(reads: &[Value]) -> Script {
 }
 
 #[test]
-fn a_value_without_an_acknowledgement_may_be_missing_until_it_is_read() {
+fn an_unacknowledged_value_may_be_missing_until_some_read_returns_it() {
     broadcast_ending_with(&[json!([0]), json!([0])]).assert_valid();
     broadcast_ending_with(&[json!([0]), json!([1, 0, 0])]).assert_valid();
     broadcast_ending_with(&[json!([0, 1]), json!([0])]).assert_breaks("lost-value", &[1, 3, 4]);

@@ -181,7 +181,7 @@ fn a_history_is_invalid_if_both_orders_of_two_writes_have_a_cycle() {
 }
 
 #[test]
-fn a_program_that_forgets_refuses_or_never_replicates_writes_is_flagged() {
+fn a_program_is_flagged_if_it_forgets_writes_or_refuses_them_or_never_replicates_them() {
     let verdict = |round: fn(u64) -> String, node_count: usize| {
         let mut script =
             script(TxnRwRegister, &(1..=20).map(round).collect::<Vec<_>>().join(" ; "));
@@ -213,7 +213,7 @@ fn a_cycle_is_explained_edge_by_edge() {
 }
 
 #[test]
-fn a_session_sees_its_own_writes() {
+fn missing_your_own_write_breaks_a_session_model_but_not_serializability() {
     let mut script = script(TxnListAppend, "a1=1 ; r1=[]");
     script.history[1].client = 0;
     assert_eq!(judge(&mut script, Serializable), None);
