@@ -160,7 +160,9 @@ fn concurrent_writes(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn crash_during_write(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin(write(KEY, "19:00"));
     cluster.run_until(TIMEOUT_MS, |cluster| !cluster.peers.offered.is_empty())?;
-    if let Some(item) = std::mem::take(&mut cluster.peers).offered.first() {
+    // Reset the peers, so that they keep nothing of the first write: its `set` messages count as delayed.
+    let earlier_peers = std::mem::take(&mut cluster.peers);
+    if let Some(item) = earlier_peers.offered.first() {
         tell!(
             cluster,
             "You sent a `set` with {item}, which the network delayed.",

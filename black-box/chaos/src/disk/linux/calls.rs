@@ -118,8 +118,12 @@ impl Caller<'_> {
         };
         let (position, flags) = self.position_and_flags(fd)?;
         let (offset, bytes) = extent(self)?;
-        if bytes > 0 && self.log.locate(&self.link(fd), &file) && file.len() == 0 {
-            self.log.reach(Moment::NewFile);
+        if bytes > 0 {
+            // `locate` also records where the file is, so it must run even if the file is not new.
+            let is_in_node_folder = self.log.locate(&self.link(fd), &file);
+            if is_in_node_folder && file.len() == 0 {
+                self.log.reach(Moment::NewFile);
+            }
         }
         // `O_SYNC` includes the `O_DSYNC` bit, so one test covers both flags.
         if flags & libc::O_DSYNC != 0 || write_flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0 {
