@@ -187,7 +187,9 @@ impl ScenarioReport {
                 format!("{name} {led}, and {fault}; no node took over")
             }
             Effect::NoTakeover => {
-                format!("{name} {led}, and {fault}; the file expects no failover")
+                format!(
+                    "{name} {led}, and {fault}; no takeover was expected, because failover = false"
+                )
             }
             Effect::Interrupted => format!("{name} {fault}; no node had taken over yet"),
         };

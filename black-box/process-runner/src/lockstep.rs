@@ -393,8 +393,8 @@ impl Node {
         let seconds = reserve.as_secs_f32();
         let text = translate!(
             self.connection.language,
-            "is too slow: the program has exceeded its CPU budget of up to {ms} ms per turn by {seconds} s in total. \
-             Do its timers multiply, or does a list grow forever?",
+            "is too slow: the program may use up to {ms} ms of CPU time per turn, and has exceeded that budget by \
+             {seconds} s in total. Do its timers multiply, or does a list grow forever?",
             "est trop lent : le programme a dépassé de {seconds} s son budget de calcul (au plus {ms} ms par tour). \
              Ses minuteurs se multiplient-ils, ou une liste grandit-elle sans fin ?"
         );

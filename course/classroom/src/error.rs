@@ -93,8 +93,8 @@ impl ClassError {
                 "Il y a eu trop de tentatives. Attendez une minute, puis réessayez.",
             ],
             Self::Full => [
-                "The class has no room for this. Tell your teacher.",
-                "La classe n'a plus assez de place. Prévenez votre enseignant.",
+                "The class has reached its limit on learners or on stored work. Tell your teacher.",
+                "La classe a atteint sa limite de participants ou de rendus. Prévenez votre enseignant.",
             ],
             Self::TooLarge => [
                 "You can hand in at most 100 files with 512 KiB in total. Move any other files out of your folder.",

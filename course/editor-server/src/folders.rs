@@ -81,8 +81,10 @@ impl Workspace {
             let [one, other] = paths.each_ref().map(|path| path.display());
             translate!(
                 language,
-                "Neither {one} nor {other} is a folder of this lab with a {main}. Rename one of them.",
-                "Ni {one} ni {other} n'est un dossier de ce TP avec un {main}. Renommez l'un des deux."
+                "Neither {one} nor {other} can be used for this lab's {main}, because both are already in use. Rename \
+                 one of them.",
+                "Ni {one} ni {other} ne peut recevoir le {main} de ce TP, car les deux sont déjà utilisés. Renommez \
+                 l'un des deux."
             )
         })
     }

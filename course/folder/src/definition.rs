@@ -35,10 +35,10 @@ pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'stat
     let names = labs::labs().map(|lab| lab.name.as_str()).collect::<Vec<_>>().join(", ");
     Err(CourseError::from(translate!(
         language,
-        "No lab is called `{name}`. The labs are {names}. The projects are {projects}. A teacher's lab is named by the \
+        "No lab is called `{name}`. The labs are {names}. The projects are {projects}. For a teacher's lab, give the \
          path of the folder that contains its {MANIFEST}.",
-        "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Les projets sont {projects}. Le TP d'un enseignant se \
-         désigne par le chemin de son dossier, qui contient un {MANIFEST}."
+        "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Les projets sont {projects}. Pour le TP d'un enseignant, \
+         indiquez le chemin de son dossier, qui contient un {MANIFEST}."
     )))
 }
 
@@ -64,12 +64,12 @@ pub(crate) fn only_for_labs(project: &Project, language: Language) -> CourseErro
     let page = book::project_page(project).how_to_read();
     CourseError::from(translate!(
         language,
-        "This command is only for labs. The project {name} is an ordinary server: `archipel lab up` runs it. You \
-         debug it like any program, and deploy it with a Dockerfile of your own. `{page}` shows how. \
-         `archipel lab check` tests it, and shows what it has printed.",
-        "Cette commande est réservée aux TP. Le projet {name} est un serveur ordinaire : `archipel lab up` le \
-         lance. Vous le déboguez comme tout programme, et le déployez avec votre propre Dockerfile. `{page}` \
-         montre comment. `archipel lab check` le teste, et montre ce qu'il a affiché."
+        "This command is only for labs. The project {name} is an ordinary server: run it with `archipel lab up`, and \
+         test it with `archipel lab check`, which also shows its output. To debug it or to deploy it with a Dockerfile \
+         of your own, see `{page}`.",
+        "Cette commande est réservée aux TP. Le projet {name} est un serveur ordinaire : lancez-le avec \
+         `archipel lab up`, et testez-le avec `archipel lab check`, qui montre aussi sa sortie. Pour le déboguer ou le \
+         déployer avec votre propre Dockerfile, voir `{page}`."
     ))
 }
 

@@ -90,8 +90,10 @@ pub(crate) fn keep_partners(row: &mut Row, language: Language) {
         let names = named.join(", ");
         row.add_note(&translate!(
             language,
-            "The program names {names} as authors. A score is shared only between the submitter and one partner.",
-            "Le programme cite {names} comme auteurs. La note n'est partagée qu'entre le déposant et son binôme."
+            "The program names {names} as authors. The score was not shared, because only the submitter and one \
+             partner can share a score.",
+            "Le programme cite {names} comme auteurs. La note n'a pas été partagée, car elle ne peut l'être qu'entre \
+             le déposant et son binôme."
         ));
     }
 }
@@ -114,8 +116,8 @@ pub(crate) fn partner_rows(rows: &mut [Row], language: Language) -> Vec<Row> {
                 if own.score != source.score {
                     own.add_note(&translate!(
                         language,
-                        "{submitter} names this student as a partner, and has a different score.",
-                        "{submitter} cite cette personne comme binôme, et a une autre note."
+                        "{submitter} names this student as a partner, but their scores differ.",
+                        "{submitter} cite cette personne comme binôme, mais leurs notes diffèrent."
                     ));
                 }
             }

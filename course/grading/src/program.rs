@@ -300,7 +300,8 @@ fn reason_to_pass_over(
     None
 }
 
-/// Passes over changed programs that duplicate another candidate, or that lie beside a changed `main` file.
+/// Marks a changed program as redundant if it duplicates another candidate, or if it lies in or below the folder of a
+/// changed `main` file.
 fn mark_redundant<'a>(candidates: &mut [Candidate<'a>], modules: &[&'a Source<'a>]) {
     // Compare the imported modules too, because two programs with the same text still differ if their modules do.
     let texts = |program: &'a Source<'a>| {
@@ -419,8 +420,8 @@ pub(crate) fn choose(
     if !others.is_empty() {
         notes.push(translate!(
             language,
-            "{original} was checked. Passed over: {others}.",
-            "{original} a été vérifié. Écartés : {others}."
+            "{original} was checked. Not checked: {others}.",
+            "{original} a été vérifié. Non vérifiés : {others}."
         ));
     }
 
@@ -603,7 +604,7 @@ mod tests {
             (own("main.py"), ("tests/drive.py", "input()"), "`main` comes first"),
         ] {
             let expected =
-                format!("{} was checked. Passed over: {} ({reason}).", graded.0, other.0);
+                format!("{} was checked. Not checked: {} ({reason}).", graded.0, other.0);
             assert_eq!(chosen(&[graded, other]), expected);
         }
         let labs = [

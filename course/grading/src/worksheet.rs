@@ -380,16 +380,18 @@ impl Student {
         if !is_empty && old_grade.is_none() {
             return Some(translate!(
                 language,
-                "{name} keeps the grade `{old}`, because it is not a number. The computed grade is {new}.",
-                "{name} garde la note `{old}`, car ce n'est pas un nombre. La note calculée est {new}."
+                "The existing grade `{old}` of {name} was not replaced, because it is not a number. The computed grade \
+                 is {new}.",
+                "La note actuelle `{old}` de {name} n'a pas été remplacée, car ce n'est pas un nombre. La note \
+                 calculée est {new}."
             ));
         }
         cell.clone_from(&new);
         (!is_empty && old_grade != Some(grade)).then(|| {
             translate!(
                 language,
-                "{name} gets {new} in place of {old}.",
-                "{name} reçoit {new} à la place de {old}."
+                "The grade of {name} was changed from {old} to {new}.",
+                "La note de {name} est passée de {old} à {new}."
             )
         })
     }
@@ -612,7 +614,7 @@ mod tests {
             .replace("9.00,,", "9.00,8.00,")
             .replace("=1+1,9,s3,A,,2.00", "'=1+1,9,s3,A,,2.80");
         assert_eq!(text, expected);
-        let parts = ["for Dan", "keeps the grade `EX`", "2.80 in place of 2.00"];
+        let parts = ["for Dan", "existing grade `EX`", "from 2.00 to 2.80"];
         assert!(
             warnings.len() == 3
                 && warnings.iter().zip(parts).all(|(warning, part)| warning.contains(part)),

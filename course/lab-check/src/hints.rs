@@ -105,10 +105,10 @@ impl Hints {
         } else {
             translate!(
                 language,
-                "{text}\n\nThat was the last hint for this rule. `archipel lab hint{argument} --number 1` is about \
-                 this lab's own task.",
-                "{text}\n\nC'était le dernier indice pour cette règle. `archipel lab hint{argument} --number 1` porte \
-                 sur la tâche propre à ce TP."
+                "{text}\n\nThat was the last hint for this rule. `archipel lab hint{argument} --number 1` shows the \
+                 first hint for this lab's task.",
+                "{text}\n\nC'était le dernier indice pour cette règle. `archipel lab hint{argument} --number 1` donne \
+                 le premier indice sur la tâche de ce TP."
             )
         })
     }

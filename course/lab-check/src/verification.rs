@@ -236,9 +236,9 @@ impl Expected {
                 translate!(
                     language,
                     "A starter must fail. Put the code that learners write between the marks <{name}> and </{name}>, \
-                     or add scenes or runs that need it.",
-                    "Un code de départ doit échouer. Placez le code à écrire entre les marques <{name}> et \
-                     </{name}>, ou ajoutez des scènes ou des exécutions qui en ont besoin."
+                     or add scenes or runs that fail without that code.",
+                    "Un code de départ doit échouer. Placez le code à écrire entre les marques <{name}> et </{name}>, \
+                     ou ajoutez des scènes ou des exécutions qui échouent sans ce code."
                 )
             }),
             Self::FailsAsStarter(Some(StarterFailure { scene, rule })) => {

@@ -316,8 +316,8 @@ impl Baskets {
         let violation = violation!(
             at,
             if is_own { OWN_CHANGES } else { RETURNED },
-            "Your reply contains {name}. But every addition of this item that could have reached you had been \
-             removed, most recently at {origin}.{certainty} {causes}",
+            "Your reply contains {name}. But removals had cancelled every addition of this item that could have \
+             reached you, most recently at {origin}.{certainty} {causes}",
             "Votre réponse contient {name}. Or tous les ajouts de cet article qui ont pu vous parvenir avaient été \
              annulés, la dernière fois sur {origin}.{certainty} {causes}"
         );

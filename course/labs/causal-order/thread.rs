@@ -156,7 +156,7 @@ impl Thread {
         match &messages[..] {
             [] => tell!(
                 stage,
-                "The node at which `{id}` was posted had sent you nothing in the following second.",
+                "In the second after `{id}` was posted, the node that accepted it had sent you nothing.",
                 "Le nœud où `{id}` a été publié ne vous avait rien envoyé dans la seconde suivante."
             ),
             [Message { src, body, .. }] => {

@@ -41,7 +41,7 @@ rules! {
         "Un nœud transmet la requête sur la clé d'un autre à un nœud plus proche de cette clé, et relaie la réponse. \
          Il ne répète pas un `write` qui a pu être exécuté.";
     HANDOVER = "handover":
-        "The node that owns a newcomer's position sends the newcomer its old predecessor and all values in the \
+        "The node that owns a newcomer's position replies with its own former predecessor and all values in the \
          newcomer's arc. It repeats that reply if it is asked again. Any other node refuses with error 22.",
         "Le propriétaire de la position d'un nouveau venu lui donne l'ancien prédécesseur et toutes les valeurs de \
          son arc, et répète cette réponse si on la redemande. Tout autre nœud refuse par l'erreur 22.";

@@ -371,8 +371,8 @@ impl Replica {
             causes.iter().map(|write| self.forwards_in_effect(&write.body)).collect();
         if let Some(forwards) = forwards {
             return Err(violation!(at, WRITE,
-                "This state includes a write which you had forwarded, and which had not been refused. So the write \
-                 may take effect twice.",
+                "This state applies a write that you had already forwarded without getting a refusal. So the write may \
+                 take effect twice.",
                 "Cela applique une écriture que vous aviez transmise, et qui n'avait pas été refusée. Elle peut donc \
                  prendre effet deux fois.").citing(forwards.concat()));
         }

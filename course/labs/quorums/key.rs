@@ -462,8 +462,8 @@ impl Key {
             None => violation!(
                 at,
                 READ_QUORUM,
-                "But your reply is not the newest value in any group of {majority} nodes that had answered for this \
-                 read: {heard}.",
+                "But your reply must be the newest value of some group of {majority} nodes, and it is not. The answers \
+                 for this read were: {heard}.",
                 "Or ce n'est la valeur la plus récente d'aucun groupe de {majority} nœuds, parmi ceux qui avaient \
                  répondu pour cette lecture : {heard}."
             ),

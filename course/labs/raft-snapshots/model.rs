@@ -66,10 +66,11 @@ impl Model for CompactingRaft {
         let Err(mut violation) = self.raft.send(at, message) else { return Ok(()) };
         if violation.rule == rules::ACKNOWLEDGE && message.body["success"] == false {
             violation.sentence += at.language.choose([
-                " An entry that a snapshot has replaced still counts, and a late snapshot must not remove any \
-                 entries. An `append` that begins among replaced entries may also carry new entries.",
-                " Une entrée remplacée par un instantané compte toujours, et un instantané tardif ne doit en retirer \
-                 aucune. Un `append` qui commence parmi les entrées remplacées peut aussi en apporter de nouvelles.",
+                " An entry that a snapshot has replaced still counts as part of your log, and a late snapshot must not \
+                 remove any entries. An `append` that begins among replaced entries may also carry new entries.",
+                " Une entrée remplacée par un instantané fait toujours partie de votre journal, et un instantané \
+                 tardif ne doit en retirer aucune. Un `append` qui commence parmi les entrées remplacées peut aussi en \
+                 apporter de nouvelles.",
             ]);
         }
         Err(self.explain(violation, at))

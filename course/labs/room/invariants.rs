@@ -122,7 +122,8 @@ impl Room {
                 at,
                 ONE_NUMBER,
                 "You gave the text {found} the number {number}. Only {count} different posts had this text, and it \
-                 already had the numbers {numbers:?}. So a post has two numbers, or a wrong text.",
+                 already had the numbers {numbers:?}. So either one post has two numbers, or a message has the wrong \
+                 text.",
                 "Vous avez donné le numéro {number} au texte {found}. Seuls {count} messages différents avaient ce \
                  texte, qui portait déjà les numéros {numbers:?}. Un message a donc deux numéros, ou un texte erroné."
             );

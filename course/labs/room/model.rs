@@ -211,8 +211,8 @@ impl Node {
         let violation = violation!(
             at,
             PRESENCE,
-            "Your reply still lists {user:.60}, who is not one of your own users. No peer's latest report from the \
-             past five seconds lists this user either.",
+            "Your reply still lists {user:.60}, who is not one of your own users. Nor is this user in the latest \
+             report of any peer that has reported in the past five seconds.",
             "Votre réponse cite encore {user:.60}, qui n'est pas l'un de vos utilisateurs. Ce nom ne figure pas non \
              plus dans la dernière annonce d'un pair reçue depuis moins de cinq secondes."
         );

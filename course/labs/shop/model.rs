@@ -121,7 +121,7 @@ impl Shop {
         let violation = violation!(
             at,
             ONE_OWNER,
-            "But the order {number} held one of the animals of {order}.",
+            "But the order {number} had already reserved one of the animals that {order} asks for.",
             "Or la commande {number} retenait l'un des animaux de {order}."
         );
         Err(violation.citing(rival.events()))

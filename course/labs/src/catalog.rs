@@ -55,8 +55,8 @@ fn read_in_order(folders: &[LabFolder]) -> Result<Vec<Lab>, FolderError> {
                 let name = &other.name;
                 let rival = &one.name;
                 let message = format!(
-                    "`{name}` and `{rival}` have the same `after`, or both lack it. In a new lab, `after` must name \
-                     the last lab, so that no lab is renumbered."
+                    "`{name}` and `{rival}` have the same `after`, or both lack it. In a new lab, set `after` to the \
+                     lab that is currently last, so that no lab is renumbered."
                 );
                 return Err(other.error(MANIFEST, message));
             }

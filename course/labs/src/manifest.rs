@@ -348,7 +348,7 @@ fn read_scenes(field: Field<'_>) -> Result<Vec<&'static Scene>, FolderError> {
     let group = registry::with_scenes().find(|group| group.lab == lab).ok_or_else(|| {
         let labs = registry::with_scenes().map(|group| group.lab).collect::<Vec<_>>().join(", ");
         field.error(format!(
-            "There are no scenes of a lab `{lab}`. Write LAB or LAB/SCENE with one of {labs}."
+            "`{lab}` is not a lab with scenes. Write LAB or LAB/SCENE, where LAB is one of {labs}."
         ))
     })?;
     let Some(name) = name else {

@@ -102,8 +102,8 @@ pub(crate) fn check(
                 None => return Err((number, format!("No <{name}> comes before this mark."))),
             },
             Line::Task(..) | Line::Placeholder(_) if open.is_empty() => {
-                let message =
-                    "No starter shows this line. Move it between the marks <LAB> and </LAB>.";
+                let message = "This line is outside every marked region, so no starter would show it. Move it \
+                               between the marks <LAB> and </LAB>.";
                 return Err((number, message.to_owned()));
             }
             _ => {}
@@ -137,10 +137,15 @@ pub(crate) fn render(
         let is_shown = outer.iter().all(|region| *region == Region::Solved);
         let shown = match kind {
             Line::Open(name) => {
-                open.push(match name.strip_prefix("from ").map(&state) {
-                    Some(Region::Current) => Region::Solved,
-                    given => given.unwrap_or_else(|| state(name)),
-                });
+                let region = match name.strip_prefix("from ") {
+                    // The starter of a lab already contains the code in that lab's `<from LAB>` regions.
+                    Some(lab) => match state(lab) {
+                        Region::Current | Region::Solved => Region::Solved,
+                        Region::Later => Region::Later,
+                    },
+                    None => state(name),
+                };
+                open.push(region);
                 is_in_task = false;
                 None
             }

@@ -109,7 +109,7 @@ pub fn edit_solution(program: &str, old: &str, new: &str) -> Result<String, Stri
     match program.matches(old).count() {
         1 => Ok(program.replace(old, new)),
         count => Err(format!(
-            "`old` occurs {count} times in the Python solution, without its marks. It must occur exactly once."
+            "`old` occurs {count} times in the Python solution after the marks are removed. It must occur exactly once."
         )),
     }
 }

@@ -222,9 +222,10 @@ fn read_worker_count(keys: &Table<'_>, nodes: &[SystemNode]) -> Result<u16, Fold
     // The queue and the producer are processes too.
     let count = read_number(field, 0..=PROCESSES_MAX - 2)?;
     if count > 0 && nodes.len() > 1 {
-        return Err(
-            field.error("A system with `workers` has one node, which is their queue. Set `nodes`.")
-        );
+        return Err(field.error(
+            "A system with `workers` must have exactly one node, which serves as their queue. List only one in \
+             `nodes`.",
+        ));
     }
     Ok(count)
 }
@@ -259,7 +260,7 @@ mod tests {
         for (line, expected) in [
             ("system.nodes = 10", "from 1 to 9"),
             ("system.page = 'lines'", "no page `lines`"),
-            ("system.workers = 2", "has one node"),
+            ("system.workers = 2", "exactly one node"),
             ("system.supplied.n3 = 'bank'", "no node `n3`"),
         ] {
             let error = of_variant(line).unwrap_err();

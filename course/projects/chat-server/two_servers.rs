@@ -160,7 +160,8 @@ fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
     chat.enter("Eve", 0, "mice")?.expect_users(&["Eve"])?;
 
     run.say(text!(
-        "Ada posts 120 messages of 10 kB, and Eve one in a new room. Ada keeps writing while n2 catches up.",
+        "Ada posts 120 messages of 10 kB, and Eve posts one message in a new room. Ada keeps writing while n2 catches \
+         up.",
         "Ada publie 120 messages de 10 ko, et Eve un autre dans un nouveau salon. Ada continue pendant que n2 \
          rattrape son retard."
     ));

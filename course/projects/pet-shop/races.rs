@@ -107,7 +107,7 @@ pub(super) fn crash_after_write(
         }
 
         run.say(text!(
-            "Write number {write} of {name} for this request has reached the store.",
+            "While {name} handles this request, its write number {write} reaches the store.",
             "L'écriture numéro {write} de {name} pour cette requête a atteint la base."
         ));
         run.kill(&[node]);

@@ -69,7 +69,7 @@ fn start(run: &StageRun<'_>) -> Step {
         store,
     ])?;
     run.say(text!(
-        "n5 is a new, empty store. The shop n1 pays at the bank n2, and the shop n3 at the bank n4.",
+        "n5 is a new, empty store. The shop n1 uses the bank n2, and the shop n3 uses the bank n4.",
         "n5 est une base neuve et vide. La boutique n1 paie à la banque n2, et la boutique n3 à la banque n4."
     ));
     run.restart(&[SHOP, BANK, SECOND_SHOP, SECOND_BANK])
@@ -199,8 +199,8 @@ fn crash_shop(run: &StageRun<'_>) -> Step {
         run.let_run(Duration::from_millis(600))?;
 
         let failure = text!(
-            "After the crash, {animal} must be either for sale and not paid for, or sold and paid for once. Reserve \
-             the animals and record the purchase in one write, and call the bank only afterwards.",
+            "After the crash, {animal} must either be for sale with nothing charged, or be sold with exactly one \
+             charge. Reserve the animals and record the purchase in one write, and call the bank only afterwards.",
             "Après la panne, {animal} doit être soit en vente et non payé, soit vendu et payé une fois. Réservez les \
              animaux et enregistrez l'achat en une seule écriture, et n'appelez la banque qu'ensuite."
         );

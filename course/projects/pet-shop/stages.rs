@@ -208,7 +208,7 @@ fn purchase(run: &StageRun<'_>) -> Step {
 
     for (name, late) in [("Bob", &bob), ("Eve", &eve)] {
         run.say(text!(
-            "{name} tries to buy a basket with Tom II, who is sold.",
+            "{name} tries to buy a basket that contains Tom II, who is already sold.",
             "{name} essaie d'acheter un panier qui contient Tom II, déjà vendu."
         ));
         late.expect_refusal(late.purchase_request(), 409)?;

@@ -250,8 +250,9 @@ fn take_all(run: &StageRun<'_>, tasks: &Tasks, count_max: usize) -> Step {
             .get(id)
             .map_or_else(|| "EMPTY".to_owned(), |text| format!("TASK {id} {text}"));
         return Err(run.fail(text!(
-            "`PUT {task}` got `OK {id}`, but in place of that task the workers got `{found}`. Choose the id, store \
-             the task and write any file in one step, so that no other request comes in between.",
+            "`PUT {task}` got `OK {id}`, but in place of that task the workers got `{found}`. Choosing the id, storing \
+             the task and writing the file (if you have one) must be one atomic step, so that no other request comes \
+             in between.",
             "`PUT {task}` a reçu `OK {id}`, mais à la place de cette tâche les workers ont reçu `{found}`. \
              Choisissez l'identifiant, stockez la tâche et écrivez l'éventuel fichier d'un seul coup, sans qu'une \
              autre requête s'intercale."

@@ -106,9 +106,8 @@ pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
     }
 
     let failure = text!(
-        "A timer has fired although Raft cancelled it during the event that was running. `cancel` must set a flag, \
-         and the timer must test that flag right before it calls its action. With threads, the timer must take the \
-         lock first.",
+        "A timer has fired although Raft had cancelled it while handling an event. `cancel` must set a flag, and the \
+         timer must test that flag right before it calls its action. With threads, the timer must take the lock first.",
         "Un minuteur s'est déclenché alors que Raft l'a annulé pendant l'événement en cours. `cancel` doit lever un \
          drapeau, que le minuteur doit tester juste avant d'appeler son action. Avec des threads, il doit d'abord \
          prendre le verrou."

@@ -130,10 +130,10 @@ fn wait_for_stable_term(run: &StageRun<'_>, nodes: &[usize], failure: Translated
 fn operations(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new(), Node::new().down(), Node::new().down()])?;
     let alone = text!(
-        "n1 runs alone and has no leader, so Raft replies at once with the error 11, which becomes 503. Is the \
-         client in `waiting` before its request is delivered?",
-        "n1 tourne seul et n'a pas de leader : Raft répond donc aussitôt par l'erreur 11, qui devient 503. Le client \
-         est-il dans `waiting` avant la remise de sa requête ?"
+        "n1 runs alone and has no leader, so Raft replies at once with the error 11, which becomes 503. Do you add the \
+         client to `waiting` before you deliver its request to Raft?",
+        "n1 tourne seul et n'a pas de leader : Raft répond donc aussitôt par l'erreur 11, qui devient 503. \
+         Ajoutez-vous le client à `waiting` avant de remettre sa requête à Raft ?"
     );
     for request in [put("table9", "Eve"), get("table9")] {
         run.expect_http(0, &request, 503).map_err(|stop| stop.advise(&alone))?;

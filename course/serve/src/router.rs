@@ -150,7 +150,7 @@ impl Router {
             Ok(tracer) => self.tracer = Some(tracer),
             Err(error) => self.warn(translate!(
                 self.language,
-                "The diagram will lack the messages of this node: {error}.",
+                "This node's messages will not appear in the diagram: {error}.",
                 "Les messages de ce nœud manqueront dans le diagramme : {error}."
             )),
         }

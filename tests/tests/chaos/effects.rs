@@ -49,7 +49,7 @@ fn the_last_line_reports_a_missing_failover_unless_the_file_expects_none() {
         "{result:?}"
     );
     let result = cluster("failover = false").run(&CUT);
-    assert_says(&result, 0, "the file expects no failover");
+    assert_says(&result, 0, "no takeover was expected");
     assert!(!result.stdout.contains("No node took over"));
 }
 

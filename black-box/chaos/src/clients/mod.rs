@@ -211,7 +211,7 @@ impl Context {
         template::fill(text, value_of).map_err(|name| {
             call.end(
                 Outcome::NotDone,
-                format!("not sent, because no response contained a field for {{{name}}}"),
+                format!("not sent, because no earlier response provided a value for {{{name}}}"),
             )
         })
     }

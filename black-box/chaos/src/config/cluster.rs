@@ -295,7 +295,8 @@ fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Chec
     if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
         return Err(mistake_at(
             command,
-            "The node is never given its {port}. Use that placeholder in `command`, `env` or `files`.",
+            "Nothing tells the node which port to listen on. Use the placeholder {port} in `command`, `env` or \
+             `files`.",
         ));
     }
     Ok(node)

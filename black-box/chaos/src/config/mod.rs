@@ -374,7 +374,7 @@ mod tests {
             ("nodes = 3", "leader = { match = 'a' }", "either a `request`"),
             ("nodes = 3", "ready.request = 'status'", "a method and a path"),
             ("--port {port}", "--port {prot}", "no placeholder {prot}"),
-            ("--port {port}", "--port 80", "its {port}"),
+            ("--port {port}", "--port 80", "placeholder {port}"),
             ("\"python3", "\"A=1 python3", "No shell"),
             ("{key} {value}\"", "{key} {\"value\": {value}}\"", "single quotes"),
             ("{key} {value}\"", "{key}\"", "must contain {value}"),

@@ -280,8 +280,8 @@ impl<'a> Trial<'a> {
             Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason + &restarts),
             Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
             Err(Stop::OutOfTime) if was_awaiting_takeover => {
-                let reason = "Time ran out before another node took over. Raise --time, or omit that option. If this \
-                     cluster never fails over, add failover = false.";
+                let reason = "Time ran out before another node took over. Raise --time, or run without it. If this \
+                    cluster never fails over, add failover = false.";
                 ScenarioVerdict::Undecided(reason.to_owned())
             }
             Err(Stop::OutOfTime) => {
@@ -516,7 +516,8 @@ impl<'a> Trial<'a> {
         Ok(())
     }
 
-    /// Checks the history. If a review is overdue, `waited_from` is when its wait began.
+    /// Checks the history. `waited_from` is `Some` only if the review is overdue. It then holds the time, measured from
+    /// the start of the trial, at which the review last made progress.
     fn check(&self, waited_from: Option<Duration>) -> Step {
         let first_fault = self.faults.first().map_or(Duration::MAX, |fault| fault.began);
         let circumstances = workloads::Circumstances {

@@ -126,8 +126,8 @@ fn for_missing_field(
     if is_read_from_body && input.get(key).is_some() {
         return Some(translate!(
             language,
-            "`{key}` is beside the body, not in it: `message[\"{key}\"]`.",
-            "`{key}` se trouve à côté du corps, et non dedans : `message[\"{key}\"]`."
+            "`{key}` is a field of the message, not of its body: `message[\"{key}\"]`.",
+            "`{key}` est un champ du message, et non de son corps : `message[\"{key}\"]`."
         ));
     }
 

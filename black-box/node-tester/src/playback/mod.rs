@@ -138,7 +138,7 @@ impl LabResponder {
                         options.actions.extend(Action::parse_item(item)?);
                     }
                 }
-                _ => return Err("a link can only choose the seed and the actions".to_owned()),
+                _ => return Err("the page's URL may set only --seed and --actions".to_owned()),
             }
         }
         if options.actions.len() > ACTIONS_MAX {
@@ -224,10 +224,10 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
             .to_owned());
     }
     if is_scene(report) {
-        return Ok(json!({ "refusal": "a scene follows its script" }));
+        return Ok(json!({ "refusal": "a scene is scripted, so faults cannot be added to it" }));
     }
     if report.trace.steps[..=step].iter().any(|step| step.event == Event::TimeLimit) {
-        return Ok(json!({ "refusal": "all faults end at the time limit" }));
+        return Ok(json!({ "refusal": "faults cannot be added after the time limit" }));
     }
 
     let at_ns = report.trace.steps[step].at_ns + 1;

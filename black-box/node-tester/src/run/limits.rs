@@ -64,7 +64,7 @@ pub(super) fn check_options(options: &Options) -> Result<(), String> {
     require(options.races <= RACES_MAX, "--races must be at most 10,000.")?;
     require(
         options.races == 0 || !options.nemeses.is_empty(),
-        "--races needs --nemesis to choose the faults of the races, such as reorder and loss.",
+        "--races needs --nemesis, which lists the faults to inject during the races, such as reorder and loss.",
     )?;
     require(
         options.rate == 0.0 || (0.001..=REQUESTS_MAX).contains(&options.rate),

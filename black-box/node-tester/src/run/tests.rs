@@ -396,7 +396,7 @@ fn the_player_can_add_faults_to_a_run_but_a_url_cannot_choose_the_program() {
     };
 
     let refused = ask(json!({ "ask": "open", "scenario": "--bin other.py" }));
-    assert_eq!(refused["error"], "a link can only choose the seed and the actions");
+    assert_eq!(refused["error"], "the page's URL may set only --seed and --actions");
     assert_eq!(ask(json!({ "ask": "open", "scenario": "" }))["scenario"], "--seed 5");
     let progress = ask(json!({ "ask": "run" }));
     assert!(progress["found"].is_null());

@@ -61,7 +61,7 @@ impl Counter {
         if !uncertain.is_empty() {
             let additions = counted(uncertain.len(), "addition");
             summary += &format!(
-                " No subset of the {additions} without an acknowledgement explains the difference."
+                " No subset of the {additions} that got no acknowledgement can explain the difference."
             );
         }
 

@@ -362,10 +362,10 @@ fn explain(
         };
         let summary = translate!(
             language,
-            "No order of {which} explains their replies about key {key}. A request that ended before another one \
-             began must come first, and no other write can explain what they found.",
-            "Aucun ordre {which} n'explique leurs réponses sur la clé {key}. Une requête terminée avant le début \
-             d'une autre doit la précéder, et aucune autre écriture n'explique ce qu'elles ont trouvé."
+            "No order of {which} explains their replies about key {key}, given that a request must come before every \
+             request that began after it ended. No other write explains the replies either.",
+            "Aucun ordre {which} n'explique leurs réponses sur la clé {key}, sachant qu'une requête terminée avant le \
+             début d'une autre doit la précéder. Aucune autre écriture ne les explique non plus."
         );
         let shown = accesses.iter().filter(|access| shown.contains(&access.index));
         (summary, shown.map(|access| (access.index, access.remark(language))).collect())

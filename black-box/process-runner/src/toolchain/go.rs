@@ -32,8 +32,8 @@ pub(crate) static TOOLCHAIN: Toolchain = Toolchain {
         "go ",
         [
             "The check runs goroutines in the order in which they become ready, and never interrupts one. So it misses \
-             data races, and mistakes that need another order, such as `wg.Add` inside the goroutine. Run `go vet`, \
-             and check the executable that `go build -race` makes.",
+             data races, and bugs that appear only in a different order, such as `wg.Add` inside the goroutine. Run \
+             `go vet`, and check the executable that `go build -race` makes.",
             "La vérification exécute les goroutines dans l'ordre où elles sont prêtes, sans jamais en interrompre. \
              Elle ne voit donc ni les accès concurrents, ni les erreurs qui exigent un autre ordre, comme `wg.Add` \
              dans la goroutine. Lancez `go vet`, et vérifiez l'exécutable que produit `go build -race`.",

@@ -115,7 +115,7 @@ fn a_mistake_in_a_manifest_is_reported_with_its_line() {
             "title = 'T'",
             "manifest.toml: This lab has nothing to check. Add `scenes`, `[[runs]]`, or `variant-of`.",
         ),
-        ("title = 'T'\nscenes = ['hello']", "line 2: There are no scenes of a lab `hello`."),
+        ("title = 'T'\nscenes = ['hello']", "line 2: `hello` is not a lab with scenes."),
         ("title = 'T'\nscenes = ['echo/helo']", "line 2: `echo` has no scene `helo`."),
     ] {
         let error = read(manifest, SOLUTION).unwrap_err();
@@ -131,7 +131,7 @@ fn a_mistake_in_the_marks_is_reported_with_its_line() {
         ("# </mine>\n", "line 1: No <mine> comes before"),
         ("# <mime>\n# </mime>\n", "line 1: The mark <mime> names no lab. Write <mine>"),
         ("# <echo>\n# </echo>\n", "line 1: This lab is `mine`. Write <mine> in the marks, or add"),
-        ("#en: Reply.\n", "line 1: No starter shows this line."),
+        ("#en: Reply.\n", "line 1: This line is outside every marked region"),
     ] {
         let error = read(MANIFEST, solution).unwrap_err();
         assert!(error.starts_with(&format!("./mine/solution.py, {expected}")), "{error}");

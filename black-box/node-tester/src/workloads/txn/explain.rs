@@ -196,8 +196,8 @@ fn describe(transactions: &Transactions<'_>, edge: &Dependency<'_>, names: &mut 
     if let Some((seen_key, seen_value)) = reason.seen {
         let reader = names.of(reason.read.transaction);
         return format!(
-            "{reader} saw the {seen_value} that {from} wrote to key {seen_key}, but in key {key} it found the {found} \
-             of {to}, which must have replaced the {value} of {from}"
+            "{reader} saw the value {seen_value} that {from} wrote to key {seen_key}, but read key {key} as {found}, \
+             written by {to}. That write must therefore have replaced the value {value} that {from} wrote there"
         );
     }
     match (edge.kind, reason.later_value, reason.earlier_writer) {

@@ -154,8 +154,8 @@ fn a_fractured_read_is_found_although_no_read_shows_the_order_of_the_writes() {
         let violation = assert_anomaly(text, "fractured-read", model, Some(MonotonicAtomicView));
         assert!(
             violation.summary.starts_with(
-                "T1 must come before T2, because T3 saw the 1 that T1 wrote to key 1, but in key 2 it found the 4 of \
-                 T2, which must have replaced the 2 of T1."
+                "T1 must come before T2, because T3 saw the value 1 that T1 wrote to key 1, but read key 2 as 4, \
+                 written by T2. That write must therefore have replaced the value 2 that T1 wrote there."
             ),
             "{}",
             violation.summary

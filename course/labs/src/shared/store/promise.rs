@@ -116,10 +116,10 @@ impl Promise {
                  rechargé cette modification, soit son enregistrement en faisait partie.",
             ],
             false if self.has_survived => [
-                "This change had survived one power cut, but not the next. Does a later record hide it from your \
-                 recovery?",
+                "This change had survived one power cut, but not the next. Does your recovery let a later record \
+                 overwrite it?",
                 "Cette modification avait survécu à une coupure, mais pas à la suivante. Un enregistrement ultérieur \
-                 la cache-t-il à votre reprise ?",
+                 l'écrase-t-il lors de votre reprise ?",
             ],
             false if self.appended == self.records_before => [
                 "The power has failed since then, and you had appended no record between that earlier request and \

@@ -315,8 +315,8 @@ impl State {
             _ => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You sent {peer} a successful `appended` with the term {term}, but had accepted no recent `append` \
-                 of that term from it. A reply must carry the term in which you handled the request.",
+                "You sent {peer} a successful `appended` with the term {term}, although you had not recently accepted \
+                 an `append` from {peer} in that term. A reply must carry the term in which you handled the request.",
                 "Vous avez envoyé à {peer} un succès avec le mandat {term}, sans avoir récemment accepté de lui un \
                  `append` de ce mandat. Une réponse porte le mandat dans lequel elle a été décidée."
             ),
