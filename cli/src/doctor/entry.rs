@@ -45,8 +45,8 @@ pub(super) fn refuse(dir: &Path, index: u64, reports: &[NodeReport]) -> CommandR
             format!(
                 "Nothing was changed: {} is already past entry {index}. If that member refused the entry, repeat the \
                  command with --others-refused. If that member applied the entry, this node must not refuse it, \
-                 because the two would then hold different data. Replace this node instead, as `archipel docs \
-                 replace-disk` describes.",
+                 because the two would then hold different data. Replace this node instead, as \
+                 `archipel docs replace-disk` describes.",
                 report.name()
             ),
         ));

@@ -260,7 +260,7 @@ fn fault_kind(name: &Text) -> Checked<FaultKind> {
     };
     Err(mistake_at(
         name,
-        format!("There is no fault {:?} here. The closest match is {nearest}.", name.get_ref()),
+        format!("There is no fault {:?} here. The nearest fault is {nearest}.", name.get_ref()),
     ))
 }
 

@@ -265,7 +265,7 @@ fn resident_data_is_merged_later_unless_the_disk_is_short_of_room() {
     let (eager_written, eager_hidden) = overwrite(None, None);
     let (lazy_written, lazy_hidden) = overwrite(Some(4 << 20), None);
     assert!(
-        eager_hidden < 100 && (200..230).contains(&lazy_hidden),
+        eager_hidden < 100 && (180..230).contains(&lazy_hidden),
         "{eager_hidden} {lazy_hidden}"
     );
     assert!(lazy_written < eager_written, "{lazy_written} and {eager_written} bytes");

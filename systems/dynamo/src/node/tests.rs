@@ -108,7 +108,7 @@ fn only_a_silent_node_is_removed_and_its_id_is_never_used_again() {
     single.administrate(join.clone()).unwrap();
     single.administrate(join.clone()).unwrap();
     let refused = single.administrate(AdminRequest::Remove { node }).unwrap_err();
-    assert!(refused.starts_with("node 2 responds"), "{refused}");
+    assert!(refused.starts_with("node 2 still responds"), "{refused}");
     single.now = single.now.after(Duration::from_secs(4));
     single.administrate(AdminRequest::Remove { node }).unwrap();
     let refused = single.administrate(join).unwrap_err();

@@ -15,6 +15,7 @@ from .scheduler import scheduler
 
 def install(seed: int, monotonic_ns: int, wall_ns: int, *, channel: Channel | None = None) -> None:
     """Gives virtual time to the only node of this process."""
+    randomness.defer_seeding()
     begin_node(channel or Channel(), seed, monotonic_ns, wall_ns)
     patch_standard_library()
 

@@ -8,6 +8,7 @@ import sys
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from types import ModuleType
     from typing import Any
 
 
@@ -35,6 +36,30 @@ def hide_module(name: str) -> None:
     """Makes the import of a module in C fail, so that the standard library uses its version in Python."""
     modules: dict[str, Any] = sys.modules
     modules[name] = None
+
+
+def defer_import(name: str) -> None:
+    """Withholds a module that is already loaded until the program imports it, so that it is patched only then."""
+    if name in sys.modules:
+        sys.meta_path.insert(1, _DeferredImport(name))
+
+
+class _DeferredImport:
+    def __init__(self, name: str) -> None:
+        self._module = sys.modules.pop(name)
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
+        if name != self._module.__name__:
+            return None
+        spec: Any = self._module.__spec__
+        spec.loader = self
+        return spec
+
+    def create_module(self, spec: object) -> ModuleType:
+        return self._module
+
+    def exec_module(self, module: ModuleType) -> None:
+        sys.meta_path.remove(self)
 
 
 class _Builtin:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from _random import Random
 
-from .patching import hide_module, on_import, replace, replace_builtins
+from .patching import defer_import, hide_module, on_import, replace, replace_builtins
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -33,6 +33,14 @@ def _patch_uuid(uuid: Any) -> None:
     # The real functions read the clock in C, and start programs to find the address of a network card.
     address = _source.getrandbits(48) | 1 << 40
     replace(uuid, getnode=lambda: address, _generate_time_safe=None, _load_system_functions=lambda: None)
+
+
+def defer_seeding() -> None:
+    """Lets `random` draw its seed when the program imports it, even if a warm start or a `.pth` file has loaded it.
+
+    Otherwise the order of the draws, and with it every random number, would differ between a check and its replay.
+    """
+    defer_import("random")
 
 
 def install(seed: int) -> None:

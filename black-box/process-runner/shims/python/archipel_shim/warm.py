@@ -12,7 +12,7 @@ import marshal
 import os
 import sys
 
-from . import begin_node, bytecode, direct, patch_standard_library
+from . import begin_node, bytecode, direct, patch_standard_library, randomness
 from .channel import Channel
 from .coverage import HAS_RUN
 
@@ -39,33 +39,12 @@ def preload(code: CodeType) -> None:
         __import__(name)
 
 
-class _DeferredImport:
-    """Withholds a loaded module until the program imports it, so that the shim patches the module only then."""
-
-    def __init__(self, name: str) -> None:
-        self._module = sys.modules.pop(name)
-
-    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
-        if name != self._module.__name__:
-            return None
-        spec: Any = self._module.__spec__
-        spec.loader = self
-        return spec
-
-    def create_module(self, spec: object) -> ModuleType:
-        return self._module
-
-    def exec_module(self, module: ModuleType) -> None:
-        sys.meta_path.remove(self)
-
-
 def run_nodes() -> None:
     """Runs the program of the image for each node that the lab starts in this process."""
     with open(os.environ.pop(IMAGE_VARIABLE), "rb") as image:
         code, lines, is_direct = marshal.loads(image.read())
     preload(code)
-    # This module draws its seed when the program imports it, as it does in a replay.
-    sys.meta_path.insert(1, _DeferredImport("random"))
+    randomness.defer_seeding()
     patch_standard_library()
     has_run = [False] * (max(lines, default=0) + 1)
     setattr(builtins, HAS_RUN, has_run)
