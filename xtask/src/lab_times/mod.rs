@@ -57,7 +57,7 @@ impl Plan {
     }
 }
 
-/// Prints the table of `docs/speed.md`.
+/// Prints a table of the times.
 ///
 /// # Errors
 /// If an argument is wrong, an interpreter is missing, or a solution does not pass.

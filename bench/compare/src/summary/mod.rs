@@ -1,5 +1,5 @@
 //! `archipel-compare all`: compares each system with its peer and with an earlier build, to reveal changes that slow a
-//! system down. It prints the tables of `docs/speed.md`, each as soon as it is complete.
+//! system down. It prints its tables, each as soon as it is complete.
 //!
 //! ```text
 //!   part ──▶ cases ──▶ rounds: the peer, ours, the earlier build ──▶ rows ──▶ tables, JSON

@@ -1,4 +1,4 @@
-//! The tables of `docs/speed.md`. A ratio above 1 means, depending on the column, that archipel is faster, has a higher
+//! The tables of the comparison. A ratio above 1 means, depending on the column, that archipel is faster, has a higher
 //! tail latency, or uses more CPU time.
 
 use super::row::{Row, Side};

@@ -35,7 +35,7 @@ impl MergePolicy {
     /// For data that is looked up in the file.
     pub(super) const EAGER: Self = Self { garbage_quarters_max: 3, runs_min: FANOUT };
     /// For data that is looked up in memory. Usually a full merge is due before any level is merged.
-    pub(super) const LAZY: Self = Self { garbage_quarters_max: 8, runs_min: 3 * FANOUT };
+    pub(super) const LAZY: Self = Self { garbage_quarters_max: 8, runs_min: 5 * FANOUT };
 }
 
 /// The runs of a generation. A generation without runs has no manifest.

@@ -255,7 +255,7 @@ fn resident_data_is_merged_later_unless_the_disk_is_short_of_room() {
             for _ in 0..150 {
                 store.flush([0, 150, 0]);
                 hidden_max = hidden_max.max(100 * store.hidden_bytes() / store.live_bytes());
-                assert!(store.runs().len() < 5 * FANOUT);
+                assert!(store.runs().len() < 6 * FANOUT);
             }
         });
         store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
