@@ -1,7 +1,8 @@
 //! Recognises the wording of earlier releases, so that a teacher's `mistakes.toml` outlives a reworded story.
 //!
 //! Each line of `retired_phrases.txt` is a part of a released English sentence, between two of its placeholders, that
-//! stories no longer contain. Whoever rewords a story adds the old parts to that file.
+//! stories no longer contain. Whoever rewords a story adds the old parts to that file. A long part is split into
+//! lines that overlap by a few words.
 
 const RETIRED: &str = include_str!("retired_phrases.txt");
 /// A shorter overlap at the edge of a phrase is likely to be a coincidence.

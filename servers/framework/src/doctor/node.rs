@@ -135,7 +135,7 @@ fn check_memory(report: &NodeReport) -> Option<Finding> {
     let finding = Finding::problem(
         "little-memory",
         format!(
-            "The data of {} does not fit into its {} MiB of memory, so some requests read from the disk and are slower.",
+            "The data of {} does not fit into its {} MiB of memory, so some requests wait for the disk.",
             report.name(),
             memory.limit_mib
         ),

@@ -28,7 +28,9 @@ pub(super) fn check(file: &File, root: &str) -> Vec<Finding> {
     }
     for (number, line) in file.text.iter().flat_map(|text| text.lines()).enumerate() {
         let report = |message: String| Finding::new(&file.path, number + 1, message);
-        let columns = line.chars().count();
+        // A patch puts one character before each line of the file that it quotes.
+        let marker_columns = usize::from(file.path.rsplit('.').next() == Some("patch"));
+        let columns = line.chars().count().saturating_sub(marker_columns);
         if columns > COLUMNS_MAX && !may_be_wide(file, line) {
             findings
                 .push(report(format!("{columns} columns, the limit is {COLUMNS_MAX}: wrap it")));
