@@ -122,7 +122,10 @@ pub(super) fn during_checkouts(
     assert_eq!(check_accounts(&books, &results, true), None);
 
     // The accounts also agree if shop and bank have lost the same records, so each acknowledged one is looked up.
-    assert_eq!(books.cards.len(), cards.len(), "no card is lost");
+    // `archipel shop` opens a card of its own, with another balance.
+    let balances = books.cards.iter().map(|card| card.initial_balance);
+    let own_cards = balances.filter(|opened| cards.iter().any(|(_, balance)| balance == opened));
+    assert_eq!(own_cards.count(), cards.len(), "no card is lost");
     for (number, _) in &results {
         assert!(books.orders.iter().any(|order| order.number == *number), "order {number} is lost");
         let payments = books.payments.iter().filter(|payment| payment.order == *number);
