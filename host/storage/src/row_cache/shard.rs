@@ -13,7 +13,6 @@
 use std::{hint::black_box, ops::Range};
 
 use bytes::{Buf as _, BufMut as _};
-use memmap2::MmapMut;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Version, index::Index};
@@ -38,6 +37,11 @@ const CAPACITY_PER_EVICTED_BYTE: usize = 8;
 /// One recent miss is remembered for each so many bytes of the capacity.
 const CAPACITY_PER_MISS: usize = 256;
 
+#[cfg(not(target_family = "wasm"))]
+type Block = memmap2::MmapMut;
+#[cfg(target_family = "wasm")]
+type Block = Vec<u8>;
+
 /// A key with its value.
 #[derive(Clone, Copy)]
 pub(super) struct Row<'a> {
@@ -61,7 +65,7 @@ pub(super) enum Admission {
 #[derive(Debug)]
 pub(super) struct Shard {
     /// `None` until the first row is stored.
-    block: Option<MmapMut>,
+    block: Option<Block>,
     index: Index,
     /// The limit for the rows and the index together.
     capacity: usize,
@@ -281,8 +285,15 @@ impl Shard {
     }
 }
 
-fn map_block(bytes: usize) -> Option<MmapMut> {
-    let block = MmapMut::map_anon(bytes).ok()?;
+/// A browser has no memory mappings, but its simulations must cache the same rows as those of the program.
+#[cfg(target_family = "wasm")]
+fn map_block(bytes: usize) -> Option<Block> {
+    Some(vec![0; bytes])
+}
+
+#[cfg(not(target_family = "wasm"))]
+fn map_block(bytes: usize) -> Option<Block> {
+    let block = Block::map_anon(bytes).ok()?;
     // With transparent huge pages, nearly empty blocks would take their whole capacity. A kernel that lacks huge pages
     // rejects the advice, and does not need it.
     #[cfg(target_os = "linux")]
