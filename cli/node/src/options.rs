@@ -257,7 +257,7 @@ pub struct NodeOptions {
     #[arg(
         long,
         value_name = "MIB",
-        value_parser = mib_parser(MIB_MIN..=1 << 16),
+        value_parser = mib_parser(MIB_MIN..=host_io::MemoryLimit::MIB_MAX),
         help_heading = "Data"
     )]
     pub(crate) memory_mib: Option<u64>,

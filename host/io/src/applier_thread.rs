@@ -525,6 +525,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     fn deliver_outputs(&mut self) {
         let used = self.database.bytes_after(self.applier.growth_bytes());
         self.shared.metrics.tables_used_bytes.set(used.unwrap_or(u64::MAX));
+        self.shared.metrics.unflushed_bytes.set(self.applier.active_bytes());
         self.shared.space.set_applied(self.applier.sizes());
         self.shared.metrics.is_flush_behind.set(u64::from(self.is_flush_behind()));
         for output in self.outputs.drain(..) {

@@ -209,6 +209,8 @@ pub(crate) struct Metrics {
     pub(crate) tables_file_bytes: Counter,
     /// `u64::MAX` until it is known.
     pub(crate) tables_used_bytes: Counter,
+    /// The memory of the writes whose flush has not begun.
+    pub(crate) unflushed_bytes: Counter,
     pub(crate) data_memory: Mutex<Option<DataMemory>>,
     /// 1 while the data fits into the row cache, and has been loaded.
     pub(crate) is_data_resident: Counter,

@@ -81,6 +81,17 @@ impl KeyFilter {
         self.levels.iter().map_while(OnceLock::get).for_each(|level| level.filter.prefetch(hashes));
     }
 
+    /// Moves the hashes of the keys that the generation may contain to the front, and returns them.
+    pub(crate) fn retain_possible<'h>(&self, hashes: &'h mut [u64]) -> &'h [u64] {
+        let is_complete = self.is_complete.load(Ordering::Acquire);
+        let mut count = 0;
+        for position in 0..hashes.len() {
+            hashes[count] = hashes[position];
+            count += usize::from(!is_complete || self.contains(hashes[position]));
+        }
+        &hashes[..count]
+    }
+
     fn contains(&self, hash: u64) -> bool {
         self.levels.iter().map_while(OnceLock::get).any(|level| level.filter.contains(hash))
     }

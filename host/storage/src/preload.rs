@@ -54,7 +54,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
                 match trees.rows.cache.preload(trees.rows.version, pair.key, pair.value) {
                     Preloaded::Stored => stored += 1,
                     Preloaded::Refused => refused += 1,
-                    Preloaded::TooLong => {}
+                    Preloaded::Skipped => {}
                     // The next call reads this key again, in a newer transaction.
                     Preloaded::Outdated => return Ok(ControlFlow::Break(())),
                 }

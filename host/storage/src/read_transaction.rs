@@ -169,6 +169,20 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     }
 }
 
+impl<P: DatabaseFile> ReadTransaction<P> {
+    /// Reads a value from the file, and offers it to the row cache.
+    fn read_uncached(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
+        if self.database.filter.excludes(key) {
+            return Ok(None);
+        }
+        let value = catch_panics(self.database.file(), || self.trees.get(key))?;
+        if let Some(value) = &value {
+            self.trees.rows.cache.offer(self.trees.rows.version, key, value);
+        }
+        Ok(value)
+    }
+}
+
 impl<P: DatabaseFile> fmt::Debug for ReadTransaction<P> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "ReadTransaction of {:?}", self.database)
@@ -177,13 +191,23 @@ impl<P: DatabaseFile> fmt::Debug for ReadTransaction<P> {
 
 impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        let read = || {
-            if self.database.filter.excludes(key) {
-                return Ok(None);
-            }
-            catch_panics(self.database.file(), || self.trees.get(key))
-        };
-        self.trees.rows.cache.get_or_read(self.trees.rows.version, key, read)
+        let VersionedCache { cache, version } = &self.trees.rows;
+        match cache.with_cached(*version, key, Bytes::copy_from_slice) {
+            Some(value) => Ok(Some(value)),
+            None => self.read_uncached(key),
+        }
+    }
+
+    fn with_value(
+        &self,
+        key: &[u8],
+        with: &mut dyn FnMut(Option<&[u8]>),
+    ) -> Result<(), FatalError> {
+        let VersionedCache { cache, version } = &self.trees.rows;
+        if cache.with_cached(*version, key, |value| with(Some(value))).is_none() {
+            with(self.read_uncached(key)?.as_deref());
+        }
+        Ok(())
     }
 
     fn prefetch(&self, group: &mut KeyGroup<'_>) {
@@ -193,6 +217,8 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         let hashes = &mut hashes[..group.keys().len()];
         hashes.iter_mut().zip(group.keys()).for_each(|(hash, key)| *hash = xxh3_64(key));
         self.database.filter.prefetch(hashes);
+        // A key that does not exist never reaches the filters of the runs.
+        let hashes = self.database.filter.retain_possible(hashes);
         for run in self.trees.runs_between(first, first) {
             run.filter.keys.prefetch(hashes);
         }

@@ -18,7 +18,7 @@ fn value_of(number: usize) -> String {
 }
 
 /// Writes the keys of these megabytes, one pipeline for each.
-fn write(client: &mut Connection, mibs: Range<usize>) {
+pub(super) fn write(client: &mut Connection, mibs: Range<usize>) {
     for mib in mibs {
         let numbers = mib * KEYS_PER_MIB..(mib + 1) * KEYS_PER_MIB;
         let set = |number: usize| encode(&["set", &number.to_string(), &value_of(number)]);
@@ -44,7 +44,7 @@ fn wait_until_resident(server: &mut Server, node: usize, mib: u64) {
     });
 }
 
-fn memory_of(server: &mut Server, node: usize) -> Value {
+pub(super) fn memory_of(server: &mut Server, node: usize) -> Value {
     server.cluster().status(node).unwrap_or_default()["machine"]["memory"].take()
 }
 
@@ -69,6 +69,16 @@ fn the_doctor_names_a_memory_limit_with_which_the_data_fits_again() {
     // The last writes are replayed from the log, and enter the cache only with the next flush.
     wait_until_resident(&mut server, 0, 140);
     assert_values(&mut server.open(0), 160);
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn writes_that_are_too_few_for_a_flush_enter_the_cache_when_the_writes_pause() {
+    let mut server = Server::archipel_with(1, &["--memory-mib", "1024"]);
+    write(&mut server.open(0), 0..8);
+    // The pauses of a slow client can flush all but the last 3 MiB earlier.
+    wait_until_resident(&mut server, 0, 5);
+    assert_values(&mut server.open(0), 8);
 }
 
 #[test]

@@ -53,7 +53,13 @@ impl Layers<'_> {
         Ok(match self.older_write(key) {
             Some(write) => with(write.value()),
             None if self.pinned.contains_table(table_of(key)) => with(None),
-            None => with(self.storage.get(key)?.as_deref()),
+            None => {
+                let mut with = Some(with);
+                let mut result = None;
+                self.storage
+                    .with_value(key, &mut |value| result = with.take().map(|with| with(value)))?;
+                result.expect("the storage passes the value exactly once")
+            }
         })
     }
 

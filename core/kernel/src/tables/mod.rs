@@ -93,6 +93,19 @@ pub trait DurableView: Send + Sync + Debug {
     /// [`FatalError::Storage`] if it cannot be read, [`FatalError::Corrupt`] if it is damaged.
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError>;
 
+    /// Calls `with` once with the value of `key`. A storage that has the value in memory need not copy it.
+    ///
+    /// # Errors
+    /// As [`DurableView::get`].
+    fn with_value(
+        &self,
+        key: &[u8],
+        with: &mut dyn FnMut(Option<&[u8]>),
+    ) -> Result<(), FatalError> {
+        with(self.get(key)?.as_deref());
+        Ok(())
+    }
+
     /// The first `limit` pairs with `from <= key < to`, ascending.
     ///
     /// # Errors

@@ -16,7 +16,11 @@ const RUN_TIME_MIN: Duration = Duration::from_micros(100);
 /// Yields take at most this many times as long as the work between them.
 const WAIT_TO_RUN_MAX: u32 = 4;
 
+/// Most calls come after a single pair, for which reading the clock would be a large part of the work.
+const CALLS_PER_CLOCK_READ: u8 = 8;
+
 thread_local! {
+    static CALLS: Cell<u8> = const { Cell::new(0) };
     static NEXT_YIELD: Cell<Option<Instant>> = const { Cell::new(None) };
     static IS_HURRIED: Cell<bool> = const { Cell::new(false) };
 }
@@ -28,8 +32,12 @@ pub(super) fn set_hurried(is_hurried: bool) {
 
 /// Yields the processor if this thread has run long enough since the last time.
 pub(super) fn yield_if_due() {
+    CALLS.set((CALLS.get() + 1) % CALLS_PER_CLOCK_READ);
+    if CALLS.get() != 0 || IS_HURRIED.get() {
+        return;
+    }
     let start = Instant::now();
-    if IS_HURRIED.get() || NEXT_YIELD.get().is_some_and(|next| start < next) {
+    if NEXT_YIELD.get().is_some_and(|next| start < next) {
         return;
     }
     thread::yield_now();

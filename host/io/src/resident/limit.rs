@@ -4,7 +4,9 @@ use ::storage::RowCacheUsage;
 
 const MIB: u64 = 1 << 20;
 
-/// A node under load needs this much memory besides the row cache, plus a quarter of its limit.
+/// The row cache gets this share of the limit...
+const CACHE_PERCENT: u64 = 75;
+/// ...less this many bytes. A node under load needs the rest.
 const BASE_BYTES: u64 = 64 * MIB;
 
 /// The recommended limit lets the data grow by this much.
@@ -18,7 +20,7 @@ const ROUNDING_BYTES: u64 = 128 * MIB;
 pub struct MemoryLimit {
     /// The limit in bytes.
     pub bytes: u64,
-    /// Measures the resident memory of this process, in bytes.
+    /// Measures the physical memory that this process uses (its RSS), in bytes.
     pub measure: fn() -> Option<u64>,
 }
 
@@ -29,14 +31,19 @@ pub struct DataMemory {
     pub limit_bytes: u64,
     /// The memory that the rows in the cache take, in bytes.
     pub cached_bytes: u64,
-    /// If the data does not fit: a limit in bytes with which it would, with room to grow.
+    /// If the data does not fit: a limit in bytes with which it would, with room to grow. It can exceed
+    /// [`MemoryLimit::MIB_MAX`].
     pub recommended_limit_bytes: Option<u64>,
 }
 
 impl MemoryLimit {
+    /// The greatest limit that a node accepts, in MiB.
+    pub const MIB_MAX: u64 = 1 << 16;
+
     /// The capacity of the row cache.
     pub(crate) fn row_cache_bytes(self) -> usize {
-        usize::try_from((self.bytes / 4 * 3).saturating_sub(BASE_BYTES)).unwrap_or(usize::MAX)
+        let bytes = (self.bytes * CACHE_PERCENT / 100).saturating_sub(BASE_BYTES);
+        usize::try_from(bytes).unwrap_or(usize::MAX)
     }
 
     /// Estimates whether keys and values of `data_bytes` fit into a cache with this usage.
@@ -47,7 +54,7 @@ impl MemoryLimit {
             let released_bytes =
                 (self.row_cache_bytes() as u64).saturating_sub(cache.capacity_bytes);
             let cache_bytes = needed_bytes / 100 * (100 + GROWTH_PERCENT) + released_bytes;
-            ((cache_bytes + BASE_BYTES) / 3 * 4).next_multiple_of(ROUNDING_BYTES)
+            ((cache_bytes + BASE_BYTES) / CACHE_PERCENT * 100).next_multiple_of(ROUNDING_BYTES)
         });
         DataMemory {
             limit_bytes: self.bytes,

@@ -6,22 +6,29 @@
 //! ```text
 //!   memory of the process ─▶ MemoryGuard ─▶ release or restore shards of the cache ─▶ preload rows from the file
 //! ```
-//! `guard.rs` decides, `limit.rs` computes the sizes, and this file performs the work.
+//! The thread also requests a flush when the writes pause, which moves the latest ones into the cache.
+//!
+//! `guard.rs` and `pause.rs` decide, `limit.rs` computes the sizes, and this file performs the work.
 
 mod guard;
 mod limit;
+mod pause;
 
 use std::{
     sync::{Arc, Weak},
     time::{Duration, Instant},
 };
 
-use ::storage::{PreloadPosition, PreloadProgress};
+use ::storage::{PreloadPosition, PreloadProgress, RowCache};
 use kernel::{DiskSpace, FatalError, Node};
 
-use crate::{database::FileDatabase, inbox::Event, mailbox::lock, shared::Shared};
+use crate::{
+    applier_thread::ApplierWork, database::FileDatabase, inbox::Event, mailbox::lock,
+    shared::Shared,
+};
 use guard::{Adjustment, MemoryGuard};
 pub use limit::{DataMemory, MemoryLimit};
+use pause::PauseDetector;
 
 /// How often the memory is measured once half of it is used. A process can hardly allocate the margin below its limit
 /// in this time.
@@ -29,7 +36,7 @@ const SHORT_POLL: Duration = Duration::from_millis(10);
 /// How often it is measured otherwise.
 const LONG_POLL: Duration = Duration::from_millis(100);
 
-/// How often the metrics say anew whether the data fits.
+/// How often the node checks whether its data fits, and updates the metrics.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// So many bytes of pairs are preloaded between two measurements, which takes a few milliseconds.
@@ -40,13 +47,14 @@ pub(crate) struct ResidentThread<N: Node> {
     shared: Arc<Shared<N>>,
     limit: MemoryLimit,
     guard: MemoryGuard,
-    /// The generation that `preload` refers to.
-    database: Weak<FileDatabase>,
+    pauses: PauseDetector,
+    /// The cache that `preload` refers to. A rewritten file takes the cache over, but a snapshot gets a new one.
+    cache: Weak<RowCache>,
     /// `None` once preloading has finished.
     preload: Option<PreloadPosition>,
-    /// True while the tables are those that the node found at its start. Preloading then waits for their verification,
-    /// because the replay of the log is slow until the verification has filled the Bloom filters.
-    is_first_generation: bool,
+    /// The tables that the node found at its start. Preloading waits for their verification, because the replay of the
+    /// log is slow until the verification has filled the Bloom filters.
+    first_generation: Weak<FileDatabase>,
     next_report: Instant,
 }
 
@@ -54,14 +62,16 @@ impl<N: Node> ResidentThread<N> {
     pub(crate) fn new(shared: Arc<Shared<N>>, limit: MemoryLimit) -> Self {
         let now = Instant::now();
         let guard = MemoryGuard::new(limit.bytes, now);
-        let database = lock(&shared.applied_database).clone();
+        let pauses = PauseDetector::new(shared.limits.flush_bytes);
+        let first_generation = lock(&shared.applied_database).clone();
         Self {
             shared,
             limit,
             guard,
-            database,
-            preload: Some(PreloadPosition::default()),
-            is_first_generation: true,
+            pauses,
+            cache: Weak::new(),
+            preload: None,
+            first_generation,
             next_report: now,
         }
     }
@@ -86,15 +96,16 @@ impl<N: Node> ResidentThread<N> {
 
     /// Returns how long to wait before the next step.
     fn step(&mut self, database: &Arc<FileDatabase>) -> Result<Duration, FatalError> {
-        if !self.database.ptr_eq(&Arc::downgrade(database)) {
-            self.database = Arc::downgrade(database);
-            self.is_first_generation = false;
+        let cache = Arc::downgrade(&database.row_cache());
+        if !self.cache.ptr_eq(&cache) {
+            self.cache = cache;
             self.preload = Some(PreloadPosition::default());
         }
         let process_bytes = (self.limit.measure)().unwrap_or(0);
         self.adjust_cache(database, process_bytes);
         self.report(database);
-        if self.may_preload()
+        self.flush_if_paused();
+        if self.may_preload(database)
             && let Some(position) = &mut self.preload
         {
             match database.preload(position, PRELOAD_BYTES)? {
@@ -106,9 +117,18 @@ impl<N: Node> ResidentThread<N> {
         Ok(if process_bytes > self.limit.bytes / 2 { SHORT_POLL } else { LONG_POLL })
     }
 
-    fn may_preload(&self) -> bool {
+    fn flush_if_paused(&mut self) {
+        let Shared { metrics, queues, .. } = &*self.shared;
+        let applied_index = metrics.applied_index.get();
+        if self.pauses.should_flush(applied_index, metrics.unflushed_bytes.get(), Instant::now()) {
+            queues.applier.push(ApplierWork::Flush);
+        }
+    }
+
+    fn may_preload(&self, database: &Arc<FileDatabase>) -> bool {
         let Shared { metrics, space, .. } = &*self.shared;
-        let awaits_verification = self.is_first_generation && metrics.tables_verified.get() == 0;
+        let is_first_generation = self.first_generation.ptr_eq(&Arc::downgrade(database));
+        let awaits_verification = is_first_generation && metrics.tables_verified.get() == 0;
         // Space is reclaimed by compacting the file, which is impossible while a read transaction is open.
         let lacks_space =
             space.gauge().level() >= DiskSpace::Tight || metrics.tables_lack_space.get() != 0;

@@ -124,8 +124,8 @@ pub(crate) enum Preloaded {
     Stored,
     /// The row's shard is full.
     Refused,
-    /// The cache stores no row of this size.
-    TooLong,
+    /// The cache stores no row of this size, or the row's shard is released.
+    Skipped,
     /// A flush has been committed since the row was read, and may have changed it.
     Outdated,
 }
@@ -154,27 +154,27 @@ impl RowCache {
         Version(self.latest.load(Ordering::SeqCst))
     }
 
-    /// The value of `key` in a read transaction of `version`, from the cache or else from `read`.
-    pub(crate) fn get_or_read(
+    /// Calls `with` if the value that `key` has in a read transaction of `version` is cached. The shard is locked
+    /// meanwhile.
+    pub(crate) fn with_cached<T>(
         &self,
         version: Version,
         key: &[u8],
-        read: impl FnOnce() -> Result<Option<Bytes>, FatalError>,
-    ) -> Result<Option<Bytes>, FatalError> {
+        with: impl FnOnce(&[u8]) -> T,
+    ) -> Option<T> {
         let hash = xxh3_64(key);
-        let shard = self.shard(hash);
-        if let Ok(shard) = shard.try_read()
-            && let Some(row) = shard.get(hash, key)
-            && row.since <= version
-        {
-            return Ok(Some(Bytes::copy_from_slice(row.value)));
-        }
-        let Some(value) = read()? else {
-            return Ok(None);
-        };
+        let shard = self.shard(hash).try_read().ok()?;
+        let row = shard.get(hash, key)?;
+        (row.since <= version).then(|| with(row.value))
+    }
+
+    /// Offers a row that a read transaction of `version` had to read from the file. The policy decides whether it is
+    /// stored.
+    pub(crate) fn offer(&self, version: Version, key: &[u8], value: &[u8]) {
+        let hash = xxh3_64(key);
         // The version is compared under the lock. So a flush that begins later also changes this shard later.
-        if self.accepts(key, &value)
-            && let Ok(mut shard) = shard.try_write()
+        if self.accepts(key, value)
+            && let Ok(mut shard) = self.shard(hash).try_write()
             && version == self.latest()
         {
             let admission = if shard.record_miss(hash, version) {
@@ -182,20 +182,22 @@ impl RowCache {
             } else {
                 self.usual_admission()
             };
-            shard.put(hash, Row { since: version, key, value: &value }, admission);
+            shard.put(hash, Row { since: version, key, value }, admission);
         }
-        Ok(Some(value))
     }
 
     /// Stores a row that a read transaction of `version` has found, if there is room for it.
     pub(crate) fn preload(&self, version: Version, key: &[u8], value: &[u8]) -> Preloaded {
         if !self.accepts(key, value) {
-            return Preloaded::TooLong;
+            return Preloaded::Skipped;
         }
         let hash = xxh3_64(key);
         let mut shard = lock(self.shard(hash));
         if version != self.latest() {
             return Preloaded::Outdated;
+        }
+        if shard.capacity() == 0 {
+            return Preloaded::Skipped;
         }
         let row = Row { since: version, key, value };
         let is_stored = shard.get(hash, key).is_some() || shard.put(hash, row, Admission::IfRoom);

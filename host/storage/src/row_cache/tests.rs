@@ -72,13 +72,14 @@ impl Snapshot {
     fn is_hit(&self, cache: &RowCache, number: u64) -> bool {
         let key = key(number);
         cache.prefetch(&mut KeyGroup::new([&key[..]]));
-        let mut is_hit = true;
-        let found = cache.get_or_read(self.version, &key, || {
-            is_hit = false;
-            self.get(&key)
-        });
-        assert_eq!(found.unwrap().as_ref(), self.pairs.get(&key), "key {number}");
-        is_hit
+        let stored = self.pairs.get(&key);
+        let cached = cache.with_cached(self.version, &key, Bytes::copy_from_slice);
+        match (&cached, stored) {
+            (Some(cached), _) => assert_eq!(Some(cached), stored, "key {number}"),
+            (None, Some(stored)) => cache.offer(self.version, &key, stored),
+            (None, None) => {}
+        }
+        cached.is_some()
     }
 
     fn count_hits(&self, cache: &RowCache, keys: u64) -> usize {
@@ -307,6 +308,20 @@ fn a_file_that_its_copy_has_replaced_cannot_put_old_rows_into_their_shared_cache
     old.preload(&mut PreloadPosition::default(), usize::MAX).unwrap();
     store.assert_reads(&*old.begin_read().unwrap(), &old_model);
     store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
+}
+
+#[test]
+fn preloading_fills_the_remaining_shard_while_most_are_released() {
+    let mut store = Store::new(10);
+    store.flush([2000, 0, 0]);
+    store.database.keep_resident(4 << 20);
+    let cache = store.database.row_cache();
+    cache.release(usize::MAX);
+    assert!(cache.restore(1 << 20));
+    let mut position = PreloadPosition::default();
+    while store.database.preload(&mut position, 10_000).unwrap() != PreloadProgress::Finished {}
+    let cached_percent = 100 * cache.usage().pair_bytes / store.live_bytes();
+    assert!((15..35).contains(&cached_percent), "{cached_percent} %");
 }
 
 #[test]

@@ -22,20 +22,39 @@ use crate::key_filter::{BloomFilter, KEYS_PER_WORD};
 /// This many runs of one level are merged into one run of the next level. A pair is written once for each level.
 pub(super) const FANOUT: usize = 16;
 
-/// When merges begin. Merging later writes less, but takes more space, and a scan has to search more runs.
+/// After a flush, a merge usually writes this percentage of the flush's size. It then ends before the next merge of its
+/// kind is due.
+const MERGE_PERCENT: u64 = 200;
+
+/// When merges begin, and how fast they proceed. Merging later writes less, but takes more space, and a scan has to
+/// search more runs.
 #[derive(Clone, Copy)]
 pub(super) struct MergePolicy {
     /// A full merge begins once hidden pairs exceed this many quarters of the size of the others.
     garbage_quarters_max: u64,
     /// Levels are merged only once there are this many runs that are not part of a merge.
     runs_min: usize,
+    /// After a flush, a full merge writes this percentage of the flush's size.
+    full_merge_percent: u64,
 }
 
 impl MergePolicy {
     /// For data that is looked up in the file.
-    pub(super) const EAGER: Self = Self { garbage_quarters_max: 3, runs_min: FANOUT };
-    /// For data that is looked up in memory. Usually a full merge is due before any level is merged.
-    pub(super) const LAZY: Self = Self { garbage_quarters_max: 8, runs_min: 5 * FANOUT };
+    pub(super) const EAGER: Self =
+        Self { garbage_quarters_max: 3, runs_min: FANOUT, full_merge_percent: MERGE_PERCENT };
+    /// For data that is looked up in memory. Usually a full merge is due before any level is merged. It reads three
+    /// bytes for each that it writes, so it is spread over many flushes. It still frees space faster than they take it.
+    pub(super) const LAZY: Self =
+        Self { garbage_quarters_max: 8, runs_min: 5 * FANOUT, full_merge_percent: 60 };
+
+    /// The bytes that the merge into `target` writes after a flush of `flushed_bytes`.
+    pub(super) const fn merged_bytes(self, target: Target, flushed_bytes: u64) -> u64 {
+        let percent = match target {
+            Target::Run(_) => MERGE_PERCENT,
+            Target::MainTree => self.full_merge_percent,
+        };
+        flushed_bytes * percent / 100
+    }
 }
 
 /// The runs of a generation. A generation without runs has no manifest.

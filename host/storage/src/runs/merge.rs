@@ -16,9 +16,6 @@ use super::{
 };
 use crate::{PAIRS, Slice, fatal_error, pair_list::PairList};
 
-/// Each merge writes this many bytes per flushed byte, so that it ends before the next merge of its kind is due.
-const PACE: u64 = 2;
-
 /// With a small cache, more steps after one flush would mostly wait for the disk.
 const STEPS_MAX: u64 = 16;
 
@@ -47,9 +44,11 @@ impl Space {
         if !self.allows_runs(flush) {
             return Vec::new();
         }
-        let bytes = PACE * flush.changes.pair_bytes();
-        let count = bytes.div_ceil(1 + self.cache as u64 / 4).clamp(1, STEPS_MAX);
-        let steps_of = |target| (0..count).map(move |_| MergeStep { target, bytes: bytes / count });
+        let steps_of = |target| {
+            let bytes = self.merge_policy().merged_bytes(target, flush.changes.pair_bytes());
+            let count = bytes.div_ceil(1 + self.cache as u64 / 4).clamp(1, STEPS_MAX);
+            (0..count).map(move |_| MergeStep { target, bytes: bytes / count })
+        };
         manifest.targets().into_iter().flat_map(steps_of).collect()
     }
 }

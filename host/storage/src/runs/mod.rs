@@ -9,8 +9,8 @@
 //!            pairs                            the main tree, which also has all other tables
 //! ```
 //! - A deletion removes its key from every run. There are no tombstones, so a scan never passes deleted keys.
-//! - After each flush, all merges continue by twice its size. Each step is a transaction that moves the smallest keys
-//!   out of the inputs. So a merge needs little extra space, and nothing to recover after a crash.
+//! - After each flush, all merges continue in proportion to its size. Each step is a transaction that moves the
+//!   smallest keys out of the inputs. So a merge needs little extra space, and nothing to recover after a crash.
 //!
 //! `writer.rs` stores a flush, `manifest.rs` decides what is merged, and `merge.rs` does it.
 //! `merged.rs` reads several runs as one.

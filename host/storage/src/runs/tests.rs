@@ -116,7 +116,12 @@ impl Store {
         for step in 0..200 {
             let (table, key) = key(self.rng.below(self.keys + 10));
             let key = full_key(table, &key);
-            assert_eq!(view.get(&key).unwrap().as_ref(), model.get(&key));
+            let expected = model.get(&key);
+            let mut lent = Vec::new();
+            view.with_value(&key, &mut |value| lent.push(value.map(Bytes::copy_from_slice)))
+                .unwrap();
+            assert_eq!(lent, [expected.cloned()]);
+            assert_eq!(view.get(&key).unwrap().as_ref(), expected);
             if step < 10 {
                 let end = full_key(TableId(table.0 + 1), &[]);
                 let page = view.scan(&key, &end, step).unwrap();

@@ -53,7 +53,7 @@ impl Space {
     }
 
     /// Merges are postponed while lookups do not need the file, and the disk has ample room for hidden pairs.
-    fn merge_policy(self) -> MergePolicy {
+    pub(super) fn merge_policy(self) -> MergePolicy {
         let (_, live) = self.live.unwrap_or_default();
         let has_ample_room = self.free / FREE_BYTES_PER_LIVE_BYTE_MIN > live;
         if self.is_resident && has_ample_room { MergePolicy::LAZY } else { MergePolicy::EAGER }
@@ -105,10 +105,15 @@ impl<'t> FlushWriter<'t> {
         let table = manifest.table;
         let changes = &flush.changes;
         let is_for_run = |write: &&Write| has_new_run && write.value().is_some();
-        let in_place = || changes.writes_of(table).filter(|write| !is_for_run(write));
-        self.remove_from_runs(&mut manifest, in_place())?;
+        // Each pass over the writes waits for memory, so none is made if they all go into the run.
+        let in_place: Vec<&Write> = if has_new_run && deletions == 0 {
+            Vec::new()
+        } else {
+            changes.writes_of(table).filter(|write| !is_for_run(write)).collect()
+        };
+        self.remove_from_runs(&mut manifest, in_place.iter().copied())?;
         let other_tables = changes.tables().filter(|other| *other != table);
-        for write in other_tables.flat_map(|other| changes.writes_of(other)).chain(in_place()) {
+        for write in other_tables.flat_map(|other| changes.writes_of(other)).chain(in_place) {
             self.write_in_place(&mut tree, Some(&mut manifest), pair(write))?;
         }
         if has_new_run {

@@ -131,7 +131,14 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
 /// Only a warning, because the node still serves every request.
 fn check_memory(report: &NodeReport) -> Option<Finding> {
     let memory = report.status.machine.memory.as_ref()?;
-    let recommended_mib = memory.recommended_mib?;
+    let recommended_mib = memory.recommended_mib?.min(host_io::MemoryLimit::MIB_MAX);
+    let advice = if recommended_mib > memory.limit_mib {
+        format!(
+            "For full speed, restart the node with --memory-mib {recommended_mib}, or delete data."
+        )
+    } else {
+        "For full speed, delete data: --memory-mib is already at its maximum.".to_owned()
+    };
     let finding = Finding::problem(
         "little-memory",
         format!(
@@ -139,9 +146,7 @@ fn check_memory(report: &NodeReport) -> Option<Finding> {
             report.name(),
             memory.limit_mib
         ),
-        format!(
-            "For full speed, restart the node with --memory-mib {recommended_mib}, or delete data."
-        ),
+        advice,
     );
     Some(finding.with(Severity::Warning))
 }
@@ -250,6 +255,13 @@ mod tests {
         let found = findings(json!({ "limitMib": 256, "dataFits": false, "recommendedMib": 640 }));
         assert_eq!((found[0].code, found[0].severity), ("little-memory", Severity::Warning));
         assert!(found[0].advice.contains("--memory-mib 640"), "{}", found[0].advice);
+        let advice_at = |limit_mib: u64| {
+            let memory =
+                json!({ "limitMib": limit_mib, "dataFits": false, "recommendedMib": 90_000 });
+            findings(memory).remove(0).advice
+        };
+        assert!(advice_at(40_000).contains("--memory-mib 65536,"));
+        assert!(advice_at(65_536).contains("already at its maximum"));
     }
 
     #[test]

@@ -63,7 +63,11 @@ struct Trial {
 
 impl Trial {
     fn start(system: &str, seed: u64) -> Self {
-        let node = SmallCluster::start(system, &[DISK_MIB], &OPTIONS);
+        Self::start_with(system, seed, &[])
+    }
+
+    fn start_with(system: &str, seed: u64, options: &[&str]) -> Self {
+        let node = SmallCluster::start(system, &[DISK_MIB], &[&OPTIONS, options].concat());
         Self { node, seed, rng: Rng::new(seed), last_id: 0, kills: 0 }
     }
 
@@ -141,8 +145,12 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 fn check<W: Workload>() {
+    check_with::<W>(&[]);
+}
+
+fn check_with<W: Workload>(options: &[&str]) {
     for seed in seeds() {
-        let mut trial = Trial::start(W::SYSTEM, seed);
+        let mut trial = Trial::start_with(W::SYSTEM, seed, options);
         let mut workload = W::new(&mut trial);
         let mut steps = 0;
         let mut refusals = 0;

@@ -4,7 +4,7 @@ use std::thread;
 
 use harness::wait_until;
 
-use super::{DiskFull, Trial, VALUE_BYTES, Workload, check, filler, recover};
+use super::{DiskFull, Trial, VALUE_BYTES, Workload, check, check_with, filler, recover};
 use crate::redis::resp::Reply;
 
 /// A script that writes a given number of keys with values of a given size.
@@ -81,6 +81,13 @@ impl Workload for Store {
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn deleting_recovers_from_a_full_disk() {
     check::<Store>();
+}
+
+/// Such a node postpones its merges while the disk has room, so replaced values take more space.
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn deleting_recovers_from_a_full_disk_with_the_data_in_memory() {
+    check_with::<Store>(&["--memory-mib", "512"]);
 }
 
 #[test]

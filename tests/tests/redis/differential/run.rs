@@ -70,10 +70,21 @@ fn scan_all(connection: &mut Connection, request: &Request, cursor: usize) -> io
 impl Pair {
     /// Runs requests on both servers, each over one connection.
     pub(super) fn run(self, requests: &[Request]) -> Result<(), Difference> {
+        self.run_with_faults(requests, |_, _| {})
+    }
+
+    /// Like [`Pair::run`]. Before each request, `inject` gets its index and the connection to archipel, which `inject`
+    /// must replace if it restarts the server.
+    pub(super) fn run_with_faults(
+        self,
+        requests: &[Request],
+        mut inject: impl FnMut(usize, &mut Connection),
+    ) -> Result<(), Difference> {
         let mut redis = connect_to_empty(self.redis);
         let mut archipel = connect_to_empty(self.archipel);
         let begin = Instant::now();
         for (index, request) in requests.iter().enumerate() {
+            inject(index, &mut archipel);
             let execute = |connection: &mut Connection| {
                 let reply = match request.iter().position(|arg| arg == "every") {
                     Some(cursor) => scan_all(connection, request, cursor),

@@ -2,8 +2,14 @@
 
 use std::env;
 
+use harness::{program, wait_until};
+
 use super::{Request, draw, large, run::Pair};
-use crate::redis::servers::{Release, Server, members};
+use crate::redis::{
+    resident_data,
+    resp::ok,
+    servers::{Release, Server, members},
+};
 
 /// The number of requests for each seed.
 const REQUESTS: usize = 300;
@@ -44,6 +50,47 @@ fn random_requests_get_the_same_replies_as_from_redis() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn large_collections_get_the_same_replies_as_from_redis() {
     compare(12, |seed| large::requests(seed, REQUESTS));
+}
+
+/// Filler keys force flushes, and make the data outgrow the node's memory halfway through each seed. The next seed
+/// begins without data, so the limit is crossed in both directions.
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn replies_stay_the_same_across_kills_while_the_data_outgrows_the_memory() {
+    const REQUESTS_PER_FILL: usize = 20;
+    const FILL_MIB: usize = 12;
+    let redis = Server::release(Release::Redis8, &[]);
+    let mut archipel = Server::archipel_with(1, &["--memory-mib", "256"]);
+    let pair = Pair { redis: redis.ports[0], archipel: archipel.ports[0] };
+    let first = number("ARCHIPEL_SEED", 1);
+    for seed in first..first + number("ARCHIPEL_REDIS_SEEDS", 2) {
+        let outcome = pair.run_with_faults(&large::requests(seed, REQUESTS), |index, client| {
+            if index % REQUESTS_PER_FILL != 0 {
+                return;
+            }
+            let fills = index / REQUESTS_PER_FILL;
+            let mut filler = archipel.open(0);
+            assert_eq!(filler.execute(&["select", "1"]).unwrap(), ok());
+            resident_data::write(&mut filler, fills * FILL_MIB..(fills + 1) * FILL_MIB);
+            if fills == 1 {
+                wait_until_data_fits(&mut archipel, true);
+            }
+            if fills % 3 == 2 {
+                archipel.restart_with(0, program());
+                *client = archipel.open(0);
+            }
+        });
+        if let Err(difference) = outcome {
+            panic!("Seed {seed}:\n{difference}");
+        }
+        wait_until_data_fits(&mut archipel, false);
+    }
+}
+
+fn wait_until_data_fits(server: &mut Server, fits: bool) {
+    wait_until(&format!("the status says that `dataFits` is {fits}"), || {
+        resident_data::memory_of(server, 0)["dataFits"] == fits
+    });
 }
 
 /// Checks that the comparison can find a difference at all.
