@@ -39,7 +39,10 @@ impl MemoryBudget {
         if measure().is_some() {
             limits.resident = Some(host_io::MemoryLimit { bytes: self.total_bytes, measure });
             // Larger flushes make fewer sorted runs. The writes that may wait behind a flush stay the same.
-            limits.flush_bytes_max = 3 * self.share;
+            limits.flush_bytes_max = 5 * self.share / 2;
+            // redb keeps the pages of a transaction in half of its cache. If a flush did not fit there, nearly all its
+            // pages would be written, read again for their checksums, and written a second time.
+            limits.tables_cache_bytes = bytes(2 * limits.flush_bytes_max);
         }
     }
 
