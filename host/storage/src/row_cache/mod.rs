@@ -30,11 +30,7 @@ use std::{
     },
 };
 
-use bytes::Bytes;
-use kernel::{
-    FatalError,
-    tables::{KeyGroup, MemTable, PREFETCHED_KEYS_MAX, prefetch_rows},
-};
+use kernel::tables::{KeyGroup, MemTable, PREFETCHED_KEYS_MAX, prefetch_rows};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::key_filter::position_among;
