@@ -68,9 +68,7 @@ fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
     let text = options.scenario.value("nodes").unwrap_or("3,5,7");
     let sizes: Result<Vec<u64>, _> = text.split(',').map(str::parse).collect();
     sizes.ok().filter(|sizes| !sizes.contains(&0)).ok_or_else(|| {
-        CommandError::usage(format!(
-            "--nodes {text}: with --bench, give numbers of nodes, as in --nodes 3,5,7."
-        ))
+        CommandError::usage(format!("--nodes {text}: give numbers of nodes, as in --nodes 3,5,7."))
     })
 }
 
