@@ -27,7 +27,7 @@ pub(super) fn caption_call(call: &ChatInput) -> Caption {
             Caption::new(["reports who is online", "signale qui est en ligne"], &[])
         }
         ChatInput::ListUsers(room) => {
-            about(["asks who is in room {0}", "demande qui est dans le salon {0}"], room)
+            about(["asks who is in room {0}", "demande qui est au salon {0}"], room)
         }
         ChatInput::DeleteRoom(room) => about(["deletes room {0}", "supprime le salon {0}"], room),
     }

@@ -115,7 +115,7 @@ fn clients_of_the_chat_post_and_read_messages() {
     let expected = [
         ["posts “t7” in room r1: done, message 2", "envoie « t7 » au salon r1: fait, message 2"],
         ["reads room r1: “t6, t7”", "lit le salon r1: « t6, t7 »"],
-        ["asks who is in room r1: nobody", "demande qui est dans le salon r1: personne"],
+        ["asks who is in room r1: nobody", "demande qui est au salon r1: personne"],
         ["reads room r2: refused, there is no such room", "lit le salon r2: refusé, salon inconnu"],
     ];
     assert_captions("--system chat --seed 2", &expected);
