@@ -433,16 +433,18 @@ fn task_code_and_result_fit_a_laptop_and_a_phone() {
         browser.resize(width, 720);
         browser.prefer(&[("prefers-color-scheme", scheme)]);
         assert_eq!(browser.evaluate("document.documentElement.scrollWidth <= innerWidth"), true);
-        let is_visible = |selector| {
+        let is_visible = |selector, height_min| {
             format!(
-                "(({{ top, bottom }}) => top >= 0 && bottom <= 720 && bottom - top > 30)(\
+                "(({{ top, bottom }}) => top >= 0 && bottom <= 720 && bottom - top > {height_min})(\
                  document.querySelector('{selector}').getBoundingClientRect())"
             )
         };
         if width == 1280 {
             browser.evaluate("scrollTo(0, 0)");
-            for selector in ["article h1", ".lab .editor", ".lab .result"] {
-                assert_eq!(browser.evaluate(&is_visible(selector)), true, "{selector}");
+            // Beside a docked lab, the heading is a single line in a font of 22 pixels.
+            let parts = [("article h1", 22), (".lab .editor", 30), (".lab .result", 30)];
+            for (selector, height_min) in parts {
+                assert_eq!(browser.evaluate(&is_visible(selector, height_min)), true, "{selector}");
             }
         } else {
             browser.evaluate("document.querySelector('.lab').scrollIntoView()");
