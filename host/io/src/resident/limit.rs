@@ -9,6 +9,9 @@ const CACHE_PERCENT: u64 = 75;
 /// ...less this many bytes. A node under load needs the rest.
 const BASE_BYTES: u64 = 64 * MIB;
 
+/// Data counts as displaced only if both the data and the released shards exceed this fraction of the cache.
+const NEGLIGIBLE_FRACTION: u64 = 16;
+
 /// The recommended limit lets the data grow by this much.
 const GROWTH_PERCENT: u64 = 25;
 
@@ -48,13 +51,17 @@ impl MemoryLimit {
 
     /// Estimates whether keys and values of `data_bytes` fit into a cache with this usage.
     pub(super) fn assess(self, data_bytes: u64, cache: RowCacheUsage) -> DataMemory {
-        let recommended_limit_bytes = (!cache.has_room_for(data_bytes)).then(|| {
-            let needed_bytes = cache.capacity_for(data_bytes);
-            // If the data would fit but requests have displaced it, the limit must grow by what they took.
-            let released_bytes =
-                (self.row_cache_bytes() as u64).saturating_sub(cache.capacity_bytes);
-            let cache_bytes = needed_bytes / 100 * (100 + GROWTH_PERCENT) + released_bytes;
-            ((cache_bytes + BASE_BYTES) / CACHE_PERCENT * 100).next_multiple_of(ROUNDING_BYTES)
+        let full_bytes = self.row_cache_bytes() as u64;
+        let released_bytes = full_bytes.saturating_sub(cache.capacity_bytes);
+        // The keys of a released shard are read from the file, however much room the other shards have.
+        let is_displaced = released_bytes.min(data_bytes) > full_bytes / NEGLIGIBLE_FRACTION;
+        let fits = cache.has_room_for(data_bytes) && !is_displaced;
+        let recommended_limit_bytes = (!fits).then(|| {
+            // If requests have displaced the data, the limit must also grow by what they took.
+            let cache_bytes =
+                cache.capacity_for(data_bytes) / 100 * (100 + GROWTH_PERCENT) + released_bytes;
+            let limit_bytes = (cache_bytes + BASE_BYTES) / CACHE_PERCENT * 100;
+            limit_bytes.max(self.bytes + 1).next_multiple_of(ROUNDING_BYTES)
         });
         DataMemory {
             limit_bytes: self.bytes,
@@ -91,7 +98,14 @@ mod tests {
 
     #[test]
     fn data_that_requests_have_displaced_gets_a_larger_limit_too() {
-        assert_eq!(recommended(1024, 300, 300), None);
         assert_eq!(recommended(1024, 300, 400), Some(1280));
+        // The remaining shards have room for this much data, but they do not get the keys of the released ones.
+        assert_eq!(recommended(1024, 100, 300), Some(1152));
+    }
+
+    #[test]
+    fn a_small_release_or_very_little_data_gets_no_recommendation() {
+        assert_eq!(recommended(1024, 300, 40), None);
+        assert_eq!(recommended(1024, 40, 300), None);
     }
 }

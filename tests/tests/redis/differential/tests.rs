@@ -52,32 +52,34 @@ fn large_collections_get_the_same_replies_as_from_redis() {
     compare(12, |seed| large::requests(seed, REQUESTS));
 }
 
-/// Filler keys force flushes, and make the data outgrow the node's memory halfway through each seed. The next seed
+/// Filler keys force flushes, and make the data outgrow the node's memory during each seed. The next seed
 /// begins without data, so the limit is crossed in both directions.
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn replies_stay_the_same_across_kills_while_the_data_outgrows_the_memory() {
-    const REQUESTS_PER_FILL: usize = 20;
-    const FILL_MIB: usize = 12;
+    const FILLS: usize = 9;
+    const FILL_MIB: usize = 28;
     let redis = Server::release(Release::Redis8, &[]);
-    let mut archipel = Server::archipel_with(1, &["--memory-mib", "256"]);
+    let mut archipel = Server::archipel_with(1, &["--memory-mib", "384"]);
     let pair = Pair { redis: redis.ports[0], archipel: archipel.ports[0] };
     let first = number("ARCHIPEL_SEED", 1);
     for seed in first..first + number("ARCHIPEL_REDIS_SEEDS", 2) {
-        let outcome = pair.run_with_faults(&large::requests(seed, REQUESTS), |index, client| {
-            if index % REQUESTS_PER_FILL != 0 {
+        let requests = large::requests(seed, REQUESTS);
+        let requests_per_fill = requests.len().div_ceil(FILLS);
+        let outcome = pair.run_with_faults(&requests, |index, client| {
+            if index % requests_per_fill != 0 {
                 return;
             }
-            let fills = index / REQUESTS_PER_FILL;
+            let fills = index / requests_per_fill;
             let mut filler = archipel.open(0);
             assert_eq!(filler.execute(&["select", "1"]).unwrap(), ok());
             resident_data::write(&mut filler, fills * FILL_MIB..(fills + 1) * FILL_MIB);
-            if fills == 1 {
-                wait_until_data_fits(&mut archipel, true);
-            }
-            if fills % 3 == 2 {
+            if fills.is_multiple_of(2) {
                 archipel.restart_with(0, program());
                 *client = archipel.open(0);
+            }
+            if fills == 0 {
+                wait_until_data_fits(&mut archipel, true);
             }
         });
         if let Err(difference) = outcome {
