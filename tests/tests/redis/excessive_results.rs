@@ -10,7 +10,7 @@ fn peak_mib(client: &mut Connection) -> u64 {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn a_node_refuses_excessive_results_and_starts_again() {
     let mut server = Server::archipel_with(1, &["--memory-mib", "256"]);
     let mut client = server.open(0);
@@ -37,7 +37,7 @@ fn a_node_refuses_excessive_results_and_starts_again() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn replies_to_writes_that_nobody_reads_do_not_fill_the_memory() {
     let server = Server::archipel_with(1, &["--memory-mib", "256", "--request-timeout-ms", "8000"]);
     let mut client = server.open(0);

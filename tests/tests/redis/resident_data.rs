@@ -49,7 +49,7 @@ pub(super) fn memory_of(server: &mut Server, node: usize) -> Value {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn the_doctor_names_a_memory_limit_with_which_the_data_fits_again() {
     let mut server = Server::archipel_with(1, &["--memory-mib", "256"]);
     write(&mut server.open(0), 0..160);
@@ -72,7 +72,7 @@ fn the_doctor_names_a_memory_limit_with_which_the_data_fits_again() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn writes_that_are_too_few_for_a_flush_enter_the_cache_when_the_writes_pause() {
     let mut server = Server::archipel_with(1, &["--memory-mib", "1024"]);
     write(&mut server.open(0), 0..8);
@@ -82,7 +82,7 @@ fn writes_that_are_too_few_for_a_flush_enter_the_cache_when_the_writes_pause() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn a_node_that_installs_a_snapshot_loads_it_into_memory() {
     let options = ["--memory-mib", "512", "--retain-mib", "1", "--segment-mib", "8"];
     let mut server = Server::archipel_with(3, &options);

@@ -33,7 +33,7 @@ fn with_placeholder(words: usize, valid: Vec<Request>) -> Vec<Request> {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn the_commands_of_redis_survive_odd_names() {
     let mut server = Server::archipel(1);
     let mut connection = server.open(0);
