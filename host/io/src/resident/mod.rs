@@ -36,7 +36,7 @@ const SHORT_POLL: Duration = Duration::from_millis(10);
 /// How often it is measured otherwise.
 const LONG_POLL: Duration = Duration::from_millis(100);
 
-/// How often the node checks whether its data fits, and updates the metrics.
+/// How often the node frees the memory of deleted rows, checks whether its data fits, and updates the metrics.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// So many bytes of pairs are preloaded between two measurements, which takes a few milliseconds.
@@ -103,7 +103,7 @@ impl<N: Node> ResidentThread<N> {
         }
         let process_bytes = (self.limit.measure)().unwrap_or(0);
         self.adjust_cache(database, process_bytes);
-        self.report(database);
+        self.shrink_and_report(database);
         self.flush_if_paused();
         if self.may_preload(database)
             && let Some(position) = &mut self.preload
@@ -148,12 +148,14 @@ impl<N: Node> ResidentThread<N> {
         }
     }
 
-    fn report(&mut self, database: &FileDatabase) {
+    fn shrink_and_report(&mut self, database: &FileDatabase) {
         let now = Instant::now();
         if now < self.next_report {
             return;
         }
         self.next_report = now + REPORT_INTERVAL;
+        // Otherwise the memory of deleted rows would keep released shards from being restored.
+        database.row_cache().shrink();
         let data_bytes = self.shared.metrics.tables_used_bytes();
         let usage = database.row_cache().usage();
         let memory = self.limit.assess(data_bytes, usage);

@@ -273,6 +273,12 @@ impl RowCache {
         }
     }
 
+    /// Returns the memory of deleted rows to the operating system, in each shard that has lost many of them. All live
+    /// rows stay in the cache. Returns the number of bytes freed.
+    pub fn shrink(&self) -> usize {
+        self.shards.iter().map(|shard| lock(shard).shrink()).sum()
+    }
+
     /// Uses released shards again, as many as can grow by `bytes` in total. Returns false if it restores none.
     pub fn restore(&self, mut bytes: usize) -> bool {
         let mut has_restored = false;

@@ -188,6 +188,23 @@ impl Shard {
         bytes
     }
 
+    /// If more than half of the capacity was written but is no longer used, moves the rows into a new block. Returns
+    /// the memory that this has freed.
+    pub(super) fn shrink(&mut self) -> usize {
+        let unused_bytes = self.end_max - (self.end - self.dead_bytes);
+        if unused_bytes <= self.capacity / 2 {
+            return 0;
+        }
+        let Some(mut block) = map_block(self.capacity) else {
+            return 0;
+        };
+        self.compact(0);
+        block[..self.end].copy_from_slice(&self.rows()[..self.end]);
+        self.block = Some(block);
+        self.end_max = self.end;
+        unused_bytes
+    }
+
     /// Lets a released shard store rows again, if its capacity is at most `bytes`. Returns that capacity.
     pub(super) const fn restore_within(&mut self, bytes: usize) -> Option<usize> {
         if !self.is_released || self.capacity > bytes {

@@ -242,6 +242,20 @@ fn a_released_shard_stays_empty_until_it_is_restored() {
 }
 
 #[test]
+fn shrinking_frees_the_memory_of_deleted_rows_and_keeps_the_others() {
+    let cache = RowCache::resident(400_000);
+    let value = |number: u64| Some(format!("{number:0200}").into_bytes());
+    let full = Snapshot::empty(&cache).flush(&cache, (0..1400).map(|key| (key, value(key))));
+    assert_eq!(cache.shrink(), 0);
+    let rest = full.flush(&cache, (100..1400).map(|key| (key, None)));
+    assert!(cache.shrink() > 1300 * 200);
+    assert_eq!(cache.shrink(), 0);
+    assert_eq!(rest.count_hits(&cache, 100), 100);
+    let refilled = rest.flush(&cache, (100..1400).map(|key| (key, value(key + 1))));
+    assert_eq!(refilled.count_hits(&cache, 1400), 1400);
+}
+
+#[test]
 fn a_row_that_was_read_before_a_flush_is_not_preloaded_after_it() {
     let rng = &mut Rng::new(6);
     let cache = RowCache::resident(400_000);
