@@ -103,7 +103,13 @@ impl<N: Node> ResidentThread<N> {
         }
         let process_bytes = (self.limit.measure)().unwrap_or(0);
         self.adjust_cache(database, process_bytes);
-        self.shrink_and_report(database);
+        let now = Instant::now();
+        if now >= self.next_report {
+            self.next_report = now + REPORT_INTERVAL;
+            // Otherwise the memory of deleted rows would keep released shards from being restored.
+            database.row_cache().shrink();
+            self.report(database);
+        }
         self.flush_if_paused();
         if self.may_preload(database)
             && let Some(position) = &mut self.preload
@@ -148,14 +154,8 @@ impl<N: Node> ResidentThread<N> {
         }
     }
 
-    fn shrink_and_report(&mut self, database: &FileDatabase) {
-        let now = Instant::now();
-        if now < self.next_report {
-            return;
-        }
-        self.next_report = now + REPORT_INTERVAL;
-        // Otherwise the memory of deleted rows would keep released shards from being restored.
-        database.row_cache().shrink();
+    /// Publishes whether the data fits into the cache, and whether the cache holds it.
+    fn report(&self, database: &FileDatabase) {
         let data_bytes = self.shared.metrics.tables_used_bytes();
         let usage = database.row_cache().usage();
         let memory = self.limit.assess(data_bytes, usage);

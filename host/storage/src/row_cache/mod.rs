@@ -25,7 +25,7 @@ mod tests;
 use std::{
     array,
     sync::{
-        Arc, PoisonError, RwLock, RwLockWriteGuard,
+        Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -248,7 +248,7 @@ impl RowCache {
     pub fn usage(&self) -> RowCacheUsage {
         let mut usage = RowCacheUsage::default();
         for shard in &self.shards {
-            let shard = shard.read().unwrap_or_else(PoisonError::into_inner);
+            let shard = read(shard);
             usage.pair_bytes += shard.pair_bytes() as u64;
             usage.used_bytes += shard.live_bytes() as u64;
             usage.capacity_bytes += shard.capacity() as u64;
@@ -274,9 +274,15 @@ impl RowCache {
     }
 
     /// Returns the memory of deleted rows to the operating system, in each shard that has lost many of them. All live
-    /// rows stay in the cache. Returns the number of bytes freed.
-    pub fn shrink(&self) -> usize {
-        self.shards.iter().map(|shard| lock(shard).shrink()).sum()
+    /// rows stay in the cache.
+    pub fn shrink(&self) {
+        for shard in &self.shards {
+            // Most shards need no work, so their readers are not interrupted.
+            let is_sparse = read(shard).is_sparse();
+            if is_sparse {
+                lock(shard).shrink();
+            }
+        }
     }
 
     /// Uses released shards again, as many as can grow by `bytes` in total. Returns false if it restores none.
@@ -308,4 +314,9 @@ impl RowCache {
 /// Poisoning is ignored, because a thread that panics stops the node by other means.
 fn lock(shard: &RwLock<Shard>) -> RwLockWriteGuard<'_, Shard> {
     shard.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// As [`lock`], but shares the shard with other readers.
+fn read(shard: &RwLock<Shard>) -> RwLockReadGuard<'_, Shard> {
+    shard.read().unwrap_or_else(PoisonError::into_inner)
 }

@@ -188,21 +188,28 @@ impl Shard {
         bytes
     }
 
-    /// If more than half of the capacity was written but is no longer used, moves the rows into a new block. Returns
-    /// the memory that this has freed.
-    pub(super) fn shrink(&mut self) -> usize {
-        let unused_bytes = self.end_max - (self.end - self.dead_bytes);
-        if unused_bytes <= self.capacity / 2 {
-            return 0;
+    /// The part of the block that has been written, and so occupies memory.
+    pub(super) const fn occupied_bytes(&self) -> usize {
+        self.end_max
+    }
+
+    /// Whether more than half of the capacity was written but is no longer used.
+    pub(super) const fn is_sparse(&self) -> bool {
+        self.occupied_bytes() - (self.end - self.dead_bytes) > self.capacity / 2
+    }
+
+    /// If the shard is sparse, moves its rows into a new block, and returns the old one to the operating system.
+    pub(super) fn shrink(&mut self) {
+        if !self.is_sparse() {
+            return;
         }
         let Some(mut block) = map_block(self.capacity) else {
-            return 0;
+            return;
         };
         self.compact(0);
         block[..self.end].copy_from_slice(&self.rows()[..self.end]);
         self.block = Some(block);
         self.end_max = self.end;
-        unused_bytes
     }
 
     /// Lets a released shard store rows again, if its capacity is at most `bytes`. Returns that capacity.

@@ -246,10 +246,16 @@ fn shrinking_frees_the_memory_of_deleted_rows_and_keeps_the_others() {
     let cache = RowCache::resident(400_000);
     let value = |number: u64| Some(format!("{number:0200}").into_bytes());
     let full = Snapshot::empty(&cache).flush(&cache, (0..1400).map(|key| (key, value(key))));
-    assert_eq!(cache.shrink(), 0);
+    let bytes_freed_by_shrinking = || {
+        let occupied = || cache.shards.iter().map(|shard| super::read(shard).occupied_bytes());
+        let before: usize = occupied().sum();
+        cache.shrink();
+        before - occupied().sum::<usize>()
+    };
+    assert_eq!(bytes_freed_by_shrinking(), 0);
     let rest = full.flush(&cache, (100..1400).map(|key| (key, None)));
-    assert!(cache.shrink() > 1300 * 200);
-    assert_eq!(cache.shrink(), 0);
+    assert!(bytes_freed_by_shrinking() > 1300 * 200);
+    assert_eq!(bytes_freed_by_shrinking(), 0);
     assert_eq!(rest.count_hits(&cache, 100), 100);
     let refilled = rest.flush(&cache, (100..1400).map(|key| (key, value(key + 1))));
     assert_eq!(refilled.count_hits(&cache, 1400), 1400);
