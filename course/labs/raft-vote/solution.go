@@ -1,5 +1,5 @@
 // A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-snapshots.
-// A § names a section of the Raft paper. docs/lab.md describes the messages.
+// A § names a section of the Raft paper. The lab's page describes the messages.
 
 package main
 

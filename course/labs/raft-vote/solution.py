@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-snapshots.
-A § names a section of the Raft paper. docs/lab.md describes the messages.
+A § names a section of the Raft paper. The lab's page describes the messages.
 """
 
 from __future__ import annotations
