@@ -4,6 +4,7 @@ use std::{
     fs,
     os::unix::fs::{FileExt as _, MetadataExt as _},
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use harness::{Folder, Process, archipel, free_port, free_ports, wait_until};
@@ -223,6 +224,27 @@ fn fetch_does_not_overwrite_other_files() {
     fs::remove_file(&output).unwrap();
     assert_eq!(sharer.fetch(&output).0, Some(0));
     assert!(is_same(&output, &one) && !part.exists());
+}
+
+#[test]
+fn a_fetch_that_cannot_create_its_partial_file_leaves_nothing_behind() {
+    let folder = Folder::new("files-too-large");
+    let original = file(&folder, "original", MIB);
+    let sharer = Sharer::start(&[&original], &["--port", &free_port().to_string()]);
+    let output = folder.join("output");
+    // The limit on a file's size makes the first write fail, as a full disk would.
+    let mut limited = Command::new("sh");
+    limited.args(["-c", "trap '' XFSZ; ulimit -f 100; exec \"$@\"", "sh"]);
+    limited.arg(archipel().get_program());
+    limited.args(["dht", "fetch", &sharer.ids[0], "--node", &sharer.node]).arg(&output);
+    let mut fetching = Process::watch(&mut limited);
+    fetching.wait_for_line("output.part cannot be written");
+    assert_eq!(fetching.wait().code(), Some(2));
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "only the original is there");
+
+    assert_eq!(sharer.fetch(&output).0, Some(0));
+    assert!(is_same(&output, &original));
+    assert_eq!(output.metadata().unwrap().mode(), original.metadata().unwrap().mode());
 }
 
 #[test]

@@ -7,9 +7,9 @@
 
 use std::{
     collections::BTreeSet,
-    fs::{self, File, TryLockError},
+    fs::{self, File, Permissions, TryLockError},
     io::{self, ErrorKind},
-    os::unix::fs::FileExt as _,
+    os::unix::fs::{FileExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
 };
 
@@ -45,14 +45,10 @@ impl PartFile {
     /// Creates the partial file, or opens the file of an interrupted download.
     pub(super) fn open(output: &Path, id: FileId, info: &Info) -> CommandResult<Self> {
         let path = output.with_added_extension("part");
-        let mut options = File::options();
         let marker = format!("archipel fetches {id}\n");
-        options.read(true).write(true);
-        let (file, is_new) = match options.clone().create_new(true).open(&path) {
-            Ok(file) => (Ok(file), true),
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => (options.open(&path), false),
-            Err(error) => (Err(error), false),
-        };
+        let is_new = create_if_missing(&path, info.length, marker.as_bytes())
+            .map_err(|error| write_error(&path, &error))?;
+        let file = File::options().read(true).write(true).open(&path);
         let file = file.map_err(|error| write_error(&path, &error))?;
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => {
@@ -62,12 +58,11 @@ impl PartFile {
             Err(TryLockError::Error(error)) => return Err(write_error(&path, &error)),
             Ok(()) => {}
         }
-        let origin = if is_new {
-            file.write_all_at(marker.as_bytes(), info.length).map(|()| Origin::New)
-        } else {
-            detect_origin(&file, info.length, marker.as_bytes())
+        let origin = match detect_origin(&file, info.length, marker.as_bytes()) {
+            Ok(Origin::Resumed) if is_new => Origin::New,
+            Ok(origin) => origin,
+            Err(error) => return Err(write_error(&path, &error)),
         };
-        let origin = origin.map_err(|error| write_error(&path, &error))?;
         Ok(Self { file, path, origin })
     }
 
@@ -127,6 +122,28 @@ impl PartFile {
     }
 }
 
+/// Creates a partial file without any pieces. Returns false if a file of that name exists.
+///
+/// The file gets its name only after its last line is written. Otherwise a crash or a full disk would leave an empty
+/// file, which the next run would take for one of the user's.
+fn create_if_missing(path: &Path, length: u64, marker: &[u8]) -> io::Result<bool> {
+    if path.try_exists()? {
+        return Ok(false);
+    }
+    // As for any new file, the umask reduces these permissions.
+    let draft = tempfile::Builder::new()
+        .prefix(".archipel-fetch-")
+        .permissions(Permissions::from_mode(0o666))
+        .tempfile_in(folder_of(path))?;
+    draft.as_file().write_all_at(marker, length)?;
+    draft.as_file().sync_all()?;
+    match rename_durably(draft.path(), path) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
 fn detect_origin(file: &File, length: u64, marker: &[u8]) -> io::Result<Origin> {
     let metadata = file.metadata()?;
     let mut end = vec![0; marker.len()];
@@ -147,8 +164,12 @@ fn rename_durably(part: &Path, output: &Path) -> io::Result<()> {
             fs::rename(part, output)?;
         }
     }
-    let folder = output.parent().filter(|folder| !folder.as_os_str().is_empty());
-    File::open(folder.unwrap_or_else(|| Path::new(".")))?.sync_all()
+    File::open(folder_of(output))?.sync_all()
+}
+
+fn folder_of(path: &Path) -> &Path {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    folder.unwrap_or_else(|| Path::new("."))
 }
 
 fn write_error(path: &Path, error: &io::Error) -> CommandError {
