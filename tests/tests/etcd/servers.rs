@@ -183,5 +183,10 @@ impl Cluster {
 /// Runs a future on this thread. It fails the test if it hangs.
 pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async { timeout(TIMEOUT, work).await }).expect("the servers respond")
+    runtime.block_on(unless_hanging(work))
+}
+
+/// Awaits a future, and fails the test if it hangs.
+pub(crate) async fn unless_hanging<T>(work: impl Future<Output = T>) -> T {
+    timeout(TIMEOUT, work).await.expect("the servers respond")
 }

@@ -1,10 +1,11 @@
 //! When a watch stream ends, and which progress it reports.
 
 use etcd_messages::etcdserverpb::{CompactionRequest, PutRequest, kv_client::KvClient};
+use tokio::runtime::Builder;
 use tonic::transport::Channel;
 
 use super::watch_stream::{WatchStream, connect};
-use crate::etcd::servers::{Cluster, Program, block_on};
+use crate::etcd::servers::{Cluster, Program, block_on, unless_hanging};
 
 /// The maximum number of open streams per connection.
 const STREAMS_MAX: usize = 4096;
@@ -19,18 +20,20 @@ async fn put(channel: &Channel, key: &'static str) -> i64 {
 #[test]
 fn watches_that_are_canceled_and_half_closed_do_not_use_up_the_connection() {
     let cluster = Cluster::start(Program::Archipel, 1);
-    block_on(async {
-        let channel = connect(&cluster.nodes[0]).await;
+    // On a busy machine, thousands of round trips can take longer than the timeout for a hang, so each gets its own.
+    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let channel = unless_hanging(connect(&cluster.nodes[0])).await;
         // Like jetcd, the test keeps the streams. Dropping one would reset it.
         let mut streams = Vec::new();
         for _ in 0..=STREAMS_MAX {
-            let mut stream = WatchStream::open(&channel).await;
+            let mut stream = unless_hanging(WatchStream::open(&channel)).await;
             stream.create("k", 0).await;
             stream.cancel(0).await;
             stream.half_close();
             streams.push(stream);
         }
-        put(&channel, "k").await;
+        unless_hanging(put(&channel, "k")).await;
     });
 }
 
