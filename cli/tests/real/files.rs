@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, archipel, free_port, free_ports, wait_until};
+use harness::{Folder, Process, archipel, free_port, free_ports, program, wait_until};
 use kernel::Rng;
 use serde_json::Value;
 
@@ -235,7 +235,7 @@ fn a_fetch_that_cannot_create_its_partial_file_leaves_nothing_behind() {
     // The limit on a file's size makes the first write fail, as a full disk would.
     let mut limited = Command::new("sh");
     limited.args(["-c", "trap '' XFSZ; ulimit -f 100; exec \"$@\"", "sh"]);
-    limited.arg(archipel().get_program());
+    limited.arg(program());
     limited.args(["dht", "fetch", &sharer.ids[0], "--node", &sharer.node]).arg(&output);
     let mut fetching = Process::watch(&mut limited);
     fetching.wait_for_line("output.part cannot be written");
