@@ -97,6 +97,7 @@ fn name_fault(folder: &Folder, place: Place, name: &str, target: &str) -> (bool,
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn every_command_accepts_a_fault_name_or_suggests_the_nearest_one() {
     let folder = folder_with_program();
     let _up = Up::start_with(&["--forward-links"], &folder.join("cluster"), free_ports(3), 3, &[]);
@@ -118,6 +119,7 @@ fn every_command_accepts_a_fault_name_or_suggests_the_nearest_one() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn an_old_name_gives_the_same_run_as_the_current_one() {
     let folder = folder_with_program();
     let busy_sim = "sim --seed 8 --nodes 3 --time-limit 1s --fault-interval 50ms --json";

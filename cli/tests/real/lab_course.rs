@@ -89,6 +89,7 @@ node.run()
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_starter_fails_the_scene_that_its_comment_names_and_a_solution_counts_as_progress() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
@@ -210,6 +211,7 @@ fn a_missing_interpreter_is_named_with_what_to_install() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_folder_of_submissions_is_graded() {
     let learner = Learner::new();
     fs::create_dir_all(learner.0.join("class/dan")).unwrap();
@@ -242,6 +244,7 @@ fn a_watched_folder_is_checked_again_when_it_is_saved() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_teachers_variant_is_created_and_checked_by_path_and_its_progress_is_tracked_separately() {
     let learner = Learner::new();
     fs::create_dir_all(learner.0.join("term/echo")).unwrap();
@@ -278,6 +281,7 @@ fn a_teachers_variant_is_created_and_checked_by_path_and_its_progress_is_tracked
 
 /// The files are the examples of `course/labs/README.md`.
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn verifying_a_lab_folder_checks_the_solution_and_the_starter_and_the_mistakes() {
     let learner = Learner::new();
     let readme = include_str!("../../../course/labs/README.md");

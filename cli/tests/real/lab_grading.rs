@@ -94,6 +94,7 @@ fn grade_export(which: &str, options: &str) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn every_submission_of_an_export_gets_a_row() {
     grade_export("few", " --seed 1");
 }
@@ -150,6 +151,7 @@ fn assert_has(text: &Value, part: &str) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn a_score_counts_the_scenes_that_the_starter_fails_including_those_after_a_crash() {
     let teacher = Teacher::new();
     teacher.run("lab new pay-once --python --dir class/idle").success();
@@ -190,6 +192,7 @@ fn a_program_that_needs_what_this_machine_lacks_gets_a_note_and_no_score() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn a_program_that_writes_for_ever_is_ended_and_harms_no_other() {
     let teacher = Teacher::new();
     let solved = teacher.read("solved/main.py");
@@ -237,6 +240,7 @@ fn a_grader_that_is_killed_leaves_nothing_running() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn the_command_for_a_teachers_lab_works_in_the_students_folder_on_any_machine() {
     let teacher = Teacher::new();
     teacher.write("term/loud/manifest.toml", "variant-of = 'echo'");

@@ -153,6 +153,7 @@ fn a_program_is_carried_over_on_request_and_no_work_is_replaced() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_keyboard_shortcuts_of_watch_mode_work_and_the_terminal_is_restored_afterwards() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();

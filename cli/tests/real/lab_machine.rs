@@ -36,6 +36,7 @@ impl Machine {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_low_open_file_limit_is_raised_if_possible_and_otherwise_respected_or_reported() {
     let machine = Machine::new("python");
     let large = format!("{TEST} --node-count 10");
@@ -46,6 +47,7 @@ fn a_low_open_file_limit_is_raised_if_possible_and_otherwise_respected_or_report
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_that_is_killed_or_finds_the_disk_full_gets_no_verdict_and_no_score() {
     let machine = Machine::new("python");
     fs::create_dir(machine.0.join("class")).unwrap();

@@ -93,6 +93,7 @@ fn the_courses_container_needs_no_sources_and_replaces_no_file() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_commands_work_in_one_folder_in_any_order() {
     let lines = [
         ("lab debug --scene hello --editor", 0),

@@ -38,6 +38,7 @@ fn edit_users(file: &Path, arguments: &[&str]) -> bool {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn permissions_and_names_read_back_from_the_users_file() {
     let folder = Folder::new("written-users");
     let file = folder.join("users");
@@ -128,6 +129,7 @@ fn a_users_file_with_comments_permits_only_what_it_names() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn options_read_back_from_a_printed_configuration() {
     let folder = Folder::new("written-config");
     let file = folder.join("node.toml");

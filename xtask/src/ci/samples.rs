@@ -28,6 +28,20 @@ pub(super) const LABS: &[&str] = &[
     "slips_in_typescript_get_their_advice",
     "a_compiler_error_and_a_panic_show_the_learners_line",
     "node_inspect_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed",
+    // The commands around a lab, its limits, and grading
+    "a_starter_fails_the_scene_that_its_comment_names_and_a_solution_counts_as_progress",
+    "a_folder_of_submissions_is_graded",
+    "verifying_a_lab_folder_checks_the_solution_and_the_starter_and_the_mistakes",
+    "a_teachers_variant_is_created_and_checked_by_path_and_its_progress_is_tracked_separately",
+    "the_commands_work_in_one_folder_in_any_order",
+    "the_keyboard_shortcuts_of_watch_mode_work_and_the_terminal_is_restored_afterwards",
+    "a_node_that_is_killed_or_finds_the_disk_full_gets_no_verdict_and_no_score",
+    "a_low_open_file_limit_is_raised_if_possible_and_otherwise_respected_or_reported",
+    "a_score_counts_the_scenes_that_the_starter_fails_including_those_after_a_crash",
+    "every_submission_of_an_export_gets_a_row",
+    "the_command_for_a_teachers_lab_works_in_the_students_folder_on_any_machine",
+    "a_program_that_writes_for_ever_is_ended_and_harms_no_other",
+    "an_endless_loop_is_a_hang_and_python_shows_where",
 ];
 
 pub(super) const FAULTS: &[&str] = &[
@@ -57,6 +71,9 @@ pub(super) const FAULTS: &[&str] = &[
     "long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn",
     "a_subscriber_gets_all_messages_of_many_pipelines",
     "a_thousand_idle_connections_do_not_disturb_other_clients",
+    // The names of the faults, in every command
+    "every_command_accepts_a_fault_name_or_suggests_the_nearest_one",
+    "an_old_name_gives_the_same_run_as_the_current_one",
 ];
 
 pub(super) const INTEROP: &[&str] = &[
@@ -72,6 +89,10 @@ pub(super) const INTEROP: &[&str] = &[
     // HTTP and WebSockets, from Python and Node
     "producers_and_workers_of_all_languages_share_their_tasks",
     "the_typescript_bot_replies",
+    // Thousands of watch streams, and files that archipel writes and reads again
+    "watches_that_are_canceled_and_half_closed_do_not_use_up_the_connection",
+    "permissions_and_names_read_back_from_the_users_file",
+    "options_read_back_from_a_printed_configuration",
 ];
 
 /// Without the modules for browsers, the program runs the simulated cluster itself, as after `cargo install`.
@@ -96,7 +117,7 @@ pub(super) const BROWSER: &[&str] = &[
 pub(super) const SIMULATIONS: &[&str] = &[
     // The saved findings of the simulator
     "fixed_bugs_stay_fixed_and_their_runs_still_exercise_them",
-    // Tests that compute for some seconds, which `cargo test` leaves out to stay within ten minutes
+    // Tests that compute for some seconds, which `cargo test` leaves out to stay short
     "stores_keep_their_promises_and_runs_are_deterministic",
     "chats_keep_their_promises_and_runs_are_deterministic",
     "shop_and_bank_agree_and_runs_are_deterministic",
@@ -112,6 +133,20 @@ pub(super) const SIMULATIONS: &[&str] = &[
     "a_vote_request_that_does_not_wait_for_the_disk_loses_an_acknowledged_entry",
     "a_response_is_bounded",
     "a_node_that_breaks_the_protocol_is_named",
+    "a_finding_can_be_shrunk_and_has_its_history",
+    "every_command_of_the_store_stays_within_a_turn",
+    "erased_disks_never_mix_two_histories_or_stop_a_healthy_cluster",
+    "tombstones_are_removed_as_fast_as_a_steady_load_makes_them",
+    "consumers_are_woken_and_no_task_is_held_for_a_consumer_that_has_left",
+    "stored_values_are_found_and_equal_seeds_give_equal_measurements",
+    "blocked_clients_subscribers_and_caches_miss_nothing",
+    "a_run_without_a_mutant_is_not_affected_by_one_with_a_mutant",
+    "services_tolerate_absurd_clocks",
+    "pending_entries_match_the_model",
+    "a_damaged_payload_changes_nothing",
+    "a_restored_value_equals_the_dumped_value",
+    "growing_scripts_run_out_of_memory",
+    "endless_scripts_run_out_of_steps",
 ];
 
 /// Returns the command that runs the ignored tests with these names.

@@ -108,6 +108,7 @@ fn measured(seed: u64, hostile_percent: u64, paths: u64) -> ExperimentResult {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn stored_values_are_found_and_equal_seeds_give_equal_measurements() {
     let first = measured(1, 0, 2);
     assert!(

@@ -182,6 +182,7 @@ impl Run {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn pending_entries_match_the_model() {
     let mut most = 0;
     for seed in 0..SEEDS {
