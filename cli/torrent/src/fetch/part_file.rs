@@ -7,9 +7,9 @@
 
 use std::{
     collections::BTreeSet,
-    fs::{self, File, Permissions, TryLockError},
+    fs::{self, File, TryLockError},
     io::{self, ErrorKind},
-    os::unix::fs::{FileExt as _, PermissionsExt as _},
+    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
 };
 
@@ -130,11 +130,10 @@ fn create_if_missing(path: &Path, length: u64, marker: &[u8]) -> io::Result<bool
     if path.try_exists()? {
         return Ok(false);
     }
-    // As for any new file, the umask reduces these permissions.
+    // Unlike `tempfile_in`, this gives the file the usual permissions, and keeps its hidden name out of errors.
     let draft = tempfile::Builder::new()
         .prefix(".archipel-fetch-")
-        .permissions(Permissions::from_mode(0o666))
-        .tempfile_in(folder_of(path))?;
+        .make_in(folder_of(path), |draft| File::create_new(draft))?;
     draft.as_file().write_all_at(marker, length)?;
     draft.as_file().sync_all()?;
     match rename_durably(draft.path(), path) {
