@@ -50,6 +50,7 @@ fn the_program_of_the_manual_is_valid_with_every_seed_and_in_real_time() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_failure_is_explained_and_its_command_reproduces_it() {
     // `–-nemesis` begins with a typographic dash, as it does when copied from the challenge's web page.
     let mut test =
@@ -88,6 +89,7 @@ fn a_difference_between_two_runs_of_a_seed_is_reported() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn typical_mistakes_get_their_own_advice() {
     let edited = |old, new| echo_program().replace(old, new);
     let drops_requests = "print('KeyError', file=sys.stderr); continue";

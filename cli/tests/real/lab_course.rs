@@ -43,6 +43,7 @@ impl Learner {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_seed_always_gives_the_same_story_and_the_printed_command_reproduces_the_shrunk_run() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
@@ -142,6 +143,7 @@ fn a_short_starter_gets_no_hint_about_its_ready_made_code() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_short_starter_of_a_session_continues_the_short_program_of_the_session_before() {
     let learner = Learner::new();
     learner.run(".", "lab new raft-vote --python --short --lang fr").success();
@@ -232,6 +234,7 @@ fn a_folder_of_submissions_is_graded() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_watched_folder_is_checked_again_when_it_is_saved() {
     let learner = Learner::new();
     learner.run(".", "lab new echo --python").success();

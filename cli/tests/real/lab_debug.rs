@@ -22,6 +22,7 @@ fn debug(folder: &LabFolder, options: &str, commands: &str) -> (Option<i32>, Str
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn pdb_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed() {
     for python in pythons() {
         let folder = LabFolder::new("pay-once", &python);
@@ -82,6 +83,7 @@ fn in_a_random_run_the_node_that_breaks_an_invariant_is_replayed() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_editor_configuration_runs_the_replay_and_does_not_overwrite_an_existing_one() {
     let python = pythons().remove(0);
     let folder = LabFolder::new("pay-once", &python);

@@ -106,6 +106,7 @@ fn thirty_submissions_in_mixed_shapes_are_graded() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn a_failure_under_secret_seeds_is_reproduced_by_its_command() {
     let teacher = Teacher::new();
     // This lab has only random runs, so the starter cannot fail in a written scene.
@@ -173,6 +174,7 @@ fn a_score_counts_the_scenes_that_the_starter_fails_including_those_after_a_cras
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn a_program_that_needs_what_this_machine_lacks_gets_a_note_and_no_score() {
     let teacher = Teacher::new();
     let solved = teacher.read("solved/main.py");
@@ -262,6 +264,7 @@ fn the_command_for_a_teachers_lab_works_in_the_students_folder_on_any_machine() 
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
     let teacher = Teacher::new();
     let export = "class/assignment_5_export";

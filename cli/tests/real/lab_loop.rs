@@ -52,6 +52,7 @@ fn read(learner: &Learner, path: &str) -> String {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_lab_list_and_the_hints_refer_to_the_rule_that_was_broken() {
     let learner = Learner::new();
     assert!(learner.run(".", "lab list").success().contains("archipel lab new echo"));
@@ -80,6 +81,7 @@ fn the_lab_list_and_the_hints_refer_to_the_rule_that_was_broken() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_trace_ends_at_the_failure_and_fits_its_width() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();
@@ -106,6 +108,7 @@ fn a_trace_ends_at_the_failure_and_fits_its_width() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_program_is_carried_over_on_request_and_no_work_is_replaced() {
     let learner = Learner::new();
     learner.run(".", "lab new work-queue --python").success();

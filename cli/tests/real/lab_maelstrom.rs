@@ -54,6 +54,7 @@ fn every_command_line_of_the_tutorial_and_of_gossip_glomers_runs() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn options_are_accepted_in_all_forms_that_maelstrom_accepts() {
     let echo = source("course/examples/echo.py");
     for (options, heading) in [

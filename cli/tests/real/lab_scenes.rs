@@ -24,6 +24,7 @@ fn raft(folder: &Folder, old: &str, new: &str) -> String {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_failed_scene_gets_a_story_and_a_command_that_reproduces_it() {
     let folder = Folder::new("scenes");
     let early = r#"node.log("\x1b[2J"); node.send(candidate, "#;

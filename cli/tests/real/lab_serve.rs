@@ -39,6 +39,7 @@ pub(crate) fn serve_probe(options: &[&str]) -> ((Process, Folder), u16) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn three_nodes_of_raft_survive_the_loss_of_one_and_keep_their_data_when_all_are_killed() {
     let folder = Folder::new("lab-serve-raft");
     let first = free_ports(3);

@@ -33,6 +33,7 @@ fn shell(folder: &Folder, line: &str) -> Command {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn printed_commands_work_as_they_are_pasted() {
     let folder = install();
     let paste = |line: &str, code| {

@@ -42,6 +42,23 @@ pub(super) const LABS: &[&str] = &[
     "the_command_for_a_teachers_lab_works_in_the_students_folder_on_any_machine",
     "a_program_that_writes_for_ever_is_ended_and_harms_no_other",
     "an_endless_loop_is_a_hang_and_python_shows_where",
+    "a_failure_is_explained_and_its_command_reproduces_it",
+    "typical_mistakes_get_their_own_advice",
+    "a_seed_always_gives_the_same_story_and_the_printed_command_reproduces_the_shrunk_run",
+    "a_watched_folder_is_checked_again_when_it_is_saved",
+    "the_short_starter_of_a_session_continues_the_short_program_of_the_session_before",
+    "pdb_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed",
+    "the_editor_configuration_runs_the_replay_and_does_not_overwrite_an_existing_one",
+    "a_failure_under_secret_seeds_is_reproduced_by_its_command",
+    "a_program_that_needs_what_this_machine_lacks_gets_a_note_and_no_score",
+    "an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas",
+    "a_program_is_carried_over_on_request_and_no_work_is_replaced",
+    "a_trace_ends_at_the_failure_and_fits_its_width",
+    "the_lab_list_and_the_hints_refer_to_the_rule_that_was_broken",
+    "options_are_accepted_in_all_forms_that_maelstrom_accepts",
+    "a_failed_scene_gets_a_story_and_a_command_that_reproduces_it",
+    "three_nodes_of_raft_survive_the_loss_of_one_and_keep_their_data_when_all_are_killed",
+    "printed_commands_work_as_they_are_pasted",
 ];
 
 pub(super) const FAULTS: &[&str] = &[
@@ -64,6 +81,10 @@ pub(super) const FAULTS: &[&str] = &[
     "a_power_cut_keeps_whatever_may_be_durable",
     "a_power_cut_undoes_each_kind_of_unflushed_write",
     "a_power_cut_changes_nothing_outside_the_folder",
+    // Whether the faults of `archipel chaos` have had an effect
+    "a_node_that_never_serves_is_not_healthy",
+    "the_last_line_reports_a_missing_failover_unless_the_file_expects_none",
+    "the_leader_query_selects_the_leader_and_a_wrong_query_is_reported",
     // Many clients at once, which need more open files than `cargo test` may have.
     "small_chunked_bodies_reserve_no_extra_memory",
     "a_hundred_viewers_cost_the_other_nodes_no_more_than_one",
