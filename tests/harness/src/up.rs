@@ -4,7 +4,12 @@ use std::{ops::Range, path::Path};
 
 use serde_json::Value;
 
-use crate::{process::Process, program::archipel, status::status, wait::wait_for};
+use crate::{
+    process::Process,
+    program::archipel,
+    status::status,
+    wait::{TIMEOUT, poll, wait_for},
+};
 
 /// A running `archipel up`. It is killed with its nodes when this value is dropped.
 #[derive(Debug)]
@@ -47,7 +52,8 @@ impl Up {
     /// for example by the same test in another checkout, it waits for them.
     #[must_use]
     pub fn start_on_fixed_ports(folder: &Path, port: u16, nodes: u16, arguments: &[&str]) -> Self {
-        let process = wait_for("the ports are free", || {
+        let mut refusal = String::new();
+        let process = poll(TIMEOUT, || {
             let mut up =
                 Process::watch(archipel().args(["up", "--dir"]).arg(folder).args(arguments));
             let ended = wait_for("all nodes serve", || match up.exit_status() {
@@ -55,10 +61,11 @@ impl Up {
                 ended => Some(ended),
             });
             let Some(status) = ended else { return Some(up) };
-            let is_port_taken = up.wait_for_output().contains("Address already in use");
-            assert!(is_port_taken, "`up` ended with {status}");
+            refusal = up.wait_for_output();
+            assert!(refusal.contains("Address already in use"), "`up` ended with {status}");
             None
         });
+        let process = process.unwrap_or_else(|| panic!("a port stayed in use: {refusal}"));
         Self { process, port, nodes }
     }
 

@@ -1,10 +1,14 @@
 //! This build must read all data in folders that earlier builds wrote. `tests/promises/README.md` explains how to add a
 //! folder for a new format.
 
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+};
 
 use client::Value;
-use harness::{Folder, Up};
+use harness::{Folder, Up, free_port};
 use kernel::FormatVersion;
 
 use crate::promises::{
@@ -91,6 +95,9 @@ fn open_all(kind: &Kind) {
         let folder = Folder::new(&format!("{}-{format}", kind.system));
         let data = folder.join("data");
         unpack(&packed, &data);
+        if kind.system == QUEUE.system {
+            move_beanstalkd_port(&data);
+        }
         let up = Up::start_on_fixed_ports(&data, kind.port, kind.nodes, &[]);
         for address in &up.addresses() {
             for (line, stored) in &stored {
@@ -100,6 +107,16 @@ fn open_all(kind: &Kind) {
             }
         }
     }
+}
+
+/// The stored queues serve beanstalkd clients on port 34300, which Linux may assign to any outgoing connection. This
+/// replaces that port with a reserved one. Only `cluster.toml` records it, so the nodes' data stays as it was stored.
+fn move_beanstalkd_port(data: &Path) {
+    let file = data.join("cluster.toml");
+    let stored = fs::read_to_string(&file).expect("`archipel up` wrote it");
+    let other_settings = stored.replace("native-port = 34300\n", "");
+    fs::write(file, format!("{other_settings}native-port = {}\n", free_port()))
+        .expect("there is room");
 }
 
 /// The packed folder of a format.
