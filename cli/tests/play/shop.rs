@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use harness::{Folder, Process, archipel, free_ports};
+use harness::{Folder, Process, archipel, free_shop_ports};
 
 use crate::play::browser::Browser;
 
@@ -17,7 +17,7 @@ struct Shop {
 impl Shop {
     fn start(by: &str) -> Self {
         let folder = Folder::new("shop");
-        let port = free_ports(40);
+        let port = free_shop_ports();
         Self { process: Self::run(&folder, port, by), folder, port }
     }
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 use harness::{
-    Cluster, Folder, Process, Signal, Up, archipel, free_ports,
+    Cluster, Folder, Process, Signal, Up, archipel, free_ports, free_shop_ports,
     http::{get, post, put_key, read_key, send},
     is_ready, metric, pause, program, require_program, signal, wait_for, wait_until,
 };
@@ -241,7 +241,7 @@ fn an_address_that_this_machine_lacks_is_not_reported_as_a_port_in_use() {
 #[test]
 fn every_command_says_what_to_do_about_a_port_in_use() {
     let folder = Folder::new("port-in-use");
-    let port = free_ports(40);
+    let port = free_shop_ports();
     let _taken = std::net::TcpListener::bind(("127.0.0.1", port)).unwrap();
     let port = port.to_string();
     let dir = folder.join("data").display().to_string();

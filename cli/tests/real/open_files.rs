@@ -3,8 +3,8 @@
 use std::{io::Write, net::TcpStream};
 
 use harness::{
-    Folder, Process, command, free_port, free_ports, http, program, require_open_files, wait_for,
-    wait_until,
+    Folder, Process, command, free_port, free_ports, free_shop_ports, http, program,
+    require_open_files, wait_for, wait_until,
 };
 
 /// An open-file limit. A process can raise a soft limit.
@@ -87,7 +87,7 @@ fn the_controls_of_up_survive_idle_connections() {
 #[test]
 #[ignore = "needs 2,000 open files: `cargo xtask ci --only real` runs it"]
 fn the_page_of_the_shop_survives_idle_connections() {
-    let port = free_ports(40);
+    let port = free_shop_ports();
     let line = format!("shop --dir data --port {port}");
     overload(Limit::Soft(256), &line, "The shop is open", port, 200);
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use harness::{Cluster, Folder, Process, archipel, free_ports, wait_until};
+use harness::{Cluster, Folder, Process, archipel, free_shop_ports, wait_until};
 use serde_json::json;
 
 use crate::real::{
@@ -157,7 +157,7 @@ fn the_log_and_the_doctor_warn_until_a_chat_on_a_network_has_a_root() {
 #[test]
 fn visitors_of_a_published_demo_administer_none_of_its_services() {
     let folder = Folder::new("public-shop");
-    let port = free_ports(32);
+    let port = free_shop_ports();
     let mut command = archipel();
     command.args(["shop", "--mode=rpc", "--published=0.0.0.0", "--port", &port.to_string()]);
     let mut demo = Process::watch(command.arg("--dir").arg(folder.join("data")));

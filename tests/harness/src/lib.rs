@@ -51,7 +51,7 @@ pub use {
     cluster::{Cluster, LONG_ELECTION_TIMEOUT, SHORT_REQUEST_TIMEOUT},
     node::Node,
     os::{command_line, is_paused, is_running, pause, require_open_files, signal},
-    ports::{free_port, free_ports},
+    ports::{free_port, free_ports, free_shop_ports},
     rustix::process::Signal,
     status::{is_ready, metric, status},
     up::Up,

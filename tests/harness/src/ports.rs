@@ -27,6 +27,10 @@ const FIRST_PORT: u16 = 12_000;
 const END_PORT: u16 = 32_700;
 /// The ports of a node, relative to its HTTP port: HTTP, other nodes, Redis, IRC and beanstalkd.
 const NODE_PORT_OFFSETS: [u16; 5] = [0, 1000, 3378, 3666, 8299];
+/// `archipel shop` spreads its page and its clusters over this many consecutive ports.
+const SHOP_PORT_COUNT: u16 = 32;
+/// The nodes of `archipel shop` listen only for HTTP and for other nodes.
+const SHOP_PORT_OFFSETS: [u16; 2] = [0, 1000];
 /// The slot of the port where the next search begins.
 const CURSOR: u16 = 0;
 
@@ -40,6 +44,13 @@ pub fn free_port() -> u16 {
 #[must_use]
 pub fn free_ports(count: u16) -> u16 {
     Reservations::lock().reserve(count, &NODE_PORT_OFFSETS)
+}
+
+/// Reserves all ports of `archipel shop`, and returns the value for its `--port`. With [`free_ports`], a range this
+/// long would have to be free at five offsets, and few such ranges remain once many tests have run.
+#[must_use]
+pub fn free_shop_ports() -> u16 {
+    Reservations::lock().reserve(SHOP_PORT_COUNT, &SHOP_PORT_OFFSETS)
 }
 
 /// The locked file of reservations.

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use harness::{
-    Folder, Process, free_ports,
+    Folder, Process, free_shop_ports,
     http::{Client, Outcome, Response},
     wait_for,
 };
@@ -101,7 +101,7 @@ impl Service {
 impl ShopAndBank {
     /// Starts `archipel shop` for a test.
     pub(super) fn start(test: &str, by: &str) -> Self {
-        let port = free_ports(40);
+        let port = free_shop_ports();
         let service = |prefix| Service { port, prefix };
         let mut services = Self {
             shop: service("/shop"),
