@@ -248,6 +248,17 @@ fn a_fetch_that_cannot_create_its_partial_file_leaves_nothing_behind() {
 }
 
 #[test]
+fn a_fetch_into_a_missing_folder_names_no_hidden_file() {
+    let folder = Folder::new("files-missing-folder");
+    let original = file(&folder, "original", MIB);
+    let sharer = Sharer::start(&[&original], &["--port", &free_port().to_string()]);
+    let (code, message) = sharer.fetch(&folder.join("missing/output"));
+    assert_eq!(code, Some(2), "{message}");
+    assert!(message.contains("missing/output.part cannot be written"), "{message}");
+    assert!(!message.contains(".archipel-fetch-"), "{message}");
+}
+
+#[test]
 fn a_source_without_a_length_cannot_be_shared() {
     let generated = cfg!(target_os = "linux").then_some("/proc/self/status");
     for path in generated.into_iter().chain(["/dev/null"]) {
