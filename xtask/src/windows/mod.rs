@@ -58,7 +58,7 @@ pub(crate) fn step(root: &Path) -> Result<(), String> {
     let mut tests = cross::cargo(root, "test-course", Target::Windows, &[])?;
     tests
         .args(["--locked", "--no-fail-fast", "--profile", release::UNOPTIMIZED])
-        .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
+        .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", wine_command_line().join(" "));
     tests.envs(wine(root).get_envs().filter_map(|(name, value)| Some((name, value?))));
     succeed_with_pipes(tests)?;
     run(root, None, &SAMPLE)
@@ -95,8 +95,19 @@ fn in_wine(path: &Path) -> String {
     format!("Z:{}", path.display()).replace('/', "\\")
 }
 
+/// Starts Wine without address randomization, unless a container forbids that. Wine needs one page at a fixed address,
+/// and Debian's build lacks the preloader that reserves it. If a randomly placed heap covers that page, the new process
+/// fails to start with "Internal error" (1359).
+fn wine_command_line() -> &'static [&'static str] {
+    let trial = Command::new("setarch").args(["-R", "true"]).output();
+    let is_allowed = trial.is_ok_and(|trial| trial.status.success());
+    if is_allowed { &["setarch", "-R", "wine"] } else { &["wine"] }
+}
+
 fn wine(root: &Path) -> Command {
-    let mut wine = Command::new("wine");
+    let command_line = wine_command_line();
+    let mut wine = Command::new(command_line[0]);
+    wine.args(&command_line[1..]);
     wine.current_dir(root).env("WINEPREFIX", python::folder(root, "wine")).env("WINEDEBUG", "-all");
     // Wine would offer to download .NET and a browser, and add entries to the desktop's menu.
     wine.env("WINEDLLOVERRIDES", "mscoree,mshtml,winemenubuilder.exe=");
