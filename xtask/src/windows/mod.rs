@@ -1,8 +1,9 @@
 //! `cargo xtask windows`: builds the program for Windows, and tests it under Wine with Python and Node for Windows.
 
 use std::{
+    io::{self, Read},
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::{Child, Command, Stdio},
 };
 
 use crate::{
@@ -55,6 +56,7 @@ fn needs_wine(root: &Path) -> Result<(), String> {
 /// If a build or a test fails.
 pub(crate) fn step(root: &Path) -> Result<(), String> {
     needs_wine(root)?;
+    let _idle_shell = keep_server_running(root)?;
     let mut tests = cross::cargo(root, "test-course", Target::Windows, &[])?;
     tests
         .args(["--locked", "--no-fail-fast", "--profile", release::UNOPTIMIZED])
@@ -78,6 +80,20 @@ pub(crate) fn run(root: &Path, program: Option<&str>, tests: &[&str]) -> Result<
     python.arg(interpreters(root).join("python.exe")).arg(TESTS).arg(in_wine(&program));
     python.arg("--verbose").args(tests);
     succeed_with_pipes(python)
+}
+
+/// Debian's Wine server exits with its last process, and resets the connection of a program that starts at that moment.
+/// This starts an idle shell, which keeps the server running until the returned value is dropped and closes its input.
+fn keep_server_running(root: &Path) -> Result<Child, String> {
+    let start = || -> io::Result<Child> {
+        let mut command = wine(root);
+        command.arg("cmd").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut shell = command.spawn()?;
+        // The shell prints its greeting once the server is ready.
+        shell.stdout.as_mut().expect("the output is piped").read_exact(&mut [0])?;
+        Ok(shell)
+    };
+    start().map_err(|error| format!("Wine cannot start a shell: {error}"))
 }
 
 /// Under Wine, Python cannot start if one of its standard streams is a file.
