@@ -269,7 +269,7 @@ impl Node {
 
 impl Model for Node {
     fn begin_turn(&mut self, at: &Moment) {
-        self.overdue = self.check_deadlines(at).err().map(RuleViolation::overdue);
+        self.overdue = self.check_deadlines(at).err().map(RuleViolation::caused_earlier);
     }
 
     fn receive(&mut self, at: &Moment, message: &Message) {

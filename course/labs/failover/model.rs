@@ -601,7 +601,7 @@ impl Model for Replica {
         }
         match message.kind() {
             "heartbeat" => {
-                self.check_timers(at).map_err(RuleViolation::overdue)?;
+                self.check_timers(at).map_err(RuleViolation::caused_earlier)?;
                 self.send_heartbeat(at, message)
                     .map_err(|violation| violation.about_sent(at, message))
             }

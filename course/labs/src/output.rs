@@ -5,6 +5,7 @@
 //! message, and the `lines`. `omittedBefore` counts the lines that are left out before it.
 
 use node_tester::{
+    MILLISECOND_NS,
     explain::format_body,
     message::node_name,
     report::{Failure, Report},
@@ -172,7 +173,7 @@ impl Turn<'_> {
             Some((end, _)) => format!("{}…", &line[..end]),
             None => (*line).to_owned(),
         };
-        turn["atMs"] = (self.at_ns / 1_000_000).into();
+        turn["atMs"] = (self.at_ns / MILLISECOND_NS).into();
         turn["node"] = node_name(self.node).into();
         turn["lines"] = lines.iter().map(cut).collect();
         turn["omittedBefore"] = omitted_before.into();

@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use super::is_misspelling;
-use crate::{language::Language, translate};
+use crate::{explanation::is_name_character, language::Language, translate};
 
 /// The maximum number of context lines that are quoted above a line.
 const ABOVE_LINES_MAX: usize = 8;
@@ -25,10 +25,6 @@ pub fn lines_down_to(program: &str, number: usize) -> Vec<(usize, String)> {
             && !["#", "//", "\"\"\""].iter().any(|mark| line.trim().starts_with(mark))
     };
     lines.filter(is_code).map(|(number, line)| (*number, line.trim_end().to_owned())).collect()
-}
-
-fn is_name_character(letter: char) -> bool {
-    letter.is_alphanumeric() || letter == '_'
 }
 
 /// The names that follow each `prefix` in a line.

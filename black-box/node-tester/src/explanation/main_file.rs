@@ -11,6 +11,9 @@ const BUILT_IN_METHODS: [&str; 14] = [
     "push", "set", "update",
 ];
 
+/// The calls that load the records from the disk. `json.load(` is not one of them.
+const DISK_LOADS: [&str; 2] = ["disk.load(", "disk.Load("];
+
 /// The main file of a learner's program.
 pub struct MainFile<'a> {
     pub(super) name: &'a str,
@@ -106,7 +109,7 @@ impl<'a> MainFile<'a> {
     /// The function that gets the records from the disk after a restart.
     pub(super) fn recovery(&self) -> Option<&Function<'a>> {
         self.code_lines().find_map(|(number, line)| {
-            let (_, argument) = line.split_once(".load(").or_else(|| line.split_once(".Load("))?;
+            let (_, argument) = DISK_LOADS.iter().find_map(|call| line.split_once(call))?;
             self.named_in(argument).next().or_else(|| self.function_at(number))
         })
     }
@@ -155,7 +158,7 @@ fn paths_in(code: &str) -> impl Iterator<Item = &str> {
         .flat_map(|code| code.split(|letter| letter != '.' && !is_name_character(letter)))
 }
 
-fn is_name_character(letter: char) -> bool {
+pub(crate) fn is_name_character(letter: char) -> bool {
     letter.is_alphanumeric() || letter == '_'
 }
 
@@ -244,6 +247,14 @@ mod tests {
         let source = "def count(): pass\n# node.on(\"vote\")\nsend({\"type\": \"vote\", \"n\": count()})\n\
                       save({\"vote\": 1, \"n\": count()})";
         assert_eq!(read(source).handler_of("vote"), None);
+    }
+
+    #[test]
+    fn only_a_load_from_the_disk_is_taken_for_the_recovery() {
+        let file = read(
+            "def settings():\n  return json.load(file)\ndef restore(records):\n  pass\nself.disk.load(restore)",
+        );
+        assert_eq!(file.recovery().and_then(|function| function.name), Some("restore"));
     }
 
     #[test]

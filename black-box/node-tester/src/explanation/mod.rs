@@ -17,7 +17,7 @@ mod text;
 
 use serde_json::Value;
 
-pub(crate) use self::main_file::declared_name;
+pub(crate) use self::main_file::{declared_name, is_name_character};
 pub use self::{lines::NamedLine, main_file::MainFile, text::Origin};
 use crate::traceback::Frame;
 

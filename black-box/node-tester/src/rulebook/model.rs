@@ -49,7 +49,7 @@ pub trait Model: Any + Send {
     /// # Errors
     /// If the node has missed a deadline. The message that is being judged is not blamed for that.
     fn check_overdue(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        self.end_turn(at).map_err(RuleViolation::overdue)
+        self.end_turn(at).map_err(RuleViolation::caused_earlier)
     }
 
     /// Lets the invariants substitute another message before a node's model sees `message`. A lab needs this for a
@@ -177,8 +177,8 @@ pub struct RuleViolation {
     pub citations: Citations,
     /// True if the message lacks a field or has a wrong one, so that a correct receiver may crash on it.
     pub is_malformed: bool,
-    /// True if the node's current message is not to blame, as when the node has missed a deadline.
-    pub is_overdue: bool,
+    /// False if the node's current message only reveals the violation, as when the node has missed a deadline.
+    pub blames_current_message: bool,
     /// The value that was expected and the one that came, if the rule is about one value.
     pub comparison: Option<Box<Comparison>>,
 }
@@ -192,7 +192,7 @@ impl RuleViolation {
             sentence,
             citations: Citations::new(),
             is_malformed: false,
-            is_overdue: false,
+            blames_current_message: true,
             comparison: None,
         }
     }
@@ -246,10 +246,10 @@ impl RuleViolation {
         Self { comparison: Some(Box::new(comparison)), ..self }
     }
 
-    /// Marks the violation as a missed deadline.
+    /// Marks the violation as one that the node's current message has not caused, such as a missed deadline.
     #[must_use]
-    pub const fn overdue(mut self) -> Self {
-        self.is_overdue = true;
+    pub const fn caused_earlier(mut self) -> Self {
+        self.blames_current_message = false;
         self
     }
 

@@ -148,10 +148,10 @@ impl Referee {
                 {
                     whole.actual = format_body(&message.body);
                 }
-                if violation.is_overdue {
-                    violation
-                } else {
+                if violation.blames_current_message {
                     violation.citing([event]).citing(input)
+                } else {
+                    violation
                 }
             })
         });

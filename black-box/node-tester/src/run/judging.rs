@@ -86,7 +86,7 @@ impl Run {
             (number < self.trace.messages.len()).then_some(number)
         };
         let messages = citations.keys().filter_map(number_of).collect();
-        let offending = if violation.is_overdue { None } else { number_of(&at.event) };
+        let offending = if violation.blames_current_message { number_of(&at.event) } else { None };
         let mut facts: Vec<Fact> =
             citations.into_iter().filter_map(|(event, text)| self.fact(event, text)).collect();
 

@@ -464,7 +464,7 @@ impl<'a> Stage<'a> {
         if let Some((at, violation)) = self.referee.found() {
             links.citations.clone_from(&violation.citations);
             links.comparison = violation.comparison.as_deref().cloned();
-            links.offending = (!violation.is_overdue).then_some(at.event);
+            links.offending = violation.blames_current_message.then_some(at.event);
         } else if is_broken && self.silence == Silence::None {
             links.last_received = self.last_received;
         }

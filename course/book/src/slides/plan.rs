@@ -5,17 +5,12 @@ use labs::{Lab, Version};
 use node_tester::translate;
 
 use super::{CommonMistake, Slide, View, body::commands, common_mistakes, written};
-use crate::{
-    CourseSession, Language, SessionPart,
-    markdown::{insert_of, render_inline},
-    sessions::lab_and_version,
-};
+use crate::{CourseSession, Language, SessionPart, markdown::render_inline};
 
 pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<String, String> {
     let slides = session.slides(language);
     let prose: String = session.parts(language).into_iter().map(|(_, text)| text).collect();
-    let inserts = prose.lines().filter_map(insert_of).filter(|(kind, _)| *kind == "lab");
-    let labs: Vec<_> = inserts.filter_map(|(_, arguments)| lab_and_version(arguments)).collect();
+    let labs: Vec<_> = session.labs().collect();
     let sections = [
         ("timing", ["Timing", "Déroulé"], timing(session, &slides, language)),
         (

@@ -263,7 +263,7 @@ impl Requests {
             "{src} avait envoyé {request} avec le `msg_id` {msg_id}, et n'a reçu aucune réponse en une seconde."
         )
         .citing([late.id])
-        .overdue())
+        .caused_earlier())
     }
 }
 

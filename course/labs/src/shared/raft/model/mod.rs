@@ -207,7 +207,7 @@ impl Raft {
             Some(violation) if self.states.is_empty() => return Err(violation),
             Some(violation) if self.states.iter().all(|state| state.is_guess) => {
                 // The message that will end the excuse is not the one that has broken the rule.
-                let mut violation = violation.citing([self.facts.event]).overdue();
+                let mut violation = violation.citing([self.facts.event]).caused_earlier();
                 violation.sentence += self.facts.language.choose([
                     " This happened a little earlier. The check reports it only now, because until now an election \
                      timeout could have explained it.",
@@ -537,7 +537,7 @@ impl Model for Raft {
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        self.late.take().map(RuleViolation::overdue).map_or(Ok(()), Err)?;
+        self.late.take().map(RuleViolation::caused_earlier).map_or(Ok(()), Err)?;
         let Ok(sent) = Sent::parse(message, at.language) else { return Ok(()) };
         self.note_event(at, &sent);
         self.advice.on_send(&sent, &self.facts);
