@@ -67,7 +67,8 @@ impl FormatVersion {
     /// 18. The chat deletes the read positions of deleted rooms.
     /// 19. Every way to close or silence a chat room without an owner lapses. Guests keep what they could read.
     /// 20. The store publishes events and aborts a `WATCH` when Redis does. Scripts can call `INFO` and `PUBSUB`.
-    pub const LATEST: Self = Self(20);
+    /// 21. The store refuses a write or a script that does not fit into the memory of its smallest member.
+    pub const LATEST: Self = Self(21);
 
     /// The format that the group writes, according to its tables.
     ///

@@ -91,6 +91,8 @@ pub(crate) struct ApplierThread<N: Node, S> {
     pub(crate) flush_start: Instant,
     /// By how many bytes the tables had grown then.
     pub(crate) flush_growth_bytes: i64,
+    /// The memory of the writes in the last flush, in bytes.
+    pub(crate) flush_memory_bytes: u64,
     /// The size of the entries since then. The log keeps them at least until the next flush.
     pub(crate) unflushed_entry_bytes: u64,
     pub(crate) outputs: Vec<ApplierOutput>,
@@ -147,6 +149,7 @@ fn run_until_closed<N: Node, S: StateMachine>(
     let mut work = Vec::new();
     while shared.queues.applier.take(&mut work) {
         let mut applier = lock(applier);
+        applier.allow_flushes_early(&work);
         for item in work.drain(..) {
             if shared.has_failed.load(Ordering::Acquire) {
                 return Ok(());
@@ -165,6 +168,16 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.update_flush_bytes();
         let fatal = fatal_entry(self.shared.layout.root()).ok().flatten();
         self.fatal_index = fatal.map(|fatal| fatal.id.index);
+    }
+
+    /// Takes the permissions to flush that follow entries in `work`, so that a flush can begin between those entries.
+    /// A permission after a snapshot is about another log.
+    fn allow_flushes_early(&mut self, work: &[ApplierWork]) {
+        for item in work.iter().take_while(|item| !matches!(item, ApplierWork::Install { .. })) {
+            if let ApplierWork::MayFlush(through) = item {
+                self.applier.allow_flush(*through);
+            }
+        }
     }
 
     /// True if another thread may use the applier: its own has nothing to do, and the disk responds.
@@ -298,17 +311,35 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         }
     }
 
-    fn apply(&mut self, entries: &[Entry]) -> Result<(), FatalError> {
+    /// Applies entries, with flushes in between if they write much. A few short entries can fill the memory.
+    fn apply(&mut self, mut entries: &[Entry]) -> Result<(), FatalError> {
+        loop {
+            entries = &entries[self.apply_some(entries)?..];
+            if entries.is_empty() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Applies the first entries, and waits if their writes are too far ahead of the flushes. Returns their number.
+    fn apply_some(&mut self, entries: &[Entry]) -> Result<usize, FatalError> {
         let start = Instant::now();
         let bytes_before = self.applier.active_bytes();
         let result = self.try_apply(entries);
+        let entries = &entries[..*result.as_ref().unwrap_or(&entries.len())];
         self.record_applied(entries, start);
         // Responses are sent after each batch of entries, not after the whole queue.
         self.deliver_outputs();
         result?;
         self.begin_flush(false);
         self.delay_writes(bytes_before, bytes_of(entries))?;
-        self.stall_writes()
+        self.stall_writes()?;
+        if self.is_oversized(self.applier.active_bytes()) {
+            // These writes had to wait for an earlier flush.
+            self.begin_flush(false);
+            self.stall_writes()?;
+        }
+        Ok(entries.len())
     }
 
     /// Counts entries that were applied since `start`.
@@ -324,9 +355,10 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.shared.metrics.entries_applied.add(entries.len() as u64);
     }
 
-    /// Applies entries. If one fails, records which one.
-    fn try_apply(&mut self, entries: &[Entry]) -> Result<(), FatalError> {
-        let apply = || self.applier.apply(entries, &mut self.outputs);
+    /// Applies the first entries, and returns their number. If one fails, records which one.
+    fn try_apply(&mut self, entries: &[Entry]) -> Result<usize, FatalError> {
+        let growth_bytes_max = backlog_bytes_max(&self.shared.limits);
+        let apply = || self.applier.apply_until(entries, growth_bytes_max, &mut self.outputs);
         let result = match catch_unwind(AssertUnwindSafe(apply)) {
             Ok(result) => result,
             Err(payload) => {
@@ -336,13 +368,13 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         };
         match &result {
             Err(error) => self.record_fatal_entry(entries, error),
-            Ok(())
+            Ok(_)
                 if self.fatal_index.is_some_and(|index| index <= self.applier.applied().index) =>
             {
                 self.fatal_index = None;
                 clear_fatal_entry(&self.shared.layout);
             }
-            Ok(()) => {}
+            Ok(_) => {}
         }
         result
     }
@@ -374,7 +406,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     fn install(&mut self, meta: &SnapshotMeta, generation: Generation) -> Result<(), FatalError> {
         let database = self.shared.generations.get(generation);
         if let Some(limit) = self.shared.limits.resident {
-            database.keep_resident(limit.row_cache_bytes());
+            crate::resident::keep_resident(&database, limit);
         }
         let old_rows = self.database.row_cache();
         self.switch_database(database);
@@ -454,6 +486,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         if let Some(flush) = self.applier.flush(force || self.must_force_flush()) {
             self.should_flush = false;
             self.flush_growth_bytes = flush.growth_bytes;
+            self.flush_memory_bytes = flush.changes.bytes();
             let database = Arc::clone(&self.database);
             let rewrite = std::mem::take(&mut self.should_rewrite);
             self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });
@@ -514,10 +547,18 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
                 || self.is_log_short_of_space())
     }
 
-    /// True while more writes wait for a flush than may collect.
+    /// True if writes of this size must be flushed before the next entry, which may write as much again. Without space
+    /// for the flush, waiting would be of no use.
+    fn is_oversized(&self, write_bytes: u64) -> bool {
+        write_bytes > 2 * backlog_bytes_max(&self.shared.limits)
+            && self.shared.metrics.tables_lack_space.get() == 0
+    }
+
+    /// True while more writes wait for a flush than may collect, or while an oversized flush runs.
     fn must_stall_writes(&self) -> bool {
         self.applier.is_flushing()
             && (self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits)
+                || self.is_oversized(self.flush_memory_bytes)
                 || self.must_wait_for_space())
     }
 

@@ -191,6 +191,7 @@ where
         should_flush: false,
         flush_start: std::time::Instant::now(),
         flush_growth_bytes: 0,
+        flush_memory_bytes: 0,
         unflushed_entry_bytes: 0,
         outputs: Vec::new(),
         last_report: LastReport::default(),

@@ -93,7 +93,7 @@ where
     let me = PeerId { node: config.node, incarnation: contents.incarnation };
     let (node, machine) = boot(boot_state(me, clock, &contents));
     if let Some(limit) = config.limits.resident {
-        contents.tables.keep_resident(limit.row_cache_bytes());
+        crate::resident::keep_resident(&contents.tables, limit);
     }
     let base = contents.tables.begin_read().map_err(|error| StartError::Tables { error })?;
     let mut tables = Tables::new(base, contents.tables_meta.clone());

@@ -37,7 +37,7 @@ pub use database_file::DatabaseFile;
 pub use journal::{Journal, transaction_space};
 pub use preload::{PreloadPosition, PreloadProgress};
 pub use redb::{BackendError, DatabaseError, StorageBackend, backends::FileBackend};
-pub use row_cache::{RowCache, RowCacheUsage};
+pub use row_cache::{ProcessLimit, RowCache, RowCacheUsage};
 pub use shrink::{PackPosition, ShrinkTrigger};
 pub use tables_database::{BulkLoad, TablesDatabase};
 

@@ -210,6 +210,10 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         Ok(())
     }
 
+    fn make_room(&self, bytes: u64) {
+        self.trees.rows.cache.make_room(bytes);
+    }
+
     fn prefetch(&self, group: &mut KeyGroup<'_>) {
         self.trees.rows.cache.prefetch(group);
         let Some(first) = group.keys().first() else { return };

@@ -168,6 +168,7 @@ impl CommonServer {
         let request_memory = MemoryPool::new(limits.bodies_bytes_max);
         let response_memory = MemoryPool::new(limits.responses_bytes_max);
         let formats = Formats::follow(node.clone());
+        system.adopt_limits(&limits);
         let connection_slots = Arc::new(Semaphore::new(limits.connections_max as usize));
         Self {
             node,

@@ -87,6 +87,9 @@ pub trait SystemService: Debug + Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
+    /// Adapts the service to the limits of its server. It is called once, before the first request.
+    fn adopt_limits(&self, _limits: &crate::Limits) {}
+
     /// The active alarms, by their names in etcd.
     fn alarms(&self) -> BoxFuture<'_, Result<Vec<&'static str>, ApiError>> {
         Box::pin(async { Ok(Vec::new()) })

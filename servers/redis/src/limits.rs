@@ -32,9 +32,9 @@ use super::{
 /// Requests and replies up to this size need no permit, in bytes.
 pub(super) const SMALL_BYTES_MAX: usize = 16 << 10;
 
-/// Every node must be able to store and return the longest possible value.
-const MESSAGE_LIMIT_BYTES_MIN: usize = (64 << 20) + 2 * REPLY_BUFFER_BYTES;
-const _: () = assert!(MESSAGE_LIMIT_BYTES_MIN as u64 > store::VALUE_BYTES_MAX);
+/// Every node must be able to return the longest possible value, which a larger node may have received.
+const REPLY_LIMIT_BYTES_MIN: usize = (64 << 20) + 2 * REPLY_BUFFER_BYTES;
+const _: () = assert!(REPLY_LIMIT_BYTES_MIN as u64 > store::VALUE_BYTES_MAX);
 
 /// How long the copies of a request stay in memory after its execution: until a flush has freed the last one, and the
 /// allocator has returned them a second later.
@@ -89,7 +89,7 @@ impl ResourceUsage {
             let text = format!(
                 "OOM This request or transaction is longer than the {} MiB that this node has memory for \
                  (--memory-mib), so it was not executed. Send less at a time.",
-                (bytes_max + (1 << 19) - 1) >> 20
+                bytes_max >> 20
             );
             reply.error(text.as_bytes());
             // Most clients send all of the request before they read.
@@ -208,12 +208,12 @@ pub(super) fn reply_too_slow(reply: &mut Reply) {
 
 /// The size of the longest reply to a read that fits into the node's memory, in bytes.
 fn reply_bytes_max(server: &Server) -> Option<usize> {
-    Some(server.node_server.limits.response_bytes_max?.max(MESSAGE_LIMIT_BYTES_MIN))
+    Some(server.node_server.limits.response_bytes_max?.max(REPLY_LIMIT_BYTES_MIN))
 }
 
-/// The same for a request or a transaction. It is less, because the log and the tables need copies of it.
+/// The same for a request or a transaction. It is less, because the log and the tables need several copies of it.
 fn request_bytes_max(server: &Server) -> Option<usize> {
-    Some((server.node_server.limits.response_bytes_max? / 2).max(MESSAGE_LIMIT_BYTES_MIN))
+    Some(server.node_server.limits.response_bytes_max? / 2 + REPLY_BUFFER_BYTES)
 }
 
 /// The size limits for the replies of a short read, whose budget of work also limits its memory.

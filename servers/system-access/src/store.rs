@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use framework::{
-    BoxFuture, LimitUsage, NodeServer, StorageLimit, SystemService,
+    BoxFuture, LimitUsage, Limits, NodeServer, StorageLimit, SystemService,
     access::{Access, UserStore, Users, user_store_of},
     error::ApiError,
     level::ConsistencyLevel,
@@ -17,6 +17,10 @@ use store::{
 };
 use store_service::StoreService;
 pub use store_service::Waiters;
+
+/// An entry may take as much memory as a response, less this many bytes. The difference matters on the smallest nodes,
+/// where the program itself takes much of the memory.
+const CEILING_RESERVE_BYTES: u64 = 24 << 20;
 
 /// The part of the server that is specific to the Redis-compatible store.
 #[derive(Debug)]
@@ -48,6 +52,11 @@ pub type StoreServer = framework::SystemServer<ReplicatedStore>;
 impl SystemService for ReplicatedStore {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })
+    }
+
+    fn adopt_limits(&self, limits: &Limits) {
+        let bytes = limits.response_bytes_max.map(|bytes| bytes as u64 - CEILING_RESERVE_BYTES);
+        self.service.limit_entries(bytes);
     }
 
     fn limit_usage(&self, _: &NodeServer, view: &ReadView) -> Result<Vec<LimitUsage>, FatalError> {

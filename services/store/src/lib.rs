@@ -8,6 +8,7 @@
 mod blocked_pops;
 mod blocked_reads;
 mod blocking;
+mod ceiling;
 mod chunks;
 mod disk_waits;
 mod excess_replies;
@@ -22,7 +23,7 @@ mod writer;
 use std::{
     collections::BTreeMap,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -42,6 +43,7 @@ use store::{
 pub use blocked_pops::is_empty_reply;
 pub use blocked_reads::ReadGuard;
 pub use blocking::{ArrivedPop, BlockedClient, PopOutcome};
+use ceiling::OwnCeiling;
 use disk_waits::DiskWaits;
 pub use excess_replies::ExcessGuard;
 use excess_replies::ExcessReplies;
@@ -63,6 +65,7 @@ pub struct StoreService {
     disk_waits: Arc<DiskWaits>,
     excess_replies: ExcessReplies,
     reporter: NodeReporter,
+    ceiling: OnceLock<OwnCeiling>,
     clock: Arc<ClusterClock>,
     /// The index of an entry as of which the store's wall-clock time is set. A read may still hold an earlier view.
     wall_clock_since: AtomicU64,
@@ -82,6 +85,7 @@ impl StoreService {
             disk_waits: Arc::default(),
             excess_replies: ExcessReplies::default(),
             reporter: NodeReporter::default(),
+            ceiling: OnceLock::new(),
             clock: ClusterClock::start(&node),
             wall_clock_since: AtomicU64::new(u64::MAX),
             reads: SharedReads::new(&node),
@@ -164,7 +168,11 @@ impl StoreService {
             budget = budget.restarted();
         }
         let request = Request::Command { data: Command::Batch(batch).to_bytes(), session };
-        budget.run(self.node.clock(), || submit_to_leader(&self.node, request.clone())).await
+        let submit = || async {
+            self.announce_ceiling_once().await?;
+            submit_to_leader(&self.node, request.clone()).await
+        };
+        budget.run(self.node.clock(), submit).await
     }
 
     /// As [`StoreService::write`], for batches that share a log entry. Returns the replies to each. Only a single batch
@@ -193,6 +201,7 @@ impl StoreService {
         let rest = Arc::new(vec![batch]);
         let whole = [whole];
         let submit = || async {
+            self.announce_ceiling_once().await?;
             let pops = self.writer.take_served_by(&whole);
             let mut results = self.writer.submit_writes(vec![Arc::clone(&rest)], pops).await;
             results.pop().expect("each write has a result")
@@ -208,6 +217,7 @@ impl StoreService {
         if !self.excess_replies.admit(&write) {
             return Err(RequestError::Refused(Refusal::Busy));
         }
+        self.announce_ceiling_once().await?;
         self.write_batcher.send(write).await
     }
 

@@ -8,6 +8,7 @@
 //! 5                      starts recording changed keys: changes.rs
 //! 6    | batch *         batches of one or several clients, in their order; the reply is a list as well
 //! 7    | report          address and subscriptions of a node: node_reports/, since format 7
+//! 8    | ceiling         the memory that a node can spare for an entry: memory_ceilings.rs, since format 21
 //!
 //! batch    1 for RESP3 u8 | database u8 | flags u8: 1 transaction, 2 has permissions, 4 has a writer,
 //!          8 traces its scripts
@@ -27,7 +28,8 @@ use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{
-    metadata::Setting, node_reports::NodeReport, permissions::Permissions, reply::ProtocolVersion,
+    memory_ceilings::MemoryCeiling, metadata::Setting, node_reports::NodeReport,
+    permissions::Permissions, reply::ProtocolVersion,
 };
 
 /// The flags of a batch.
@@ -65,6 +67,9 @@ pub enum Command {
     /// The address and the subscriptions of a node. The reply is 1 if the node has reported before, and 0 if it has to
     /// report all its subscriptions again. Allowed once the group writes [`NODES_REPORT`](crate::NODES_REPORT).
     Report(NodeReport),
+    /// The memory that a node can spare for an entry. Allowed once the group writes
+    /// [`ANNOUNCES_CEILINGS`](crate::ANNOUNCES_CEILINGS).
+    Ceiling(MemoryCeiling),
 }
 
 /// Commands of one client, executed in one step.
@@ -188,6 +193,10 @@ impl Wire for Command {
                 writer.put_u8(7);
                 report.encode(writer);
             }
+            Self::Ceiling(ceiling) => {
+                writer.put_u8(8);
+                ceiling.encode(writer);
+            }
         }
     }
 
@@ -204,6 +213,7 @@ impl Wire for Command {
             5 => Ok(Self::Track),
             6 => Ok(Self::Batches(reader.take_list()?)),
             7 => Ok(Self::Report(NodeReport::decode(reader)?)),
+            8 => Ok(Self::Ceiling(MemoryCeiling::decode(reader)?)),
             _ => Err(DecodeError("a known kind of command")),
         }
     }
@@ -330,5 +340,5 @@ pub(crate) fn first_command(data: &Bytes) -> Option<CommandArgs> {
 
 /// The kind of a command if this build does not know it.
 pub(crate) fn unknown_kind(data: &Bytes) -> Option<u8> {
-    data.first().copied().filter(|kind| !(1..=7).contains(kind))
+    data.first().copied().filter(|kind| !(1..=8).contains(kind))
 }

@@ -23,9 +23,13 @@ pub(crate) fn growth(data: &Bytes) -> Growth {
         Ok(Command::Batch(batch)) => largest_growth(&[batch]),
         Ok(Command::Batches(batches)) => largest_growth(&batches),
         Ok(Command::Chunk { .. }) | Err(_) => Growth::Unbounded,
-        Ok(Command::Configure(_) | Command::Clock { .. } | Command::Track | Command::Report(_)) => {
-            Growth::None
-        }
+        Ok(
+            Command::Configure(_)
+            | Command::Clock { .. }
+            | Command::Track
+            | Command::Report(_)
+            | Command::Ceiling(_),
+        ) => Growth::None,
     }
 }
 

@@ -10,6 +10,10 @@
 //! ```
 //! Both numbers are the same on every replica. An entry that exceeds its allowance is rolled back and refused; a read
 //! gets an error.
+//!
+//! If nodes have a memory limit, a *ceiling* applies too. An entry gets the [lowest one](crate::memory_ceilings) of all
+//! members, and a read gets its own node's. Unlike the allowance, the ceiling also counts rows that replace others of
+//! the same size, and the items that the running command has copied.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{
@@ -24,6 +28,7 @@ use kernel::{
 
 use crate::{
     context::{CommandContext, CommandResult, refuse},
+    memory_ceilings,
     reply::Reply,
     tables::StoreTables,
 };
@@ -44,6 +49,17 @@ const FILTER_BITS: usize = 1 << 26;
 
 /// A replaced row stays in memory in case of a rollback. That memory is counted only for rows larger than this.
 const LARGE_ROW_BYTES: u64 = 128 << 10;
+
+/// The memory that a written row takes besides its bytes: its slots in the memtable, in the undo log and in a flush.
+const ROW_OVERHEAD_BYTES: u64 = 160;
+
+/// The memory that a copied item takes besides its bytes: its allocation, and its slots in a vector and a map.
+const ITEM_OVERHEAD_BYTES: u64 = 96;
+
+/// A request asks the node's caches to make room each time that it has read, written or copied so many bytes.
+const ROOM_STEP_BYTES: u64 = 4 << 20;
+
+pub(crate) const ABOVE_CEILING: &str = "OOM This command needs more memory than this node has for it (--memory-mib). Ask for less at a time.";
 
 const EXCESSIVE_READ: &str =
     "OOM This command needs far more memory than the data that it reads. Ask for less at a time.";
@@ -77,8 +93,18 @@ pub(crate) struct MemoryMeter {
     filter: RefCell<Vec<u8>>,
     /// What stays in memory until the entry ends, besides the growth of the tables.
     kept_bytes: u64,
+    /// The large rows that were replaced or deleted.
+    replaced_bytes: u64,
     /// Replies, and what the running command holds.
     pub(crate) held_bytes: Cell<u64>,
+    /// The ceiling; `u64::MAX` if there is none.
+    ceiling_bytes: u64,
+    /// When `passed_bytes` and `copied_bytes` together exceed this, the caches must make room again.
+    room_until_bytes: Cell<u64>,
+    /// The items that the running command has copied.
+    copied_bytes: Cell<u64>,
+    /// True if the running command has run into the ceiling.
+    has_hit_ceiling: Cell<bool>,
 }
 
 impl MemoryMeter {
@@ -89,8 +115,37 @@ impl MemoryMeter {
             passed_bytes: Cell::new(0),
             filter: RefCell::default(),
             kept_bytes: 0,
+            replaced_bytes: 0,
             held_bytes: Cell::new(0),
+            ceiling_bytes: u64::MAX,
+            room_until_bytes: Cell::new(ROOM_STEP_BYTES),
+            copied_bytes: Cell::new(0),
+            has_hit_ceiling: Cell::new(false),
         }
+    }
+
+    pub(crate) const fn set_ceiling(&mut self, bytes: u64) {
+        self.ceiling_bytes = bytes;
+    }
+
+    /// If the request has advanced by another step: the memory that it may allocate before the next one, in bytes.
+    #[inline]
+    pub(crate) fn take_needed_room(&self) -> Option<u64> {
+        let advanced_bytes = self.passed_bytes.get() + self.copied_bytes.get();
+        let beyond_bytes = advanced_bytes.checked_sub(self.room_until_bytes.get())?;
+        self.room_until_bytes.set(advanced_bytes + ROOM_STEP_BYTES);
+        Some(beyond_bytes + 2 * ROOM_STEP_BYTES)
+    }
+
+    /// How much memory the values of a script may take, in bytes. They come on top of the script's writes and reply.
+    pub(crate) fn script_bytes_max(&self) -> u64 {
+        BASE_BYTES.min(self.ceiling_bytes / 2)
+    }
+
+    /// Stops counting an item of `bytes` bytes that the command has copied and dropped again.
+    pub(crate) fn release_copy(&self, bytes: usize) {
+        self.copied_bytes
+            .update(|copied| copied.saturating_sub(bytes as u64 + ITEM_OVERHEAD_BYTES));
     }
 
     /// Raises the allowance for a row that was read, unless the request has read or written it before.
@@ -111,7 +166,7 @@ impl MemoryMeter {
     /// Counts a row that was replaced or deleted.
     pub(crate) const fn count_replaced(&mut self, bytes: u64) {
         if bytes > LARGE_ROW_BYTES {
-            self.keep(bytes);
+            self.replaced_bytes += bytes;
         }
     }
 
@@ -120,11 +175,19 @@ impl MemoryMeter {
         self.kept_bytes += bytes;
     }
 
-    /// True if more bytes fit, after the entry has changed the size of the tables by `grown_bytes`.
+    /// True if more bytes fit into the allowance, after the entry has changed the size of the tables by `grown_bytes`.
     #[inline]
     pub(crate) fn has_room(&self, bytes: u64, grown_bytes: i64) -> bool {
-        let taken = bytes.saturating_add(self.kept_bytes + self.held_bytes.get());
+        let taken =
+            bytes.saturating_add(self.kept_bytes + self.replaced_bytes + self.held_bytes.get());
         !self.is_limited || taken.saturating_add_signed(grown_bytes) <= self.allowance.bytes()
+    }
+
+    /// The bytes that count against the ceiling, after the entry has written `rows` rows of `written_bytes` in total.
+    #[inline]
+    pub(crate) const fn ceiling_usage(&self, rows: u64, written_bytes: u64) -> u64 {
+        let of_writes = written_bytes + rows * ROW_OVERHEAD_BYTES + self.kept_bytes;
+        of_writes + self.held_bytes.get() + self.copied_bytes.get()
     }
 
     #[inline]
@@ -146,6 +209,50 @@ impl MemoryMeter {
 }
 
 impl StoreTables<'_> {
+    /// Limits the entry to the lowest ceiling of the members.
+    pub(crate) fn apply_lowest_ceiling(&mut self) -> Result<(), FatalError> {
+        // Earlier versions do not read this row, and all replicas must count the same work.
+        if let Some(bytes) = self.uncounted(|tables| memory_ceilings::lowest(tables))? {
+            self.memory.set_ceiling(bytes);
+        }
+        Ok(())
+    }
+
+    /// Counts the copy of an item of `bytes` bytes, which the running command keeps. Only a ceiling limits such copies,
+    /// because they are no larger than the data.
+    #[inline]
+    pub(crate) fn hold_copy(&self, bytes: usize) -> Result<(), FatalError> {
+        if self.memory.ceiling_bytes == u64::MAX {
+            return Ok(());
+        }
+        self.memory.copied_bytes.update(|copied| copied + bytes as u64 + ITEM_OVERHEAD_BYTES);
+        self.require_room(0)
+    }
+
+    /// Fails unless `bytes` more fit below the ceiling.
+    #[inline]
+    pub(crate) fn require_below_ceiling(&self, bytes: u64) -> Result<(), FatalError> {
+        if self.ceiling_usage().saturating_add(bytes) <= self.memory.ceiling_bytes {
+            return Ok(());
+        }
+        self.memory.has_hit_ceiling.set(true);
+        Err(self.too_much_memory())
+    }
+
+    /// Keeps the reply of the running command below the ceiling of an entry. The reply of a read has its own limit.
+    pub(crate) fn limit_reply_to_ceiling(&self, reply: &mut Reply) {
+        if !self.is_read_only() {
+            let room_bytes = self.memory.ceiling_bytes.saturating_sub(self.ceiling_usage());
+            let room_bytes = usize::try_from(room_bytes).unwrap_or(usize::MAX);
+            reply.bytes_max = reply.bytes_max.min(reply.bytes.len().saturating_add(room_bytes));
+        }
+    }
+
+    /// True if the running command is a read that has run into the ceiling.
+    pub(crate) const fn has_refused_read(&self) -> bool {
+        self.is_read_only() && self.memory.has_hit_ceiling.get()
+    }
+
     /// Counts memory that the running command is about to allocate. It stays counted until the command ends.
     pub(crate) fn hold(&self, bytes: usize) -> Result<(), FatalError> {
         self.require_room(bytes as u64)?;
@@ -163,6 +270,8 @@ impl StoreTables<'_> {
     /// before the command.
     pub(crate) fn end_reply(&self, reply: &mut Reply, held_bytes: u64) -> Result<(), FatalError> {
         self.memory.held_bytes.set(held_bytes);
+        self.memory.copied_bytes.set(0);
+        self.memory.has_hit_ceiling.set(false);
         match (reply.end_command(), self.is_read_only()) {
             (Some(_), true) => {}
             (None, true) => reply.error(EXCESSIVE_READ.as_bytes()),
@@ -181,6 +290,7 @@ impl CommandContext<'_, '_> {
     pub(crate) fn hold(&self, bytes: usize) -> CommandResult {
         let tables = &self.keyspace.tables;
         match tables.hold(bytes) {
+            Err(_) if tables.has_refused_read() => refuse(ABOVE_CEILING),
             Err(_) if tables.is_read_only() => refuse(EXCESSIVE_READ),
             held => Ok(held?),
         }

@@ -18,7 +18,7 @@ use crate::{
     chunks::CHUNKS_BYTES_MAX,
     import::{self, Import},
     keyspace::Keyspace,
-    node_reports,
+    memory_ceilings, node_reports,
     stored_scripts::{self, ClassUsage, ScriptClass},
     tables::{
         CHUNKS, INVALIDATIONS, METADATA, NODE_REPORTS, REMOVALS, SCRIPT_USES, SCRIPTS, StoreTables,
@@ -47,10 +47,11 @@ pub(crate) enum OverheadKind {
 type BytesByKind = [u64; 6];
 
 /// All rows of overhead, by their table and the prefix of their keys.
-const ROWS: [(TableId, &[u8], OverheadKind); 8] = [
+const ROWS: [(TableId, &[u8], OverheadKind); 9] = [
     (INVALIDATIONS, &[], OverheadKind::Invalidations),
     (REMOVALS, &[], OverheadKind::Removals),
     (NODE_REPORTS, &[], OverheadKind::Reports),
+    (METADATA, memory_ceilings::ROW, OverheadKind::Reports),
     (METADATA, import::ROW, OverheadKind::Import),
     (CHUNKS, &[], OverheadKind::Chunks),
     (TIMERS, &[CHUNK_EXPIRY], OverheadKind::Chunks),

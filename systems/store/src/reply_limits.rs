@@ -18,7 +18,8 @@ use crate::{
 pub struct ReplyLimits {
     /// No further command is executed once the replies have this size.
     pub stop_after_bytes: usize,
-    /// A reply that would exceed this size is replaced by an error. `None` is no limit.
+    /// A reply that would exceed this size is replaced by an error, as is the reply of a command that would copy more
+    /// than this. `None` is no limit.
     pub reply_bytes_max: Option<usize>,
     /// The memory that the caller has for the replies. A reply that does not fit is only measured: see
     /// [`ReadResult::needed_bytes`].
@@ -95,6 +96,9 @@ pub fn run_read_only_within(
     let mut result = ReadResult::default();
     let budget = view.budget();
     let bytes_max = limits.reply_bytes_max.unwrap_or(usize::MAX);
+    if let Some(bytes) = limits.reply_bytes_max {
+        keyspace.tables.memory.set_ceiling(bytes as u64);
+    }
     for CommandArgs(args) in calls {
         assert!(
             lookup_command(&args[0]).is_some_and(|spec| !spec.has(CommandSpec::WRITE)),

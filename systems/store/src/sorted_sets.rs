@@ -144,7 +144,7 @@ impl SortedSet {
         direction: Direction,
     ) -> Result<Vec<(Bytes, f64)>, TreeError> {
         let mut found = Vec::new();
-        self.order.walk(tables, range, direction, |item| {
+        self.order.walk_copying(tables, range, direction, |item| {
             let (score, member) = decode_ordered(item.key);
             found.push((Bytes::copy_from_slice(member), score));
             ControlFlow::Continue(())

@@ -29,6 +29,7 @@ use crate::{
     keyspace::{Keyspace, Now},
     listener::{ChangeListener, EntryChanges},
     memory::{self, MemoryCheck},
+    memory_meter::ABOVE_CEILING,
     metadata::{DATABASES, Setting, StoreMetadata},
     node_reports,
     overhead::{self, Overhead},
@@ -134,6 +135,9 @@ impl StateMachine for StoreMachine {
         tables.garbage_cursor = core::mem::take(&mut self.volatile.garbage_cursor);
         // The memory limit applies only to entries with a command: timers must fire however much memory they need.
         tables.memory.is_limited &= command.is_some();
+        if matches!(command, Some(Command::Batch(_) | Command::Batches(_))) {
+            tables.apply_lowest_ceiling()?;
+        }
         let before = (tables.metadata.clone(), tables.overhead);
         let grown = tables.grown()?;
         wall_clock::set_by_command(&mut tables, entry, command.as_ref());
@@ -301,6 +305,10 @@ fn execute_entry(
                 entry.id().index.0,
                 &report,
             )?);
+        }
+        Some(Command::Ceiling(ceiling)) => {
+            ceiling.store(&mut keyspace.tables)?;
+            reply.ok();
         }
         Some(Command::Track) => reply.length(start_tracking(&mut keyspace.tables, now)),
         Some(Command::Clock { .. }) | None => reply.ok(),
@@ -496,6 +504,10 @@ fn execute_command(
         Err(CommandError::Refused(text)) => {
             reply.restart_command();
             reply.error(text.as_bytes());
+        }
+        Err(CommandError::Fatal(FatalError::TooMuchWork)) if keyspace.tables.has_refused_read() => {
+            reply.restart_command();
+            reply.error(ABOVE_CEILING.as_bytes());
         }
         Err(CommandError::Fatal(error)) => return Err(error),
     }

@@ -55,7 +55,11 @@ impl StringValue {
         match self {
             Self::Whole(bytes) => reply.bulk(bytes),
             // An entry must reach its limits at the same point as on replicas of earlier versions.
-            Self::InParts { .. } if !tables.is_read_only() => reply.bulk(&self.all(tables)?),
+            Self::InParts { .. } if !tables.is_read_only() => {
+                let bytes = self.all(tables)?;
+                reply.bulk(&bytes);
+                tables.memory.release_copy(bytes.len());
+            }
             Self::InParts { object, length } => {
                 if reply.begin_bulk(usize_of(*length)) {
                     for number in 0..length.div_ceil(PART_BYTES) {
@@ -80,7 +84,9 @@ impl StringValue {
             }
             Self::InParts { object, .. } => *object,
         };
-        let mut bytes = Vec::with_capacity(usize_of(range.end - range.start));
+        let length = usize_of(range.end - range.start);
+        tables.hold_copy(length)?;
+        let mut bytes = Vec::with_capacity(length);
         for number in range.start / PART_BYTES..range.end.div_ceil(PART_BYTES) {
             let part = tables.part(object, part_number(number))?;
             let part_start = number * PART_BYTES;

@@ -97,7 +97,7 @@ fn a_pipeline_without_memory_gets_an_error_for_each_request() {
     let options = ["--memory-mib", "256", "--client-timeout-ms", "40000"];
     let server = Server::archipel_with(1, &options);
     // This request is above the budget, and may take a minute to arrive.
-    let _incomplete = begin_set(&server, 50_000_000);
+    let _incomplete = begin_set(&server, 30_000_000);
     let mut client = server.open(0);
     let value = "x".repeat(VALUE_BYTES);
     let large = "x".repeat(30_000_000);

@@ -144,3 +144,41 @@ fn a_long_value_is_read_over_http_unless_its_json_can_never_fit() {
     assert_eq!(response.status, 409);
     assert!(response.json()["error"].as_str().unwrap().contains("--memory-mib"));
 }
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
+fn the_longest_value_is_stored_with_512_mib_and_refused_with_less() {
+    let small = start();
+    let reply = small.open(0).execute(&["set", "long", &"x".repeat(64 << 20)]).unwrap();
+    assert!(matches!(&reply, Reply::Error(text) if text.contains("the 32 MiB")), "{reply:?}");
+
+    let server = Server::archipel_with(1, &["--memory-mib", "512"]);
+    let mut client = server.open(0);
+    for letter in ["x", "y"] {
+        assert_eq!(client.execute(&["set", "long", &letter.repeat(64 << 20)]).unwrap(), ok());
+    }
+    assert_eq!(client.execute(&["strlen", "long"]).unwrap(), Reply::Integer(64 << 20));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
+fn a_script_that_exceeds_the_memory_of_one_member_is_stopped_on_all() {
+    const SCRIPT: &str = "redis.call('incr', 'runs') local t = {} \
+                          for i = 1, 50 do t[i] = string.rep('x', 1e6) .. i end return #t";
+    let mut server = Server::archipel_with(3, &[]);
+    assert_eq!(server.open(0).execute(&["eval", SCRIPT, "0"]).unwrap(), Reply::Integer(50));
+
+    server.cluster().nodes[2].options.extend(["--memory-mib".to_owned(), "256".to_owned()]);
+    server.restart_with(2, harness::program());
+    // The small node's very first write must already be limited.
+    for node in [2, 0, 1] {
+        let reply = server.open(node).execute(&["eval", SCRIPT, "0"]).unwrap();
+        assert!(
+            matches!(&reply, Reply::Error(text) if text.contains("too much memory")),
+            "{reply:?}"
+        );
+    }
+    for node in 0..3 {
+        assert_eq!(server.open(node).execute(&["get", "runs"]).unwrap(), Reply::Bulk("1".into()));
+    }
+}

@@ -129,6 +129,9 @@ pub trait DurableView: Send + Sync + Debug {
 
     /// As [`Tables::prefetch`]. It performs no I/O.
     fn prefetch(&self, _group: &mut KeyGroup<'_>) {}
+
+    /// As [`Tables::make_room`].
+    fn make_room(&self, _bytes: u64) {}
 }
 
 /// The tables of a replica, owned by its applier.
@@ -406,10 +409,22 @@ impl Tables {
         self.work.used()
     }
 
+    /// Tells the storage that the caller is about to allocate `bytes`, so that its caches can give way. This changes no
+    /// result.
+    pub fn make_room(&self, bytes: u64) {
+        self.storage.make_room(bytes);
+    }
+
     /// About how many bytes a flush has to write for the entry. Like its work, this is the same on every replica.
     #[must_use]
     pub const fn result_bytes(&self) -> u64 {
         self.work.result_bytes()
+    }
+
+    /// About how many different rows the entry has written. This is the same on every replica too.
+    #[must_use]
+    pub fn result_rows(&self) -> u64 {
+        self.work.result_rows()
     }
 
     /// Adds work other than table operations, such as a long computation.

@@ -53,6 +53,11 @@ impl ReadView {
         self.frozen.as_ref().is_some_and(|frozen| !frozen.is_shared())
     }
 
+    /// As [`Tables::make_room`](super::Tables::make_room).
+    pub fn make_room(&self, bytes: u64) {
+        self.storage.make_room(bytes);
+    }
+
     /// The metadata at that moment.
     #[must_use]
     pub fn meta(&self) -> &TablesMeta {

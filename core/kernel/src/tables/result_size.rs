@@ -24,6 +24,11 @@ impl ResultSize {
         self.bytes
     }
 
+    /// The number of rows, apart from the first few.
+    pub(super) fn rows(&self) -> u64 {
+        self.rows.len() as u64
+    }
+
     pub(super) fn put(&mut self, full_key: &[u8], value_bytes: usize) {
         let row_bytes = (full_key.len() + value_bytes) as u64 + ROW_OVERHEAD_BYTES;
         self.bytes += row_bytes;

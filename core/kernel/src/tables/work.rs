@@ -67,6 +67,11 @@ impl Meter {
         self.result.bytes()
     }
 
+    /// About how many rows the result consists of.
+    pub(super) fn result_rows(&self) -> u64 {
+        self.result.rows()
+    }
+
     /// The work done so far.
     pub(super) const fn used(&self) -> u64 {
         self.used.get()

@@ -223,13 +223,34 @@ impl<S: StateMachine> Applier<S> {
         entries: &[Entry],
         outputs: &mut Vec<ApplierOutput>,
     ) -> Result<(), FatalError> {
+        self.apply_until(entries, u64::MAX, outputs).map(drop)
+    }
+
+    /// As [`Applier::apply`], but stops after the entry with which the writes in memory have grown by more than
+    /// `growth_bytes_max`, so that the caller can flush them. Returns how many entries were applied.
+    ///
+    /// # Errors
+    /// As [`Applier::apply`].
+    pub fn apply_until(
+        &mut self,
+        entries: &[Entry],
+        growth_bytes_max: u64,
+        outputs: &mut Vec<ApplierOutput>,
+    ) -> Result<usize, FatalError> {
+        let active_bytes_max = self.active_bytes().saturating_add(growth_bytes_max);
+        let mut applied = 0;
         self.guard(|applier| {
             applier.view = None;
             for entry in entries {
                 applier.apply_one(entry, None, outputs)?;
+                applied += 1;
+                if applier.active_bytes() > active_bytes_max {
+                    break;
+                }
             }
             applier.finish_batch(outputs)
-        })
+        })?;
+        Ok(applied)
     }
 
     /// Outputs a [`ApplierOutput::ReadReady`] for `ticket` once `index` is applied, perhaps at once. The

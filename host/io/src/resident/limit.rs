@@ -51,7 +51,7 @@ impl MemoryLimit {
     pub const MIB_MAX: u64 = 1 << 16;
 
     /// The capacity of the row cache.
-    pub(crate) fn row_cache_bytes(self) -> usize {
+    pub(super) fn row_cache_bytes(self) -> usize {
         let bytes = (self.bytes * CACHE_PERCENT / 100).saturating_sub(BASE_BYTES).max(MIB);
         usize::try_from(bytes).unwrap_or(usize::MAX)
     }

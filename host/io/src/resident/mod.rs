@@ -6,8 +6,8 @@
 //! ```text
 //!   memory of the process ─▶ MemoryGuard ─▶ release or restore shards of the cache ─▶ preload rows from the file
 //! ```
-//! A server that is about to allocate more than the margin below the limit does not rely on that thread, but calls
-//! [`make_room`] first.
+//! A server or a command that is about to allocate more than the margin below the limit does not rely on that thread,
+//! but calls [`RowCache::make_room`] first.
 //!
 //! The thread also requests a flush when the writes pause, which moves the latest ones into the cache.
 //!
@@ -22,7 +22,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use ::storage::{PreloadPosition, PreloadProgress, RowCache};
+use ::storage::{PreloadPosition, PreloadProgress, ProcessLimit, RowCache};
 use kernel::{DiskSpace, FatalError, Node};
 
 use crate::{
@@ -45,21 +45,27 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// So many bytes of pairs are preloaded between two measurements, which takes a few milliseconds.
 const PRELOAD_BYTES: usize = 1 << 20;
 
-/// Releases as much of the cache as the process needs to allocate `bytes` more within its limit.
-pub(crate) fn make_room<N: Node>(shared: &Shared<N>, bytes: u64) {
-    let Some(limit) = shared.limits.resident else { return };
-    let Some(database) = lock(&shared.applied_database).upgrade() else { return };
-    let process_bytes = (limit.measure)().unwrap_or(0).saturating_add(bytes);
-    let guard = MemoryGuard::new(limit.bytes, Instant::now());
-    if let Some(excess_bytes) = guard.excess_bytes(process_bytes) {
-        release(limit, &database, excess_bytes);
-    }
+/// Gives the tables an empty resident cache for a process with this limit.
+pub(crate) fn keep_resident(database: &FileDatabase, limit: MemoryLimit) {
+    database.keep_resident(limit.row_cache_bytes());
+    database.row_cache().set_process_limit(limit);
 }
 
-/// Returns the allocator's free memory to the system, and so many bytes of the cache.
-fn release(limit: MemoryLimit, database: &FileDatabase, bytes: u64) {
-    (limit.purge)();
-    database.row_cache().release(usize::try_from(bytes).unwrap_or(usize::MAX));
+/// Releases as much of the cache as the process needs to allocate `bytes` more within its limit.
+pub(crate) fn make_room<N: Node>(shared: &Shared<N>, bytes: u64) {
+    let Some(database) = lock(&shared.applied_database).upgrade() else { return };
+    database.row_cache().make_room(bytes);
+}
+
+impl ProcessLimit for MemoryLimit {
+    fn excess_bytes(&self, bytes: u64) -> Option<u64> {
+        let process_bytes = (self.measure)().unwrap_or(0).saturating_add(bytes);
+        let excess_bytes =
+            MemoryGuard::new(self.bytes, Instant::now()).excess_bytes(process_bytes)?;
+        // The allocator's free memory counts towards the limit too.
+        (self.purge)();
+        Some(excess_bytes)
+    }
 }
 
 /// The state of the thread that keeps the data resident.
@@ -164,7 +170,10 @@ impl<N: Node> ResidentThread<N> {
     fn adjust_cache(&mut self, database: &FileDatabase, process_bytes: u64) {
         match self.guard.adjust(process_bytes, Instant::now()) {
             Adjustment::None => {}
-            Adjustment::Release(bytes) => release(self.limit, database, bytes),
+            Adjustment::Release(bytes) => {
+                (self.limit.purge)();
+                database.row_cache().release(usize::try_from(bytes).unwrap_or(usize::MAX));
+            }
             Adjustment::Restore(bytes) => {
                 if database.row_cache().restore(usize::try_from(bytes).unwrap_or(usize::MAX)) {
                     self.preload = Some(PreloadPosition::default());

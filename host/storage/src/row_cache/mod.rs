@@ -24,8 +24,9 @@ mod tests;
 
 use std::{
     array,
+    fmt::Debug,
     sync::{
-        Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -70,6 +71,13 @@ pub struct RowCache {
     /// The size limit of a key with its value.
     pair_bytes_max: usize,
     is_resident: bool,
+    process_limit: OnceLock<Box<dyn ProcessLimit>>,
+}
+
+/// The memory limit of the process that contains a [`RowCache`].
+pub trait ProcessLimit: Debug + Send + Sync {
+    /// How many bytes the cache must release so that the process can allocate `bytes` more.
+    fn excess_bytes(&self, bytes: u64) -> Option<u64>;
 }
 
 /// A cache, and the version of one commit in it.
@@ -143,6 +151,21 @@ impl RowCache {
             latest: AtomicU64::new(0),
             pair_bytes_max: shard_bytes / RESIDENT_ROWS_PER_SHARD_MIN,
             is_resident: true,
+            process_limit: OnceLock::new(),
+        }
+    }
+
+    /// Lets [`RowCache::make_room`] keep the process within `limit`.
+    pub fn set_process_limit(&self, limit: impl ProcessLimit + 'static) {
+        self.process_limit.get_or_init(|| Box::new(limit));
+    }
+
+    /// Releases as much of the cache as the process needs to allocate `bytes` more within its limit.
+    pub fn make_room(&self, bytes: u64) {
+        if let Some(excess_bytes) =
+            self.process_limit.get().and_then(|limit| limit.excess_bytes(bytes))
+        {
+            self.release(usize::try_from(excess_bytes).unwrap_or(usize::MAX));
         }
     }
 

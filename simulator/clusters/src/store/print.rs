@@ -18,6 +18,7 @@ pub(super) fn describe_command(data: &[u8]) -> String {
         Ok(Command::Clock { wall_ms }) => format!("clock({wall_ms})"),
         Ok(Command::Track) => "track".to_owned(),
         Ok(Command::Report(report)) => format!("report({})", report.node.0),
+        Ok(Command::Ceiling(ceiling)) => format!("ceiling({})", ceiling.node.0),
         Ok(Command::Chunk { object, number, .. }) => format!("piece({object} {number})"),
     }
 }

@@ -220,6 +220,7 @@ pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     // Only one source is in memory at a time.
     for (index, source) in sources.iter().enumerate() {
         let string = context.string_bytes(source)?.unwrap_or_default();
+        context.keyspace.tables.hold_copy(string.len().saturating_sub(result.len()))?;
         result.resize(result.len().max(string.len()), 0);
         context.keyspace.tables.budget().reserve(bit_cost(result.len()))?;
         let (common, rest) = result.split_at_mut(string.len());
@@ -232,6 +233,7 @@ pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
         } else {
             pairs.for_each(|(result, byte)| *result |= byte);
         }
+        context.keyspace.tables.memory.release_copy(string.len());
     }
     match sources {
         [_] if is(operation, "not") => result.iter_mut().for_each(|byte| *byte = !*byte),

@@ -330,7 +330,7 @@ impl<'a> Search<'a> {
             if found.len() >= limit {
                 break;
             }
-            set.order.walk(tables, start..end.max(start), Direction::Forward, |item| {
+            set.order.walk_copying(tables, start..end.max(start), Direction::Forward, |item| {
                 let (score, name) = decode_ordered(item.key);
                 if let Some(distance) = area.distance_within(Position::from_score(score)) {
                     found.push(FoundMember { name: Bytes::copy_from_slice(name), score, distance });

@@ -239,16 +239,22 @@ impl Tree {
             return Ok((found, next));
         };
         let (index, _) = self.seek(&context.keyspace.tables, &cursor.to_be_bytes())?;
-        self.walk(&context.keyspace.tables, index..self.len(), Direction::Forward, |item| {
-            let has_same_hash = found.last().is_some_and(|(last, _)| last[..4] == item.key[..4]);
-            if found.len() >= count && !has_same_hash {
-                let hash = item.key.first_chunk().expect("a member's key begins with a hash");
-                next = u64::from(u32::from_be_bytes(*hash));
-                return ControlFlow::Break(());
-            }
-            found.push((Bytes::copy_from_slice(item.key), Bytes::copy_from_slice(item.value)));
-            ControlFlow::Continue(())
-        })?;
+        self.walk_copying(
+            &context.keyspace.tables,
+            index..self.len(),
+            Direction::Forward,
+            |item| {
+                let has_same_hash =
+                    found.last().is_some_and(|(last, _)| last[..4] == item.key[..4]);
+                if found.len() >= count && !has_same_hash {
+                    let hash = item.key.first_chunk().expect("a member's key begins with a hash");
+                    next = u64::from(u32::from_be_bytes(*hash));
+                    return ControlFlow::Break(());
+                }
+                found.push((Bytes::copy_from_slice(item.key), Bytes::copy_from_slice(item.value)));
+                ControlFlow::Continue(())
+            },
+        )?;
         Ok((found, next))
     }
 }
@@ -304,6 +310,9 @@ pub(super) fn random_members(context: &mut CommandContext<'_, '_>) -> CommandRes
     Ok(())
 }
 
+/// The memory that a picked index takes, in a set and then in a vector.
+const INDEX_BYTES: u64 = 24;
+
 /// Picks random indexes below a length. They are distinct unless `count` is negative.
 pub(super) fn pick_indexes(
     context: &mut CommandContext<'_, '_>,
@@ -315,6 +324,10 @@ pub(super) fn pick_indexes(
     }
     let picked_count = count.unsigned_abs().min(if count < 0 { u64::MAX } else { length });
     context.keyspace.tables.budget().reserve(picked_count)?;
+    context
+        .keyspace
+        .tables
+        .hold_copy(usize::try_from(picked_count * INDEX_BYTES).unwrap_or(usize::MAX))?;
     if count < 0 {
         return Ok((0..picked_count).map(|_| context.rng.below(length)).collect());
     }

@@ -73,10 +73,13 @@ pub(super) fn keys(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let (page, next) = context.keyspace.keys_from(from, KEYS_PER_STEP)?;
         let bytes = page.iter().map(|(key, _)| key.len()).sum();
         context.keyspace.tables.add_matching(&context.args[1], bytes)?;
+        let earlier_bytes = names.len() + size_of_val(&*lengths);
         for (key, _) in page.iter().filter(|(key, _)| glob::matches(&context.args[1], key)) {
             names.extend_from_slice(key);
             lengths.push(key.len());
         }
+        let added_bytes = names.len() + size_of_val(&*lengths) - earlier_bytes;
+        context.keyspace.tables.hold_copy(added_bytes)?;
         position = next;
     }
     context.reply.list(lengths.len() as u64);

@@ -126,7 +126,7 @@ fn values(
 ) -> Result<Vec<Bytes>, CommandError> {
     let direction = if end == ListEnd::Left { Direction::Forward } else { Direction::Backward };
     let mut values = Vec::new();
-    list.walk(&context.keyspace.tables, end.range(list, count), direction, |item| {
+    list.walk_copying(&context.keyspace.tables, end.range(list, count), direction, |item| {
         values.push(Bytes::copy_from_slice(item.value));
         ControlFlow::Continue(())
     })?;

@@ -11,11 +11,10 @@ use crate::{
     context::{CommandContext, CommandError, CommandResult, is, refuse, refuse_with},
     keyspace::Keyspace,
     memory::MemoryCheck,
-    memory_meter::BASE_BYTES,
     script::{
         self, CachedScript, Digest, FOLLOWS_REDIS_7, ScriptHost,
         library::FunctionEntry,
-        prepared::{Environment, Prepared, ProgramKind},
+        prepared::{Environment, Prepared, PreparedKey, ProgramKind},
         shebang::{self, ScriptFlags},
         values::{self, UnsupportedValue},
     },
@@ -24,8 +23,11 @@ use crate::{
     tables::{SCRIPTS, STEPS_PER_WORK, StoreTables},
 };
 
-/// The limits of a script.
-const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: BASE_BYTES, depth: 180 };
+/// The most steps that a script may take.
+const STEPS_MAX: u64 = 50_000_000;
+
+/// How deeply the calls of a script may be nested.
+const DEPTH_MAX: u32 = 180;
 
 /// The budget cost of creating an interpreter.
 const START_COST: u64 = 32;
@@ -56,10 +58,11 @@ pub(super) struct Origin<'o> {
     pub(super) is_read_only: bool,
 }
 
-/// Creates an interpreter and returns it with its step limit. Its limits are lower than [`LIMITS`] if the budget does
-/// not cover the full limits.
+/// Creates an interpreter and returns it with its step limit. Its limits are lowered if the budget does not cover the
+/// full limits.
 pub(super) fn start(program: &Program, tables: &StoreTables<'_>) -> Result<(Lua, u64), FatalError> {
-    let mut lua = Lua::new(program, LIMITS);
+    let memory_bytes = tables.memory.script_bytes_max();
+    let mut lua = Lua::new(program, Limits { steps: STEPS_MAX, memory_bytes, depth: DEPTH_MAX });
     if tables.memory.is_limited {
         lua.count_held_memory();
     }
@@ -68,7 +71,7 @@ pub(super) fn start(program: &Program, tables: &StoreTables<'_>) -> Result<(Lua,
 
 fn with_limits(mut lua: Lua, budget: &Budget) -> Result<(Lua, u64), FatalError> {
     budget.reserve(START_COST)?;
-    let steps = budget.left().unwrap_or(u64::MAX).saturating_mul(STEPS_PER_WORK).min(LIMITS.steps);
+    let steps = budget.left().unwrap_or(u64::MAX).saturating_mul(STEPS_PER_WORK).min(STEPS_MAX);
     lua.set_steps_left(steps);
     lua.limit_new_strings(budget.left().map_or(u64::MAX, |_| SHORT_STRING_BYTES_MAX));
     Ok((lua, steps))
@@ -85,7 +88,14 @@ fn start_prepared(
 ) -> Result<(Lua, u64, Preparation), FatalError> {
     let budget = keyspace.tables.budget();
     let format = keyspace.tables.format;
-    let key = (origin.digest, origin.kind, format, keyspace.tables.memory.is_limited);
+    let memory = &keyspace.tables.memory;
+    let key = PreparedKey {
+        digest: origin.digest,
+        kind: origin.kind,
+        format,
+        counts_held_memory: memory.is_limited,
+        memory_bytes: memory.script_bytes_max(),
+    };
     if let Some(Prepared { lua, environment }) = keyspace.script_cache.prepared(key) {
         let (mut lua, steps) = with_limits(lua, budget)?;
         let environment = lua.charge(environment.steps).map(|()| environment);
@@ -282,6 +292,8 @@ pub(super) fn run(
         Ok(results) => {
             let value = results.first().copied().unwrap_or(Value::Nil);
             let booleans = if context.follows_redis_7() { version } else { context.reply.version };
+            // The script's writes have taken a part of the memory since its reply began.
+            context.keyspace.tables.limit_reply_to_ceiling(context.reply);
             let written = values::reply(&mut lua, value, booleans, &budget, context.reply);
             check_limits(&budget, &lua, None)?;
             match written {

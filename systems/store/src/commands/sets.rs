@@ -162,7 +162,7 @@ fn member_names(
     set: &Tree,
 ) -> Result<BTreeSet<Bytes>, CommandError> {
     let mut names = BTreeSet::new();
-    set.walk(&context.keyspace.tables, 0..set.len(), Direction::Forward, |item| {
+    set.walk_copying(&context.keyspace.tables, 0..set.len(), Direction::Forward, |item| {
         names.insert(Bytes::copy_from_slice(item.key));
         ControlFlow::Continue(())
     })?;
@@ -189,7 +189,14 @@ fn combined_members(
     let mut names = member_names(context, first)?;
     for other in others {
         match operation {
-            SetOperation::Union => names.extend(member_names(context, other)?),
+            SetOperation::Union => {
+                for name in member_names(context, other)? {
+                    let bytes = name.len();
+                    if !names.insert(name) {
+                        context.keyspace.tables.memory.release_copy(bytes);
+                    }
+                }
+            }
             SetOperation::Intersection | SetOperation::Difference => {
                 let mut remaining = BTreeSet::new();
                 for name in names {

@@ -153,7 +153,7 @@ fn items_of(
     let tables = &context.keyspace.tables;
     let mut items = Vec::new();
     tables.add_work(tree.len())?;
-    tree.walk(tables, 0..tree.len(), Direction::Forward, |item| {
+    tree.walk_copying(tables, 0..tree.len(), Direction::Forward, |item| {
         items.push(Bytes::copy_from_slice(match &stored.value {
             Value::Set(_) => member(item.key),
             Value::SortedSet(_) => decode_ordered(item.key).1,

@@ -386,7 +386,7 @@ fn scores_of(
     match context.keyspace.find(key)?.map(|stored| stored.value) {
         None => {}
         Some(Value::Set(set)) => {
-            set.walk(&context.keyspace.tables, 0..set.len(), Direction::Forward, |item| {
+            set.walk_copying(&context.keyspace.tables, 0..set.len(), Direction::Forward, |item| {
                 found.push((Bytes::copy_from_slice(crate::slots::member(item.key)), weighted(1.0)));
                 ControlFlow::Continue(())
             })?;
@@ -425,9 +425,12 @@ pub(super) fn combine(context: &mut CommandContext<'_, '_>) -> CommandResult {
                 }
                 None if number == 0 || name.starts_with("zunion") => {
                     combined.insert(member, (score, 1));
+                    continue;
                 }
                 None => {}
             }
+            // The copy of a member is kept only the first time.
+            context.keyspace.tables.memory.release_copy(member.len() + size_of_val(&score));
         }
     }
     let sets_required = match &name[..2] {

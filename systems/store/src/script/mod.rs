@@ -22,7 +22,7 @@ use alloc::{
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Rng, tables::coding_cost};
 use lua::{Error, Host, Lua, Program, TableId, Value};
-use prepared::{Environment, Prepared, ProgramKind};
+use prepared::{Environment, Prepared, PreparedKey, ProgramKind};
 use sha1::{Digest as _, Sha1};
 use shebang::ScriptFlags;
 
@@ -52,9 +52,6 @@ pub(crate) struct CachedScript {
     /// the script is refused.
     pub(crate) flags: Result<Option<ScriptFlags>, String>,
 }
-
-/// All that a prepared interpreter depends on: the program, the format, and whether held memory is counted.
-type PreparedKey = (Digest, ProgramKind, FormatVersion, bool);
 
 /// Compiled scripts. Their source is in the tables.
 #[derive(Clone, Debug, Default)]

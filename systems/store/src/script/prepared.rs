@@ -1,7 +1,7 @@
 //! [`Prepared`]: an interpreter with its globals set and its library loaded. Each call begins with a clone of it.
 //!
 //! The cache differs between replicas, so a clone must be exactly what a new interpreter would have become. Preparing
-//! therefore depends only on the program and the format, and a clone is charged its steps.
+//! therefore depends only on its [`PreparedKey`], and a clone is charged its steps.
 
 use alloc::sync::Arc;
 
@@ -9,7 +9,7 @@ use kernel::FormatVersion;
 use lua::{Error, Lua, TableId, Value};
 
 use super::{
-    CLOCK, FOLLOWS_REDIS_7, RedisVersion, library::LibraryHost, prepare_library, set_redis,
+    CLOCK, Digest, FOLLOWS_REDIS_7, RedisVersion, library::LibraryHost, prepare_library, set_redis,
 };
 
 /// The largest interpreter that is cached, in bytes.
@@ -33,6 +33,16 @@ pub(crate) struct Environment {
     pub(crate) steps: u64,
     /// How many of the preparation steps `os.clock` counts.
     pub(crate) clock_steps: u64,
+}
+
+/// Everything that a prepared interpreter depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PreparedKey {
+    pub(crate) digest: Digest,
+    pub(crate) kind: ProgramKind,
+    pub(crate) format: FormatVersion,
+    pub(crate) counts_held_memory: bool,
+    pub(crate) memory_bytes: u64,
 }
 
 #[derive(Clone, Debug)]

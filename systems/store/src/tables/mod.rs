@@ -5,7 +5,8 @@
 //! 51 NODES          object u64 | number u32                  a tree node, or a part of a long string
 //! 52 TIMERS         kind u8 | time u64 | ...                 when keys and chunks expire: timers.rs
 //! 53 GARBAGE        object u64                               its nodes can be deleted
-//! 54 METADATA                                                single rows: metadata.rs, overhead.rs, import.rs
+//! 54 METADATA                                                single rows: metadata.rs, overhead.rs, import.rs,
+//!                                                            memory_ceilings.rs
 //! 55 SCRIPTS        SHA-1, 20 bytes                          the source of a script
 //! 56 MESSAGES       number u64                               published messages, before format 15: pubsub.rs
 //! 57 INVALIDATIONS  number u64                               changed keys: broadcast_log.rs, changes.rs
@@ -190,6 +191,7 @@ impl<'t> StoreTables<'t> {
             }
             Source::Write(tables) => tables.get(table, key)?,
         };
+        self.make_room();
         Ok(row.inspect(|row| self.memory.count_read(table, key, row)))
     }
 
@@ -299,6 +301,8 @@ impl<'t> StoreTables<'t> {
 
     /// Fails unless `bytes` more bytes fit within the request's memory allowance.
     pub(crate) fn require_room(&self, bytes: u64) -> Result<(), FatalError> {
+        self.require_below_ceiling(bytes)?;
+        self.make_room();
         let grown = match &self.source {
             Source::Read(_) => 0,
             // Dirty nodes are excluded, because so far only the hot nodes among them have changed the tables.
@@ -338,6 +342,27 @@ impl<'t> StoreTables<'t> {
         match &self.source {
             Source::Read(view) => view.budget(),
             Source::Write(tables) => tables.budget(),
+        }
+    }
+
+    /// The bytes that count against the memory ceiling.
+    #[inline]
+    pub(crate) fn ceiling_usage(&self) -> u64 {
+        match &self.source {
+            Source::Read(_) => self.memory.ceiling_usage(0, 0),
+            Source::Write(tables) => {
+                self.memory.ceiling_usage(tables.result_rows(), tables.result_bytes())
+            }
+        }
+    }
+
+    /// Lets the node's caches give way as a long request advances. The node's own watch could come too late.
+    #[inline]
+    fn make_room(&self) {
+        let Some(bytes) = self.memory.take_needed_room() else { return };
+        match &self.source {
+            Source::Read(view) => view.make_room(bytes),
+            Source::Write(tables) => tables.make_room(bytes),
         }
     }
 
@@ -384,6 +409,7 @@ impl<'t> StoreTables<'t> {
         if let Source::Write(tables) = &self.source {
             reply.bytes_max = reply.bytes.len().saturating_add(tables.response_bytes_left());
         }
+        self.limit_reply_to_ceiling(reply);
         reply.begin_command(&self.memory.allowance);
     }
 

@@ -36,6 +36,22 @@ impl Tree {
         Ok(found)
     }
 
+    /// As [`Tree::walk`], for a visitor that keeps a copy of the items. The copies count against the memory ceiling.
+    pub(crate) fn walk_copying(
+        &self,
+        tables: &StoreTables<'_>,
+        range: Range<u64>,
+        direction: Direction,
+        mut visit: impl FnMut(Item<'_>) -> ControlFlow<()>,
+    ) -> Result<(), TreeError> {
+        let mut held = Ok(());
+        self.walk(tables, range, direction, |item| {
+            held = tables.hold_copy(item.key.len() + item.value.len());
+            if held.is_ok() { visit(item) } else { ControlFlow::Break(()) }
+        })?;
+        Ok(held?)
+    }
+
     /// Visits a range of items until `visit` breaks off.
     pub(crate) fn walk(
         &self,

@@ -13,7 +13,7 @@ const MIB: usize = 1 << 20;
 const EARLIER: FormatVersion = FormatVersion(13);
 
 /// Executes a transaction as a node does. Returns its reply; `None` if it is refused, and so has changed nothing.
-fn execute(replica: &mut Replica, commands: Vec<CommandArgs>) -> Option<Bytes> {
+pub(crate) fn execute(replica: &mut Replica, commands: Vec<CommandArgs>) -> Option<Bytes> {
     let replica = &mut **replica;
     let head = EntryHead {
         id: EntryId::new(Term(1), replica.tables.meta().applied.index.next()),
@@ -38,11 +38,11 @@ fn execute(replica: &mut Replica, commands: Vec<CommandArgs>) -> Option<Bytes> {
     responses.take().pop().map(|(_, reply)| reply)
 }
 
-fn run(replica: &mut Replica, command: &str) -> Option<Bytes> {
+pub(crate) fn run(replica: &mut Replica, command: &str) -> Option<Bytes> {
     execute(replica, vec![parse_command(command)])
 }
 
-fn eval(replica: &mut Replica, script: &str) -> Option<String> {
+pub(crate) fn eval(replica: &mut Replica, script: &str) -> Option<String> {
     let args = ["eval", script, "0"].map(|arg| Bytes::copy_from_slice(arg.as_bytes()));
     let reply = execute(replica, vec![CommandArgs(args.into())])?;
     Some(String::from_utf8_lossy(&reply[..reply.len().min(200)]).into_owned())

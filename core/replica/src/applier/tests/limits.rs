@@ -116,6 +116,17 @@ fn large_results_are_refused_once_together_they_exceed_the_limit() {
 }
 
 #[test]
+fn a_batch_is_interrupted_once_its_writes_have_filled_the_memory_for_it() {
+    let mut replica = Replica::new(DISK_LIMITS_SINCE, DiskLimits::NONE);
+    let first = replica.applier.applied().index.0 + 1;
+    let entry = |key: u8| Entry::new(head(first + u64::from(key)), &[key, 100, 0]);
+    let entries = [0, 1, 2, 3, 4].map(entry);
+    let mut apply = |entries| replica.applier.apply_until(entries, 250 * KIB, &mut Vec::new());
+    assert_eq!(apply(&entries), Ok(3));
+    assert_eq!(apply(&entries[3..]), Ok(2));
+}
+
+#[test]
 fn a_command_refused_for_lack_of_space_succeeds_when_retried_with_enough_space() {
     let mut replica = Replica::new(DISK_LIMITS_SINCE, room(0));
     assert_eq!(replica.send([1, 100, 0], Some((1, 1))), refused(&Refusal::DiskFull));
