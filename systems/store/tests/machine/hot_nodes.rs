@@ -2,11 +2,14 @@
 
 use kernel::{
     AppliedResponses, Bytes, ClusterTime, Entry, EntryHead, EntryId, EntryKind, FormatVersion,
-    Index, Origin, PeerId, Rng, Term, Ticket, Wire, apply_with_limit, tables::WORK_MAX,
+    Index, NodeId, Origin, PeerId, Rng, Term, Ticket, Wire, apply_with_limit, tables::WORK_MAX,
 };
-use store::{Batch, Command, CommandArgs};
+use store::{Batch, Command, CommandArgs, MemoryCeiling};
 
-use crate::replica::{Replica, parse_command};
+use crate::{
+    memory_ceilings::set_members,
+    replica::{Replica, parse_command},
+};
 
 const ENTRIES: u64 = 120;
 
@@ -33,6 +36,12 @@ fn draw_command(rng: &mut Rng, grows: bool) -> CommandArgs {
 }
 
 fn draw_entry(rng: &mut Rng, index: u64) -> Entry {
+    let commands =
+        (0..=rng.below(80)).map(|_| draw_command(rng, index < ENTRIES * 2 / 3)).collect();
+    entry_of(index, &Command::Batch(Batch { commands, ..Batch::default() }))
+}
+
+fn entry_of(index: u64, command: &Command) -> Entry {
     let head = EntryHead {
         id: EntryId::new(Term(1), Index(index)),
         kind: EntryKind::Command,
@@ -41,9 +50,7 @@ fn draw_entry(rng: &mut Rng, index: u64) -> Entry {
         origin: Some(Origin { peer: PeerId::default(), ticket: Ticket(index) }),
         session: None,
     };
-    let commands =
-        (0..=rng.below(80)).map(|_| draw_command(rng, index < ENTRIES * 2 / 3)).collect();
-    Entry::new(head, &Command::Batch(Batch { commands, ..Batch::default() }).to_bytes())
+    Entry::new(head, &command.to_bytes())
 }
 
 /// What must be the same on all replicas after an entry.
@@ -107,4 +114,28 @@ fn no_result_depends_on_which_nodes_are_hot() {
     }
     assert!(refused > 5, "{refused} entries were rolled back");
     assert!(matches!(peaks, [0, 90_000..150_000, (300_000..)]), "{peaks:?} bytes were hot");
+}
+
+#[test]
+fn replicas_refuse_the_same_entries_under_a_memory_ceiling() {
+    let mut replicas = [0, 16 << 20].map(|bytes| {
+        let mut replica = Replica::new(FormatVersion::LATEST);
+        replica.tables.set_hot_bytes_max(bytes);
+        set_members(&mut replica, &[1]);
+        replica
+    });
+    let rng = &mut Rng::new(2);
+    let mut refused = 0;
+    for index in 1..=ENTRIES {
+        let entry = if index % 5 == 1 {
+            let bytes = Some(rng.between(20_000, 150_000));
+            entry_of(index, &Command::Ceiling(MemoryCeiling { node: NodeId(1), bytes }))
+        } else {
+            draw_entry(rng, index)
+        };
+        let [cold, hot] = replicas.each_mut().map(|replica| apply(replica, &entry, WORK_MAX));
+        assert_eq!(hot, cold, "entry {index}");
+        refused += u64::from(cold.responses.is_empty());
+    }
+    assert!((10..80).contains(&refused), "{refused} entries were rolled back");
 }

@@ -13,7 +13,7 @@ const MIB: u64 = 1 << 20;
 /// A script whose values take 3 MB.
 const SCRIPT: &str = "local t = {} for i = 1, 30 do t[i] = string.rep('x', 1e5) .. i end return #t";
 
-fn set_members(replica: &mut Replica, nodes: &[u64]) {
+pub(crate) fn set_members(replica: &mut Replica, nodes: &[u64]) {
     let member = Member {
         name: String::new(),
         peer_address: String::new(),
