@@ -288,10 +288,13 @@ fn decode_head(reader: &mut Reader) -> Result<EntryHead, DecodeError> {
     if flags & !(HAS_ORIGIN | HAS_SESSION | HAS_FINGERPRINT) != 0 {
         return Err(DecodeError("entry flags from 0 to 7"));
     }
+
     let index = Index::decode(reader)?;
     let term = Term::decode(reader)?;
     let cluster_time = ClusterTime::decode(reader)?;
     let wall_ms = reader.take_u64()?;
+
+    // The flags say which of the remaining fields are present.
     let origin = if flags & HAS_ORIGIN == 0 {
         None
     } else {
@@ -306,6 +309,7 @@ fn decode_head(reader: &mut Reader) -> Result<EntryHead, DecodeError> {
         };
         session.fingerprint = Some(reader.take_u64()?);
     }
+
     Ok(EntryHead { id: EntryId { term, index }, kind, cluster_time, wall_ms, origin, session })
 }
 

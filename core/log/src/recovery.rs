@@ -273,6 +273,8 @@ impl Recovery {
                 }
             }
         }
+
+        // A sealed segment must end with exactly the batches that were read.
         match segment::read_seal(bytes, scan.salt) {
             HeaderRead::Zero => Ok(()),
             HeaderRead::Newer(version) => Err(RecoveryError::Newer { segment, version }),

@@ -78,6 +78,8 @@ impl Replay {
         for record in records {
             self.apply_record(record, &location)?;
         }
+
+        // The head repeats the state after the batch, which must be what the records have produced.
         let batch_index = self
             .batch_index
             .as_ref()
@@ -87,6 +89,7 @@ impl Replay {
         {
             return Err(RecordConflict("a batch head that matches the state after the batch"));
         }
+
         self.link = after;
         self.tail.offset += head.bytes_len();
         let start = if offset == HEADER_BYTES { 0 } else { offset };

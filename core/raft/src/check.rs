@@ -35,6 +35,8 @@ impl Raft {
             "the log has no entry of a later term than the current one"
         );
         assert!(self.durability.durable_index() <= last, "durable entries are in the log");
+
+        // While a snapshot is being installed, the log is already ahead of the tables.
         if self.pending_snapshot.is_none() {
             assert!(self.flushed <= self.applied, "only applied entries are flushed to the tables");
             assert!(
@@ -47,6 +49,7 @@ impl Raft {
                 "the durable tables contain all compacted entries"
             );
         }
+
         assert_eq!(
             (self.persisted_hard_state.term, self.persisted_hard_state.vote),
             (self.hard_state.term, self.hard_state.vote),

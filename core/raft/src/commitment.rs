@@ -176,6 +176,8 @@ impl Raft {
         if self.pending_snapshot.is_some() {
             return;
         }
+
+        // Cut as far as the tables are flushed, but keep what a member that is catching up still needs.
         let retain_bytes = self.config.retain_bytes;
         let find_cut_point = |(through, retain_bytes): (Index, u64)| {
             self.log.find_cut_point(through.min(self.log_needed_after()), retain_bytes)
@@ -183,6 +185,8 @@ impl Raft {
         let limits = self.short_log_limits().into_iter().chain([(self.flushed, retain_bytes)]);
         let cut_point =
             limits.filter_map(find_cut_point).max_by_key(|cut_point| cut_point.id.index);
+
+        // Such a member cannot make the log grow without bound.
         let backlog_bytes = retain_bytes.saturating_add(self.config.snapshot_backlog_bytes);
         let Some(cut_point) =
             cut_point.or_else(|| self.log.find_cut_point(self.flushed, backlog_bytes))
@@ -193,6 +197,7 @@ impl Raft {
             cut_point.id.index <= self.flushed,
             "the durable tables contain all compacted entries"
         );
+
         let membership = self.history.as_of(cut_point.id.index).clone();
         self.log.compact(cut_point);
         self.history.compact(cut_point.id.index);

@@ -425,10 +425,13 @@ impl Node for Raft {
         if self.is_stopped {
             return;
         }
+
+        // The host learns the members with the first input that can have effects.
         let is_clock = matches!(input, Input::WallClock { .. });
         if !is_clock && !core::mem::replace(&mut self.has_started, true) {
             self.emit(Effect::MembershipChanged(self.membership().clone()));
         }
+
         match input {
             Input::Message { from, message } => self.on_message(from, message),
             Input::Request { ticket, request, wall_ms } => {
@@ -448,6 +451,7 @@ impl Node for Raft {
             Input::Unreachable { peer } => self.on_unreachable(peer),
             Input::Queried { .. } => unreachable!("consensus queries no tables"),
         }
+
         if !self.is_stopped {
             self.report_changes();
         }

@@ -128,9 +128,12 @@ impl Raft {
     /// Appends all waiting commands to the leader's log in one write, then handles the other requests.
     fn propose_requests(&mut self) {
         self.log_moved_clock();
+
+        // All commands become entries of one write.
         let mut entries = Vec::new();
         let mut other_requests = Vec::new();
         for (from, Proposal { ticket, request, wall_ms }) in self.proposal_queue.take() {
+            // A request of this replica that has already ended, for example at its deadline, must not take effect now.
             if from == self.me && !self.tickets.contains(ticket) {
                 continue;
             }
@@ -161,10 +164,13 @@ impl Raft {
                 }
             }
         }
+
         self.add_tick_entry(&mut entries);
         if !entries.is_empty() {
             self.append(None, entries);
         }
+
+        // These requests may append entries of their own, which must follow those above.
         for (from, proposal) in other_requests {
             self.propose_other_request(from, proposal);
         }

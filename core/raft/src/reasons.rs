@@ -31,6 +31,7 @@ impl Raft {
                 .map(|(node, progress)| (*node, peer_status(progress)))
                 .collect()
         });
+
         Status {
             me: self.me,
             role: self.role(),
@@ -65,6 +66,8 @@ impl Raft {
             MessageBody::Vote { last, transfer } => (last, false, transfer),
             _ => return None,
         };
+
+        // The conditions are those of `election.rs`, in the order in which a request meets them.
         let term = self.hard_state.term;
         let own_last = self.log.last();
         let is_later = message.term > term;

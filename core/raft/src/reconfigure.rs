@@ -265,12 +265,15 @@ fn apply_change(membership: &Membership, change: &MembershipChange) -> Result<Me
             next.learners.retain(|learner| !voters.contains(learner));
         }
     }
+
     if next.voters.is_empty() {
         return bad("the last voter cannot be removed");
     }
     if next == *membership {
         return bad("the membership is already as requested");
     }
+
+    // If more than one vote changes, an old and a new majority need not overlap, so the configuration is joint.
     if next.voters.symmetric_difference(&membership.voters).count() > 1 {
         next.outgoing.clone_from(&membership.voters);
     }

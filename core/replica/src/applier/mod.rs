@@ -395,6 +395,8 @@ impl<S: StateMachine> Applier<S> {
                     format!("snapshot {} is older than the applied index {applied}", meta.last);
                 return Err(FatalError::StateMachine(text));
             }
+
+            // The snapshot is durable, so nothing up to its last entry needs a flush.
             let meta = TablesMeta {
                 applied: meta.last,
                 cluster_time: meta.cluster_time,
@@ -405,10 +407,13 @@ impl<S: StateMachine> Applier<S> {
             applier.flush_limit = applier.flush_limit.max(applier.durable);
             let previous = core::mem::replace(&mut applier.tables, Tables::new(storage, meta));
             applier.tables.set_hot_bytes_max(previous.hot_bytes_max());
+
+            // Unflushed writes and flushes in progress belonged to the previous tables.
             applier.entry_bytes = 0;
             applier.waiting_flush = None;
             applier.flushing = None;
             applier.durable_growth_bytes = 0;
+
             applier.rebuild()?;
             applier.finish_batch(outputs)
         })
@@ -544,6 +549,7 @@ impl<S: StateMachine> Applier<S> {
     ) -> Result<bool, FatalError> {
         self.check_next(entry)?;
         assert!(self.view.is_none(), "no read view is open while an entry is applied");
+
         match (entry.kind(), entry.session()) {
             (EntryKind::Configuration, _) => self.apply_configuration(entry, outputs)?,
             (EntryKind::Format, _) => self.apply_format(entry, outputs)?,
@@ -559,6 +565,8 @@ impl<S: StateMachine> Applier<S> {
                 MachineResult::TooLong => return Ok(false),
             },
         }
+
+        // Every entry also expires sessions and may carry new limits, even if its command was refused.
         let work_before = self.tables.work();
         self.sessions.expire(entry.cluster_time(), &mut self.tables)?;
         if self.format >= DISK_LIMITS_SINCE {
@@ -568,6 +576,7 @@ impl<S: StateMachine> Applier<S> {
         if let Some(short) = short {
             short.budget.count(self.tables.work() - work_before);
         }
+
         self.tables.advance(entry.id(), entry.cluster_time());
         self.entry_bytes += entry.size();
         if entry.kind() == EntryKind::Noop {
@@ -712,6 +721,7 @@ impl<S: StateMachine> Applier<S> {
         let ticket = self.own_ticket(entry);
         match Sessions::check_duplicate(session, &self.tables)? {
             DuplicateCheck::New => {
+                // A command runs only if there is room to record that it has run. Otherwise a retry would run it again.
                 let growth = || S::growth(entry.data());
                 let Some(room) = self.sessions.room_for(
                     session,
@@ -724,6 +734,7 @@ impl<S: StateMachine> Applier<S> {
                     self.refuse_request(entry, Refusal::TooManySessions, outputs);
                     return Ok(true);
                 };
+
                 match self.run_machine(entry, short)? {
                     MachineResult::Applied => {}
                     MachineResult::NoRoom => {
@@ -738,6 +749,8 @@ impl<S: StateMachine> Applier<S> {
                         return Ok(true);
                     }
                 }
+
+                // Store the response for duplicates of the request.
                 let own = entry.origin();
                 let collected = self.responses.take();
                 let response = collected.iter().find(|(origin, _)| Some(*origin) == own);

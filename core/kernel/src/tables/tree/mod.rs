@@ -88,18 +88,23 @@ impl Tree {
         let mut places = [(root, 0, false); PREFETCHED_KEYS_MAX];
         let places = &mut places[..group.keys().len()];
         let mut pairs = [&[][..]; PREFETCHED_KEYS_MAX];
+
+        // All keys descend one level at a time, so that the processor waits for their nodes together.
         let mut has_descended = true;
         while mem::take(&mut has_descended) {
+            // Touch each node first, which starts loading it.
             for (node, ..) in &*places {
                 let is_leaf = matches!(node.slots, Slots::Writes(_));
                 let heads = [0, WIDTH / 2, WIDTH - 1].map(|slot| node.heads[slot]);
                 black_box((is_leaf, node.count, heads));
             }
+
             for ((node, slot, is_found), key) in places.iter_mut().zip(group.keys()) {
                 let head = node.head_of(key);
                 *slot = node.count_below(head.saturating_add(1)).saturating_sub(1);
                 *is_found = node.heads[*slot] == head;
             }
+
             for ((node, slot, is_found), pair) in places.iter_mut().zip(&mut pairs) {
                 match &node.slots {
                     Slots::Nodes(nodes) => {
@@ -113,6 +118,7 @@ impl Tree {
                 }
             }
         }
+
         prefetch_rows(&pairs[..places.len()]);
         group.retain(|index| !places[index].2);
     }
