@@ -99,14 +99,12 @@ impl Cluster {
     #[must_use]
     pub fn new(addresses: Vec<String>) -> Self {
         assert!(!addresses.is_empty(), "a cluster has at least one node");
-        let pool = Arc::default();
-        let connect_options = ConnectOptions::default();
         Self {
             addresses: addresses.into(),
-            connect_options,
+            connect_options: ConnectOptions::default(),
             timeout: DEFAULT_TIMEOUT,
             notify: None,
-            pool,
+            pool: Arc::default(),
         }
     }
 

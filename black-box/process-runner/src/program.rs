@@ -162,9 +162,8 @@ impl Program {
             None => (runnable, Vec::new()),
         };
         all.extend_from_slice(arguments);
-        let limits = Limits::default();
         let mut program = Self {
-            limits,
+            limits: Limits::default(),
             explains_in: node_tester::language::Language::English,
             name,
             executable,

@@ -158,7 +158,6 @@ struct Node {
 
 impl Node {
     fn new(connection: Connection) -> Self {
-        let unread = Stall::default();
         Self {
             connection,
             is_paused: false,
@@ -166,7 +165,7 @@ impl Node {
             has_written: false,
             silence: None,
             read_bytes: 0,
-            unread,
+            unread: Stall::default(),
         }
     }
 

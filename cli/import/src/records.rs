@@ -32,8 +32,13 @@ pub(crate) struct Records<'s> {
 impl<'s> Records<'s> {
     pub(crate) async fn open(snapshot: Snapshot<'s>) -> CommandResult<Self> {
         let unread = 0..snapshot.bytes;
-        let buffer = BytesMut::new();
-        let mut records = Self { snapshot, header: Header::REDIS_5, unread, buffer, checksum: 0 };
+        let mut records = Self {
+            snapshot,
+            header: Header::REDIS_5,
+            unread,
+            buffer: BytesMut::new(),
+            checksum: 0,
+        };
         let header = Header::parse(&records.take(HEADER_BYTES).await?);
         records.header = header
             .ok_or_else(|| records.error("does not begin with REDIS or VALKEY and a version."))?;

@@ -91,14 +91,13 @@ pub(crate) struct Subscription {
 
 impl<'f> Replica<'f> {
     pub(crate) fn new(server: Server, feed: &'f Feed, report: &'f Report) -> Self {
-        let has_snapshot = Notify::new();
         let is_connected = Cell::new(true);
         Self {
             server,
             feed,
             received: RefCell::default(),
             report,
-            has_snapshot,
+            has_snapshot: Notify::new(),
             snapshot_bytes: Cell::new(0),
             is_connected,
         }

@@ -32,9 +32,7 @@ pub(super) struct StepRow {
 impl Report {
     pub(super) fn new(value_bytes: u32, keys: u32) -> Self {
         let disk = empty_histogram();
-        let disk_medians = Vec::new();
-        let rows = Vec::new();
-        Self { disk, disk_medians, value_bytes, keys, rows }
+        Self { disk, disk_medians: Vec::new(), value_bytes, keys, rows: Vec::new() }
     }
 
     /// Adds a measurement of the disk.

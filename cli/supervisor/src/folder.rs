@@ -115,10 +115,18 @@ impl ClusterFolder {
         let system = options.system.unwrap_or_default();
         let port = options.port.unwrap_or(3001);
         let ports = ClusterPorts::new(system, port, options.peer_port, options.native_port);
-        let initialized = Vec::new();
-        let joining = Vec::new();
         let replicas = options.replicas;
-        Ok(Self { path, token, system, nodes, replicas, ports, initialized, joining, lock })
+        Ok(Self {
+            path,
+            token,
+            system,
+            nodes,
+            replicas,
+            ports,
+            initialized: Vec::new(),
+            joining: Vec::new(),
+            lock,
+        })
     }
 
     fn read(path: &Path, text: &str, lock: File) -> CommandResult<Self> {

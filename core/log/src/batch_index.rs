@@ -60,8 +60,13 @@ impl BatchIndex {
     pub(crate) fn new(state: LogState) -> Self {
         let last = state.last;
         let term_runs = VecDeque::from([TermRun { first: last.index, term: last.term }]);
-        let batches = VecDeque::new();
-        Self { state, last: last.index, indexed_from: last.index.next(), term_runs, batches }
+        Self {
+            state,
+            last: last.index,
+            indexed_from: last.index.next(),
+            term_runs,
+            batches: VecDeque::new(),
+        }
     }
 
     /// The current state, including the last entry.

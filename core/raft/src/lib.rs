@@ -8,15 +8,15 @@
 //! elects one replica as the *leader*. The leader puts each command into its log, and copies the log to the others, its
 //! *followers*. An entry is *committed* once it can no longer be lost, and only then is it applied.
 //!
-//! The examples below have three replicas, A, B and C, unless they say otherwise. `3@2` is the entry at index 3 that the
-//! leader of term 2 has created. Each section ends with golden scripts in `tests/scripts/`, which show such a situation
-//! with the real output of this crate.
+//! The examples below have three replicas, A, B and C, unless they say otherwise. `3@2` is the entry at index 3 that
+//! the leader of term 2 has created. Each section ends with golden scripts in `tests/scripts/`, which show such a
+//! situation with the real output of this crate.
 //!
 //! # Terms
 //!
 //! Time is divided into numbered *terms*. A term begins with an election and has at most one leader. Every message
-//! carries its sender's term. A replica that sees a later term adopts that term and becomes a follower, and a message of
-//! an earlier term is rejected. So a leader that was cut off steps down as soon as anybody answers it.
+//! carries its sender's term. A replica that sees a later term adopts that term and becomes a follower, and a message
+//! of an earlier term is rejected. So a leader that was cut off steps down as soon as anybody answers it.
 //!
 //! ```text
 //!                 timeout                  a majority would vote              a majority has voted
@@ -51,8 +51,8 @@
 //!   majority, so the winner has the entry. Above, A may have committed `3@1` with B's help, and C must not erase it.
 //!
 //! The *pre-vote* is not needed for safety. Without it, a replica that is cut off would raise its term at each timeout,
-//! and depose a healthy leader when it returns. For the same reason, a replica that hears from a leader takes part in no
-//! election. In exchange, a leader that hears from no majority steps down by itself (*check-quorum*).
+//! and depose a healthy leader when it returns. For the same reason, a replica that hears from a leader takes part in
+//! no election. In exchange, a leader that hears from no majority steps down by itself (*check-quorum*).
 //!
 //! Scripts: `election/log_up_to_date`, `election/vote_waits_for_the_disk`, `election/pre_vote_prevents_disruption`.
 //!
@@ -61,8 +61,8 @@
 //! An `Append` carries entries, and the index and term of the entry before them. A follower accepts the entries only if
 //! its log contains that previous entry. By induction, two logs that agree on one entry agree on all earlier ones.
 //!
-//! A new leader does not know how much of its log a follower has, so it *probes* backwards from its end. Here C led term
-//! 2 and wrote two entries that reached nobody. B now leads term 4, and has just appended `5@4`:
+//! A new leader does not know how much of its log a follower has, so it *probes* backwards from its end. Here C led
+//! term 2 and wrote two entries that reached nobody. B now leads term 4, and has just appended `5@4`:
 //!
 //! ```text
 //!   B   1@1 2@1 3@3 4@3 5@4
@@ -82,8 +82,8 @@
 //!
 //! # Committing
 //!
-//! The leader commits an entry when a majority has it on disk **and the entry is of the leader's own term**. All earlier
-//! entries are committed with it. The second condition is the one that people forget. With five replicas:
+//! The leader commits an entry when a majority has it on disk **and the entry is of the leader's own term**. All
+//! earlier entries are committed with it. The second condition is the one that people forget. With five replicas:
 //!
 //! ```text
 //!        1. A leads term 2    2. E leads term 3    3. A leads term 4    4. E leads term 5
@@ -94,9 +94,10 @@
 //!   E    1@1                  1@1 2@3              crashed              1@1 2@3
 //! ```
 //!
-//! In step 3, `2@2` is on a majority. Yet E can still win in step 4, because its last entry has the later term, and then
-//! it overwrites `2@2`. Had A first stored an entry of term 4 on a majority, that majority would refuse E its vote. So a
-//! new leader appends an empty entry at once (left out above), and commits its predecessors' entries with that one.
+//! In step 3, `2@2` is on a majority. Yet E can still win in step 4, because its last entry has the later term, and
+//! then it overwrites `2@2`. Had A first stored an entry of term 4 on a majority, that majority would refuse E its
+//! vote. So a new leader appends an empty entry at once (left out above), and commits its predecessors' entries with
+//! that one.
 //!
 //! Followers learn the commit index from the leader. A follower never advances its own beyond the entries that it has
 //! seen to match the leader's log, because its later entries may still be those of an earlier leader.
@@ -125,16 +126,16 @@
 //! for a majority to answer. Those answers prove that no later leader existed when the read arrived. A serves the read
 //! once it has applied the recorded index. All waiting reads share one heartbeat, and nothing is written to a disk.
 //!
-//! A new leader's commit index may be behind, so its reads also wait until its first entry is committed. A follower asks
-//! the leader for the index, and then serves the read itself. None of this depends on a clock.
+//! A new leader's commit index may be behind, so its reads also wait until its first entry is committed. A follower
+//! asks the leader for the index, and then serves the read itself. None of this depends on a clock.
 //!
 //! Scripts: `reads/read_index`, `reads/isolated_leader`, `reads/before_the_first_commit`.
 //!
 //! # Changing the members
 //!
 //! The set of voters is an entry in the log, and each replica uses the latest such entry that it has, committed or not.
-//! Replicas therefore switch at different times. If `{A, B, C}` became `{A, B, C, D, E}` in one step, A and B could elect
-//! a leader under the old set while C, D and E elect another under the new one.
+//! Replicas therefore switch at different times. If `{A, B, C}` became `{A, B, C, D, E}` in one step, A and B could
+//! elect a leader under the old set while C, D and E elect another under the new one.
 //!
 //! If only one voter is added or removed, every old majority overlaps with every new one, so one entry is enough. Any
 //! larger change first enters a *joint* configuration, in which each decision needs a majority of both sets. A new
@@ -144,8 +145,8 @@
 //!
 //! # Snapshots
 //!
-//! Entries that are applied and flushed to the tables can be deleted from the log. A follower that needs a deleted entry
-//! receives the leader's tables instead, and continues with the entries after them.
+//! Entries that are applied and flushed to the tables can be deleted from the log. A follower that needs a deleted
+//! entry receives the leader's tables instead, and continues with the entries after them.
 //!
 //! Scripts: `snapshot/compaction`, `snapshot/install`.
 //!

@@ -70,8 +70,11 @@ impl Leader {
                     }
                     Effect::Apply { entries } => {
                         let index = entries.last().expect("at least one entry is applied").index();
-                        let durable = Index(0);
-                        inputs.push(Input::Applied { index, durable, next_deadline: None });
+                        inputs.push(Input::Applied {
+                            index,
+                            durable: Index(0),
+                            next_deadline: None,
+                        });
                     }
                     _ => {}
                 }

@@ -394,8 +394,11 @@ mod tests {
             let _ = log_writer.batch_done();
         }
         let through = EntryId::new(Term(1), Index(56));
-        let membership = Membership::default();
-        let compact = Record::Compact { through, cluster_time: ClusterTime(0), membership };
+        let compact = Record::Compact {
+            through,
+            cluster_time: ClusterTime(0),
+            membership: Membership::default(),
+        };
         log_writer.persist(PersistNumber(9), GROUP, vec![compact]);
         assert!(log_writer.next_batch().is_some());
         assert_eq!(log_writer.fetch(Index(1), Index(3), 100), Located::Compacted);

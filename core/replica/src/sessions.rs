@@ -530,13 +530,12 @@ mod tests {
         let golden = b"\x01\x05\0\0\0\0\0\0\0\x02\x01\0\0\0\0\0\0\x01ok";
         assert_eq!(row(session, response.as_ref(), ClusterTime(5)), golden);
         let fingerprint = None;
-        let is_refused = false;
         let stored = StoredResponse {
             applied: ClusterTime(5),
             serial: 258,
             fingerprint,
             response,
-            is_refused,
+            is_refused: false,
         };
         assert_eq!(StoredResponse::read(Bytes::from_static(golden)), Ok(stored.clone()));
         let golden = b"\x02\x05\0\0\0\0\0\0\0\x02\x01\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x01ok";

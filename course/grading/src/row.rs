@@ -92,15 +92,13 @@ impl Row {
     }
 
     fn new(outcome: Outcome) -> Self {
-        let submission = String::new();
-        let author = Author::default();
         Self {
             outcome,
             program: None,
             note: None,
-            submission,
+            submission: String::new(),
             layout: None,
-            author,
+            author: Author::default(),
             late: None,
             handed_in: None,
             class: None,

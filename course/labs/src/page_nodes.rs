@@ -85,9 +85,14 @@ impl PageNodes {
             "callStacks": NODE_CALL_STACKS,
         });
         call(&format!("sources {sources}"));
-        let supplied = BTreeMap::new();
-        let processes = BTreeMap::new();
-        Self { call, language, code_language, programs, supplied, processes }
+        Self {
+            call,
+            language,
+            code_language,
+            programs,
+            supplied: BTreeMap::new(),
+            processes: BTreeMap::new(),
+        }
     }
 
     /// The learner's program, and the numbers of its lines that have not run.

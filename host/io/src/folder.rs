@@ -464,8 +464,8 @@ mod tests {
     };
 
     fn config(path: &Path, cluster: u128, node: u64) -> HostConfig {
-        let membership = Membership::default();
-        let begin = StartMode::Bootstrap { cluster: ClusterId(cluster), membership };
+        let begin =
+            StartMode::Bootstrap { cluster: ClusterId(cluster), membership: Membership::default() };
         HostConfig::new(path, NodeId(node), begin)
     }
 

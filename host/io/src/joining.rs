@@ -63,9 +63,11 @@ mod tests {
         assert_eq!(may_ask_to_join(&path), Some(true));
         record_joined(&path).unwrap();
         assert_eq!(may_ask_to_join(&path), Some(false));
-        let membership = Membership::default();
-        write_initial_state(&layout, &StartMode::Bootstrap { cluster: ClusterId(1), membership })
-            .unwrap();
+        write_initial_state(
+            &layout,
+            &StartMode::Bootstrap { cluster: ClusterId(1), membership: Membership::default() },
+        )
+        .unwrap();
         assert_eq!(may_ask_to_join(&path), None);
     }
 }

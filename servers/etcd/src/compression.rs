@@ -66,8 +66,12 @@ impl Encoding {
             return Body::new(body);
         }
         let body = Body::new(body);
-        let received = BytesMut::new();
-        Body::new(DecompressedStream { body, received, encoding: self, message_bytes_max })
+        Body::new(DecompressedStream {
+            body,
+            received: BytesMut::new(),
+            encoding: self,
+            message_bytes_max,
+        })
     }
 }
 

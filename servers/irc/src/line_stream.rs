@@ -67,9 +67,14 @@ impl LineStream {
     /// A connection without WebSocket. Each line must arrive within `timeout`.
     pub(crate) fn plain(stream: Stream, timeout: Duration) -> Self {
         let stream = WriteTimeout::new(stream, timeout);
-        let received = BytesMut::new();
-        let unsent = Vec::new();
-        Self::Plain { stream, received, is_skipping: false, unsent, timeout, line_started_at: None }
+        Self::Plain {
+            stream,
+            received: BytesMut::new(),
+            is_skipping: false,
+            unsent: Vec::new(),
+            timeout,
+            line_started_at: None,
+        }
     }
 
     pub(crate) fn web(socket: WebSocket, is_text: bool) -> Self {

@@ -374,9 +374,16 @@ mod tests {
     fn subscriber_with_one_slot() -> (Subscriber, mpsc::Receiver<Arc<[RoomEvent]>>) {
         let (events, received) = mpsc::channel(1);
         let name = Bytes::from("anna");
-        let password = Bytes::new();
-        let rooms = HashSet::new();
-        (Subscriber { name, password, rooms, events, lagged: Arc::default() }, received)
+        (
+            Subscriber {
+                name,
+                password: Bytes::new(),
+                rooms: HashSet::new(),
+                events,
+                lagged: Arc::default(),
+            },
+            received,
+        )
     }
 
     #[test]

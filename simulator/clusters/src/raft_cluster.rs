@@ -53,9 +53,13 @@ impl<S: System + Default> RaftCluster<S> {
     /// A cluster with the default configuration.
     #[must_use]
     pub fn with_defaults() -> Self {
-        let config = Config::default();
-        let system = S::default();
-        Self { config, redb_cache_bytes: None, announces_format: false, mutant: None, system }
+        Self {
+            config: Config::default(),
+            redb_cache_bytes: None,
+            announces_format: false,
+            mutant: None,
+            system: S::default(),
+        }
     }
 }
 

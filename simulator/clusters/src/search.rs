@@ -76,8 +76,14 @@ impl Search {
     /// Runs the seeds `first` to `first + count - 1` on `jobs` threads until one finds a bug.
     #[must_use]
     pub fn of_seeds(first_seed: u64, seed_count: u64, jobs: usize) -> Self {
-        let common = Scenario::default();
-        Self { first_seed, seed_count, time_limit: None, jobs, common, continues_after_bug: false }
+        Self {
+            first_seed,
+            seed_count,
+            time_limit: None,
+            jobs,
+            common: Scenario::default(),
+            continues_after_bug: false,
+        }
     }
 
     /// Runs the search. `on_progress` gets each finished run, in the order in which they end, and `None` at regular

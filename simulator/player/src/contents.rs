@@ -110,8 +110,7 @@ pub(crate) fn list_queue(view: &ReadView) -> Result<Vec<ContentsTable>, FatalErr
 
 pub(crate) fn list_chat(view: &ReadView) -> Result<Vec<ContentsTable>, FatalError> {
     let reader = Bytes::from_static(b"reader");
-    let after = Bytes::new();
-    let rooms = chat::Query::Rooms { user: reader.clone(), after, limit: 5 };
+    let rooms = chat::Query::Rooms { user: reader.clone(), after: Bytes::new(), limit: 5 };
     let chat::Response::Rooms { rooms, .. } = rooms.respond(view)? else {
         return Ok(Vec::new());
     };

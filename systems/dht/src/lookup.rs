@@ -71,9 +71,8 @@ impl Lookup {
     /// Starts a lookup from these nodes, along `paths` disjoint paths (at least one).
     #[must_use]
     pub fn new(target: Id, seeds: &[Contact], paths: usize) -> Self {
-        let candidates = BTreeMap::new();
-        let endpoints = BTreeSet::new();
-        let mut lookup = Self { target, paths, candidates, endpoints };
+        let mut lookup =
+            Self { target, paths, candidates: BTreeMap::new(), endpoints: BTreeSet::new() };
         for (number, seed) in seeds.iter().enumerate() {
             lookup.add_candidate(*seed, number % paths);
         }

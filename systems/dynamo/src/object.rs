@@ -102,8 +102,10 @@ impl Object {
         self.totals.remove_from(&mut self.value);
         let totals = &mut self.totals;
         let deletions = &mut self.deletions;
-        let path = Path::default();
-        change.apply(&mut self.value, &mut Update { dot, seen, rules, totals, deletions, path });
+        change.apply(
+            &mut self.value,
+            &mut Update { dot, seen, rules, totals, deletions, path: Path::default() },
+        );
         self.totals.insert_into(&mut self.value);
         self.changed_ms = self.changed_ms.max(now_ms);
     }

@@ -59,7 +59,8 @@ const ITEM_OVERHEAD_BYTES: u64 = 96;
 /// A request asks the node's caches to make room each time that it has read, written or copied so many bytes.
 const ROOM_STEP_BYTES: u64 = 4 << 20;
 
-pub(crate) const ABOVE_CEILING: &str = "OOM This command needs more memory than this node has for it (--memory-mib). Ask for less at a time.";
+pub(crate) const ABOVE_CEILING: &str =
+    "OOM This command needs too much of this node's memory (--memory-mib). Ask for less at a time.";
 
 const EXCESSIVE_READ: &str =
     "OOM This command needs far more memory than the data that it reads. Ask for less at a time.";

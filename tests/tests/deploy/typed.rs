@@ -113,10 +113,9 @@ impl Reader {
             Process::watch(shell.arg("--net").args(shell_command).stdin(Stdio::piped()));
         let keyboard = shell.take_stdin();
         let page = page.to_owned();
-        let terminals = Vec::new();
         let mut reader = Self {
             page,
-            terminals,
+            terminals: Vec::new(),
             shell_command,
             shell,
             keyboard,

@@ -98,12 +98,11 @@ impl Connection {
         let mut output = PREFACE.to_vec();
         put_frame(&mut output, SETTINGS, 0, 0, &[]);
         put_frame(&mut output, WINDOW_UPDATE, 0, 0, &RECEIVE_WINDOW.to_be_bytes());
-        let calls = HashMap::new();
         Self {
             output,
             headers,
             next_stream: 1,
-            calls,
+            calls: HashMap::new(),
             send_window: INITIAL_WINDOW,
             received_bytes: 0,
         }

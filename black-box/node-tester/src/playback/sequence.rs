@@ -83,9 +83,12 @@ struct Diagram<'a> {
 
 /// The lanes, rows and arrows for these steps, which are in order.
 pub(super) fn diagram(timeline: &Timeline, steps: &[usize]) -> Value {
-    let arrivals = BTreeMap::new();
-    let departures = BTreeMap::new();
-    let mut diagram = Diagram { timeline, rows: Vec::new(), arrivals, departures };
+    let mut diagram = Diagram {
+        timeline,
+        rows: Vec::new(),
+        arrivals: BTreeMap::new(),
+        departures: BTreeMap::new(),
+    };
     for step in steps {
         diagram.add_step(*step);
     }

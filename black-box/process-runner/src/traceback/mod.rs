@@ -129,9 +129,12 @@ impl RecentLog {
             vec![place, format!("  {source}")]
         };
         let error = go::parse_race(&report).into_iter().flat_map(describe).collect();
-        let frames = Vec::new();
-        let log = Vec::new();
-        Some(Box::new(Traceback { error, frames, activity: Activity::Unknown, log }))
+        Some(Box::new(Traceback {
+            error,
+            frames: Vec::new(),
+            activity: Activity::Unknown,
+            log: Vec::new(),
+        }))
     }
 }
 

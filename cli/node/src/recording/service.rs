@@ -107,8 +107,11 @@ impl ClusterReplay {
         let bytes = bytes
             .map_err(|_| "This node is stopping, so it cannot provide a recording.".to_owned())?;
         let name = server.name.clone();
-        let address = String::new();
-        let own = own.into_iter().next().unwrap_or(MemberAddress { id: me, name, address });
+        let own = own.into_iter().next().unwrap_or(MemberAddress {
+            id: me,
+            name,
+            address: String::new(),
+        });
         collected.add(own, bytes);
         Ok(collected)
     }

@@ -76,22 +76,15 @@ mod tests {
     #[test]
     fn each_metric_has_a_line_with_a_point_for_each_number_of_nodes() {
         let row = |nodes| {
-            let churn_percent = 0;
-            let loss_percent = 0;
-            let hostile_percent = 0;
-            let seed = 1;
-            let paths = 2;
-            let minutes = 1;
-            let gets = 10;
             let experiment = Experiment {
-                seed,
+                seed: 1,
                 nodes,
-                churn_percent,
-                loss_percent,
-                hostile_percent,
-                paths,
-                minutes,
-                gets,
+                churn_percent: 0,
+                loss_percent: 0,
+                hostile_percent: 0,
+                paths: 2,
+                minutes: 1,
+                gets: 10,
             };
             let measured = experiment.run(|_| {});
             (experiment, measured)

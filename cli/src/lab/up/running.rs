@@ -108,7 +108,6 @@ impl RunningSystem {
             Cluster::new(config, plan.scratch.path(), Instant::now()).map_err(cannot_start)?;
         let ports = cluster.addresses().ports[..node_count].to_vec();
         let states = vec![State::Stopped; programs.len()];
-        let events = VecDeque::new();
         let collector = Collector::start(report_port, &plan, &cluster);
         let mut system = Self {
             cluster,
@@ -122,7 +121,7 @@ impl RunningSystem {
             programs,
             stamps,
             states,
-            events,
+            events: VecDeque::new(),
             report,
         };
         system.start_all();

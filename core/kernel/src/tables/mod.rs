@@ -165,19 +165,15 @@ impl Tables {
     /// Tables over `storage` with the metadata `meta`.
     #[must_use]
     pub fn new(storage: Arc<dyn DurableView>, meta: TablesMeta) -> Self {
-        let active = MemTable::default();
-        let pinned = MemTable::default();
-        let undo = UndoLog::default();
-        let work = Meter::default();
         Self {
-            active,
+            active: MemTable::default(),
             frozen: None,
-            pinned,
+            pinned: MemTable::default(),
             storage,
             meta: Arc::new(meta),
             growth_bytes: 0,
-            undo,
-            work,
+            undo: UndoLog::default(),
+            work: Meter::default(),
             budget: Budget::default(),
             last_read: LastRead::default(),
             hot_bytes_max: edit::DEFAULT_HOT_BYTES_MAX,
@@ -378,8 +374,15 @@ impl Tables {
         let pinned = self.pinned.clone();
         let storage = Arc::clone(&self.storage);
         let meta = Arc::clone(&self.meta);
-        let budget = Budget::default();
-        ReadView { active, frozen, pinned, storage, meta, budget, reader_wall_ms: 0 }
+        ReadView {
+            active,
+            frozen,
+            pinned,
+            storage,
+            meta,
+            budget: Budget::default(),
+            reader_wall_ms: 0,
+        }
     }
 
     /// Also charges all operations to this budget, until [`Tables::remove_work_limit`].

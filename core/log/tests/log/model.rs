@@ -136,10 +136,16 @@ struct Simulation {
 
 impl Simulation {
     fn new(seed: u64, garbles: bool) -> Self {
-        let test_log = TestLog::new();
         let rng = Rng::new(seed);
-        let model = Model::new();
-        Self { rng, test_log, model, attempted: None, garbles, torn: 0, uncertain: 0 }
+        Self {
+            rng,
+            test_log: TestLog::new(),
+            model: Model::new(),
+            attempted: None,
+            garbles,
+            torn: 0,
+            uncertain: 0,
+        }
     }
 
     fn run(&mut self, steps: u64) -> End {

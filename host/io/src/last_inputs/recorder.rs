@@ -122,9 +122,8 @@ impl<N: Node<Request: Wire> + Clone + Send + 'static> FlightRecorder<N> {
 
 impl<N: Node<Request: Wire> + Clone> Half<N> {
     fn new(node: &N, before: u64) -> Self {
-        let full_chunks = Vec::new();
         let last_chunk = empty_chunk();
-        Self { node: node.clone(), before, full_chunks, full_bytes: 0, last_chunk }
+        Self { node: node.clone(), before, full_chunks: Vec::new(), full_bytes: 0, last_chunk }
     }
 
     fn len(&self) -> usize {

@@ -72,11 +72,10 @@ impl Incoming {
         socket.set_nodelay(true)?;
         registry.register(&mut socket, token, Interest::READABLE)?;
         let stream = Stream::accepted(socket, config)?;
-        let reader = FrameReader::new();
         Ok(Self {
             stream,
             address,
-            reader,
+            reader: FrameReader::new(),
             handshake: None,
             sender: None,
             waiting: Vec::new(),

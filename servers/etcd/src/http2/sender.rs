@@ -140,8 +140,10 @@ impl Sender {
 
     pub(super) fn open(&mut self, id: u32, is_direct: bool) {
         let window = self.stream_window;
-        let parts = VecDeque::new();
-        self.streams.insert(id, Stream { is_direct, window, parts, is_queued: false, stalls: 0 });
+        self.streams.insert(
+            id,
+            Stream { is_direct, window, parts: VecDeque::new(), is_queued: false, stalls: 0 },
+        );
         if is_direct {
             self.direct_calls += 1;
             self.last_direct = id;

@@ -102,10 +102,14 @@ pub(super) struct GrpcBody {
 
 impl GrpcBody {
     pub(super) fn of(responses: ResponseReceiver, demand: Arc<Demand>) -> Self {
-        let chunks = VecDeque::new();
-        let permit_in_use = None;
-        let end = None;
-        Self { responses, demand, chunks, permit_in_use, end, is_finished: false }
+        Self {
+            responses,
+            demand,
+            chunks: VecDeque::new(),
+            permit_in_use: None,
+            end: None,
+            is_finished: false,
+        }
     }
 
     /// Encodes the waiting responses, up to about [`BUFFER_BYTES`].
@@ -253,8 +257,13 @@ mod tests {
             let lease = kv::LeaseId(0);
             let item =
                 kv::Item { key, value, create_revision: 1, mod_revision: 1, version: 1, lease };
-            let encoded = Default::default();
-            Arc::new(Change { is_deletion: false, item, previous: None, permit: None, encoded })
+            Arc::new(Change {
+                is_deletion: false,
+                item,
+                previous: None,
+                permit: None,
+                encoded: Default::default(),
+            })
         });
         let events: Vec<mvccpb::Event> =
             changes.iter().map(|change| event_message(change, true)).collect();

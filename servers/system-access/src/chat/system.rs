@@ -67,10 +67,14 @@ impl SystemService for Chat {
             // The password is set even if another node or a visitor holds the nickname.
             let owner = self.service.query(&Query::NickOwner { name: name.clone() }).await?;
             if let Response::NickOwner { client, .. } = owner {
-                let old_password_hash = Bytes::new();
                 let secret = random_key();
-                let register =
-                    Command::Register { name, client, old_password_hash, password_hash, secret };
+                let register = Command::Register {
+                    name,
+                    client,
+                    old_password_hash: Bytes::new(),
+                    password_hash,
+                    secret,
+                };
                 self.service.check_and_write(&register, None).await.map_err(chat_error)?;
             }
             Ok(())

@@ -24,9 +24,13 @@ pub(super) struct LookupTrace {
 impl LookupTrace {
     /// A lookup that begins now.
     pub(super) fn new(target: Id) -> Self {
-        let hops = BTreeMap::new();
-        let queried = BTreeMap::new();
-        Self { target, hops, queried, datagrams: 0, hops_to_value: None }
+        Self {
+            target,
+            hops: BTreeMap::new(),
+            queried: BTreeMap::new(),
+            datagrams: 0,
+            hops_to_value: None,
+        }
     }
 
     /// Handles a datagram that the node sent. It may be unrelated to this lookup.

@@ -133,8 +133,7 @@ impl TrialReporter {
 
     pub(super) fn report_unknown(&mut self, at_ns: u64, client: usize) {
         let outcome = OperationResult::Unknown;
-        let text = String::new();
-        self.report(at_ns, || TraceEvent::OperationEnded { client, outcome, text });
+        self.report(at_ns, || TraceEvent::OperationEnded { client, outcome, text: String::new() });
     }
 
     pub(super) fn report_healed(&mut self, at_ns: u64) {

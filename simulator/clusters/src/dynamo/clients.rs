@@ -251,9 +251,13 @@ impl Trial {
         }
         for _ in 0..BURST {
             let node = *self.clients.rng.pick(&self.nodes).expect("there are nodes");
-            let replaced = BTreeSet::new();
-            let acknowledged = None;
-            let sent = SentChange { key: key.clone(), replaced, adds: true, sent_ns, acknowledged };
+            let sent = SentChange {
+                key: key.clone(),
+                replaced: BTreeSet::new(),
+                adds: true,
+                sent_ns,
+                acknowledged: None,
+            };
             let id = self.clients.history.send(sent);
             let key = key.clone();
             let change = addition(key.kind, id, BURST_VALUE_BYTES);

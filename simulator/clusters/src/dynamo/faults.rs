@@ -61,13 +61,18 @@ impl Faults {
         let next_ns = settings.fault_every_ns;
         let has_absence = rng.ratio(1, 3) && !is_fault_free && next_ns != NEVER_NS;
         let absence_ns = has_absence.then(|| rng.below(settings.chaos_ns));
-        let drawn = 0;
-        let injected = 0;
-        let cut = Vec::new();
-        let absent = None;
-        let cut_link = Vec::new();
-        let full = None;
-        Self { rng, drawn, injected, next_ns, actions, cut, cut_link, full, absence_ns, absent }
+        Self {
+            rng,
+            drawn: 0,
+            injected: 0,
+            next_ns,
+            actions,
+            cut: Vec::new(),
+            cut_link: Vec::new(),
+            full: None,
+            absence_ns,
+            absent: None,
+        }
     }
 
     /// When the next fault or action is due.

@@ -40,9 +40,13 @@ impl Trial {
         }
         let sent_ns = self.network.now_ns();
         for key in keys {
-            let replaced = BTreeSet::new();
-            let acknowledged = None;
-            let sent = SentChange { key: key.clone(), replaced, adds: true, sent_ns, acknowledged };
+            let sent = SentChange {
+                key: key.clone(),
+                replaced: BTreeSet::new(),
+                adds: true,
+                sent_ns,
+                acknowledged: None,
+            };
             let id = self.clients.history.send(sent);
             let change = clients::addition(key.kind, id, VALUE_BYTES);
             let request = Request::Change { key: key.clone(), change, seen: None, quorum };

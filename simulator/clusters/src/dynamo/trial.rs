@@ -92,7 +92,6 @@ impl Trial {
         let shopper = Shopper::new(rng.fork(), !is_fault_free && !settings.clients.are_idle);
         let is_steady = !is_fault_free && settings.fault_every_ns == NEVER_NS;
         let sequences = Sequences::new(is_fault_free);
-        let acts_ns = 0;
         let backups = Backups::new(&settings, !is_fault_free && !is_steady);
         Self {
             network,
@@ -108,7 +107,7 @@ impl Trial {
             backups,
             listings: Listings::new(),
             shopper,
-            acts_ns,
+            acts_ns: 0,
         }
     }
 

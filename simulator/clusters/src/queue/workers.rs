@@ -49,9 +49,14 @@ pub struct QueueCall {
 
 impl QueueCall {
     pub(super) fn of(input: QueueInput) -> Self {
-        let task = TaskId(0);
-        let padding = Vec::new();
-        Self { input, task, holder: None, lease_ms: None, priority: None, padding }
+        Self {
+            input,
+            task: TaskId(0),
+            holder: None,
+            lease_ms: None,
+            priority: None,
+            padding: Vec::new(),
+        }
     }
 }
 

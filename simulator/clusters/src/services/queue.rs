@@ -66,9 +66,13 @@ impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         let service = QueueService::start(client.node.clone());
         let sessions = SessionPool::new(client.next_number() << 32);
-        let rows = Mutex::default();
-        let at_node =
-            Arc::new(AtNode { client: client.clone(), service, sessions, rows, all: self });
+        let at_node = Arc::new(AtNode {
+            client: client.clone(),
+            service,
+            sessions,
+            rows: Mutex::default(),
+            all: self,
+        });
         client.repeat(&Arc::new(client.clone()), super::deadlines::check_delay);
         (0..PRODUCERS).for_each(|_| client.repeat(&at_node, AtNode::produce));
         client.repeat(&at_node, AtNode::reserve);

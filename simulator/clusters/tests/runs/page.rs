@@ -165,16 +165,24 @@ fn the_page_of_a_long_run_shows_the_end_of_the_run() {
         let text = format!("Append@1 {message} {}", "entries ".repeat(20));
         let at_ns = message * 100_000;
         let layer = MessageSource::Snapshot;
-        let kind = "Append";
         let sent_text = text.clone();
         let fate = SendOutcome::InFlight;
         recorder.observe(
             at_ns,
-            &TraceEvent::MessageSent { message, from, to, layer, kind, text: sent_text, fate },
+            &TraceEvent::MessageSent {
+                message,
+                from,
+                to,
+                layer,
+                kind: "Append",
+                text: sent_text,
+                fate,
+            },
         );
-        let is_received = true;
-        recorder
-            .observe(at_ns, &TraceEvent::MessageArrived { message, from, to, text, is_received });
+        recorder.observe(
+            at_ns,
+            &TraceEvent::MessageArrived { message, from, to, text, is_received: true },
+        );
     }
     assert_eq!(
         recorder.rerun_until_ns(None),

@@ -89,20 +89,15 @@ fn a_finding_that_occurs_in_every_run_shrinks_to_a_minimal_scenario() {
 }
 
 fn measured(seed: u64, hostile_percent: u64, paths: u64) -> ExperimentResult {
-    let nodes = 100;
-    let churn_percent = 20;
-    let loss_percent = 10;
-    let minutes = 10;
-    let gets = 500;
     let experiment = Experiment {
         seed,
-        nodes,
-        churn_percent,
-        loss_percent,
+        nodes: 100,
+        churn_percent: 20,
+        loss_percent: 10,
         hostile_percent,
         paths,
-        minutes,
-        gets,
+        minutes: 10,
+        gets: 500,
     };
     experiment.run(|_| {})
 }

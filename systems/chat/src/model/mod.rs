@@ -363,12 +363,11 @@ impl Model {
     fn new_message(&self, kind: MessageKind, user: &Bytes, text: &Bytes) -> ChatMessage {
         let user = user.clone();
         let text = text.clone();
-        let subject = Bytes::new();
         ChatMessage {
             kind,
             user,
             text,
-            subject,
+            subject: Bytes::new(),
             reply_to: 0,
             fields: Vec::new(),
             time_ms: 0,

@@ -92,9 +92,16 @@ impl Run {
             (name, Person { is_present: USERS[..3].contains(&name), ..Person::default() })
         });
         let people = people.collect();
-        let public = Numbers::new();
-        let hidden = Numbers::new();
-        let mut run = Self { seed, chat, people, last: 0, public, hidden, used_ms: 0, lapses: 0 };
+        let mut run = Self {
+            seed,
+            chat,
+            people,
+            last: 0,
+            public: Numbers::new(),
+            hidden: Numbers::new(),
+            used_ms: 0,
+            lapses: 0,
+        };
         run.post("anna");
         run
     }

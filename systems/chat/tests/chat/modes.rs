@@ -104,8 +104,12 @@ impl Chat {
 
     fn delete(&mut self, name: &'static str, number: u64) -> Result<Response, Failure> {
         let user = Bytes::from(name);
-        let text = Bytes::new();
-        self.apply(&Command::EditMessage(EditMessage { room: ROOM, user, number, text }))
+        self.apply(&Command::EditMessage(EditMessage {
+            room: ROOM,
+            user,
+            number,
+            text: Bytes::new(),
+        }))
     }
 
     /// The ban list as the web page shows it, and as IRC shows it.

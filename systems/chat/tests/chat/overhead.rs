@@ -53,10 +53,16 @@ fn open(chat: &mut Chat, room: Bytes) -> Result<(), Failure> {
 fn post(chat: &mut Chat, room: Bytes) -> Result<(), Failure> {
     let kind = MessageKind::Message;
     let text = "hello".into();
-    let fields = Vec::new();
     apply(
         chat,
-        &Command::PostMessage(PostMessage { room, user: ANNA, kind, text, reply_to: 0, fields }),
+        &Command::PostMessage(PostMessage {
+            room,
+            user: ANNA,
+            kind,
+            text,
+            reply_to: 0,
+            fields: Vec::new(),
+        }),
     )
 }
 

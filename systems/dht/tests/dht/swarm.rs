@@ -59,7 +59,6 @@ impl Swarm {
         let seeder = |number| {
             let file = file.clone();
             let bytes = bytes.to_vec();
-            let outgoing = VecDeque::new();
             let messages_left = u32::MAX;
             (
                 endpoint(number),
@@ -67,7 +66,7 @@ impl Swarm {
                     file,
                     bytes,
                     ut_metadata: 0,
-                    outgoing,
+                    outgoing: VecDeque::new(),
                     messages_left,
                     dies_silently: false,
                 },

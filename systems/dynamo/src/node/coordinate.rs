@@ -78,8 +78,8 @@ impl Dynamo {
         // An addition must not wait for the updates in its client's context, which may be on the other side of a
         // partition.
         let seen = if change.only_adds() { None } else { seen };
-        let asks_all = false;
-        let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
+        let change =
+            PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all: false };
         self.route_change(now, change, effects);
     }
 

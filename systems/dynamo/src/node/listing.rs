@@ -61,12 +61,17 @@ impl Dynamo {
             effects.push(Effect::Refused { ticket, refusal: Refusal::Busy });
             return;
         }
-        let waits_for = BTreeSet::new();
-        let pages = BTreeMap::new();
-        let began_at = now;
         let repeat_at = now.after(REPEAT_EVERY);
-        let listing =
-            Listing { ticket, scan, needed, layout: 0, waits_for, pages, began_at, repeat_at };
+        let listing = Listing {
+            ticket,
+            scan,
+            needed,
+            layout: 0,
+            waits_for: BTreeSet::new(),
+            pages: BTreeMap::new(),
+            began_at: now,
+            repeat_at,
+        };
         self.ask_replicas_for_page(listing, effects);
     }
 

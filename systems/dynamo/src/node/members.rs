@@ -167,9 +167,13 @@ impl Members {
             // first heartbeat is awaited.
             let incarnation =
                 if node == self.me.node { self.me.incarnation } else { Incarnation(0) };
-            let progress = Progress::default();
             self.heartbeats.entry(node).or_insert(LastHeartbeat {
-                heartbeat: Heartbeat { node, incarnation, number: 0, progress },
+                heartbeat: Heartbeat {
+                    node,
+                    incarnation,
+                    number: 0,
+                    progress: Progress::default(),
+                },
                 received_at: now,
                 is_unreachable: false,
             });

@@ -30,12 +30,18 @@ impl First {
     fn start(incarnation: u64, stored: Option<Bytes>) -> Self {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(incarnation) };
         let now = Instant(0);
-        let base = EntryId::default();
-        let applied = Index::default();
         let members = (1..=3).map(|node| (NodeId(node), Member::default())).collect();
         let membership = Membership::of_voters(members);
-        let boot =
-            Boot { me, seed: 1, now, membership, base, entries: Vec::new(), applied, replicas: 3 };
+        let boot = Boot {
+            me,
+            seed: 1,
+            now,
+            membership,
+            base: EntryId::default(),
+            entries: Vec::new(),
+            applied: Index::default(),
+            replicas: 3,
+        };
         let mut first = Self { node: Dynamo::new(boot), now, stored: stored.clone() };
         let asked = first.handle(Input::Timeout);
         let [Effect::Query { id, .. }] = asked[..] else { panic!("it reads its tables") };
@@ -201,18 +207,15 @@ fn tombstones_are_only_given_up_once_all_members_have_stored_a_later_checkpoint(
 fn a_restored_folder_repeats_its_incarnation_but_not_its_actors() {
     let first_actor = |seed| {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(2) };
-        let now = Instant(0);
-        let base = EntryId::default();
-        let applied = Index::default();
         let membership = Membership::of_voters([(me.node, Member::default())].into());
         Dynamo::new(Boot {
             me,
             seed,
-            now,
+            now: Instant(0),
             membership,
-            base,
+            base: EntryId::default(),
             entries: Vec::new(),
-            applied,
+            applied: Index::default(),
             replicas: 1,
         })
         .next_actor()

@@ -172,8 +172,8 @@ impl Dynamo {
     ) {
         let Request::Change { key, change, seen, quorum } = request else { return };
         let requester = Requester::Node(from, id);
-        let asks_all = false;
-        let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
+        let change =
+            PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all: false };
         self.start_change(now, change, effects);
     }
 

@@ -38,11 +38,17 @@ impl SingleNode {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
         let now = Instant(0);
         let members = (1..=count).map(|node| (NodeId(node), Member::default())).collect();
-        let base = EntryId::default();
-        let applied = Index::default();
         let membership = Membership::of_voters(members);
-        let boot =
-            Boot { me, seed: 1, now, membership, base, entries: Vec::new(), applied, replicas: 3 };
+        let boot = Boot {
+            me,
+            seed: 1,
+            now,
+            membership,
+            base: EntryId::default(),
+            entries: Vec::new(),
+            applied: Index::default(),
+            replicas: 3,
+        };
         let mut single = Self { node: Dynamo::new(boot), now };
         let asked = single.handle(Input::Timeout);
         let [Effect::Query { id, .. }] = asked[..] else {
@@ -64,8 +70,12 @@ impl SingleNode {
         for node in (2..=5).map(NodeId) {
             let from = PeerId { node, incarnation: Incarnation(1) };
             let state = ClusterState { layout: next.clone(), ..ClusterState::default() };
-            let progress = Progress::default();
-            let heartbeat = Heartbeat { node, incarnation: Incarnation(1), number: 1, progress };
+            let heartbeat = Heartbeat {
+                node,
+                incarnation: Incarnation(1),
+                number: 1,
+                progress: Progress::default(),
+            };
             let message = Message::Gossip(state, vec![heartbeat]);
             single.handle(Input::Message { from, message });
             single
@@ -124,8 +134,8 @@ fn a_node_that_was_removed_while_it_was_away_reads_nothing_for_waiting_clients()
     let request = Request::Read { key, quorum: Quorum { nodes: 1, is_strict: true } };
     assert!(single.handle(Input::Request { ticket: Ticket(1), request, wall_ms: 0 }).is_empty());
     let node = NodeId(1);
-    let member = Member::default();
-    let row = MemberRow { node, version: 1, state: MemberState::Removed, member };
+    let row =
+        MemberRow { node, version: 1, state: MemberState::Removed, member: Member::default() };
     let state = ClusterState { members: [(node, row)].into(), ..ClusterState::default() };
     let from = PeerId { node: NodeId(2), incarnation: Incarnation(1) };
     let effects = single.handle(Input::Message { from, message: Message::Gossip(state, vec![]) });

@@ -56,14 +56,12 @@ pub struct Model {
 impl Default for Model {
     fn default() -> Self {
         let history = BTreeMap::from([(1, BTreeMap::new())]);
-        let items = BTreeMap::new();
-        let leases = BTreeMap::new();
         Self {
             revision: 1,
-            items,
+            items: BTreeMap::new(),
             history,
             compact_revision: None,
-            leases,
+            leases: BTreeMap::new(),
             term_start: ClusterTime(0),
             withdrawals: BTreeMap::new(),
             now: ClusterTime(0),

@@ -304,10 +304,15 @@ fn model_changes(model: &Model, from: u64) -> Changes {
         }
         for deleted in before.values().filter(|item| !after.contains_key(&item.key)) {
             let key = deleted.key.clone();
-            let value = Bytes::new();
             let lease = LeaseId::NONE;
-            let item =
-                Item { key, value, create_revision: 0, mod_revision: revision, version: 0, lease };
+            let item = Item {
+                key,
+                value: Bytes::new(),
+                create_revision: 0,
+                mod_revision: revision,
+                version: 0,
+                lease,
+            };
             let previous = if is_readable { Some(deleted.clone()) } else { None };
             changes.insert((revision, deleted.key.clone()), (true, item, previous));
         }

@@ -42,9 +42,13 @@ impl Shop {
         let Response::Order(order_id, _) = self.apply(&put) else {
             panic!("the animal is available");
         };
-        let card = Card::default();
-        let expected = ExpectedBasket::default();
-        let checkout = Checkout { customer, order_id, card, timeout_ms: 1000, expected };
+        let checkout = Checkout {
+            customer,
+            order_id,
+            card: Card::default(),
+            timeout_ms: 1000,
+            expected: ExpectedBasket::default(),
+        };
         self.apply(&Command::PlaceOrder(checkout));
         order_id
     }

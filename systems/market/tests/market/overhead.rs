@@ -34,9 +34,9 @@ fn order(replica: &mut Replica, number: u64) {
     let add = Command::AddToBasket { customer: ANN, animal: AnimalId(number) };
     let Response::Order(order_id, _) = apply(replica, &add) else { panic!("it is available") };
     let card = Card { token: 1, last_four: 1 };
-    let expected = ExpectedBasket::default();
     let timeout_ms = if number.is_multiple_of(2) { 1000 } else { 3_600_000 };
-    let checkout = Checkout { customer: ANN, order_id, card, timeout_ms, expected };
+    let checkout =
+        Checkout { customer: ANN, order_id, card, timeout_ms, expected: ExpectedBasket::default() };
     apply::<Response>(replica, &Command::PlaceOrder(checkout));
 }
 
@@ -46,9 +46,11 @@ fn orders_pile_up_during_a_bank_outage_and_leave_only_their_records_afterwards()
     replica.applies_twice = false;
     let card = bank::Command::OpenCard { card: CardToken(1), last_four: 1, balance: 5000 };
     apply::<bank::Response>(replica, &card);
-    let password_hash = Bytes::new();
     let secret = Bytes::from("secret");
-    apply::<Response>(replica, &Command::AddCustomer { customer: ANN, password_hash, secret });
+    apply::<Response>(
+        replica,
+        &Command::AddCustomer { customer: ANN, password_hash: Bytes::new(), secret },
+    );
     (1..=ORDERS).for_each(|number| order(replica, number));
     assert_eq!(table_bytes(&replica.read_view(), &OUTBOX_AND_DEADLINES), 26 * ORDERS);
     replica.wait_ms(2000);

@@ -82,9 +82,13 @@ impl<const IS_ATOMIC: bool> goldenscript::Runner for Script<IS_ATOMIC> {
 impl<const IS_ATOMIC: bool> Script<IS_ATOMIC> {
     pub(crate) fn new(machine: Market<IS_ATOMIC>) -> Self {
         let market = TestMarket::new(machine);
-        let animals = Vec::new();
-        let cards = Vec::new();
-        Self { market, animals, cards, messages: Vec::new(), results: Vec::new() }
+        Self {
+            market,
+            animals: Vec::new(),
+            cards: Vec::new(),
+            messages: Vec::new(),
+            results: Vec::new(),
+        }
     }
 
     fn run_command(&mut self, command: &ScriptCommand) -> Result<String, Box<dyn Error>> {

@@ -52,10 +52,14 @@ struct Run {
 fn no_task_is_lost_or_leased_twice() {
     for seed in 0..SEEDS {
         let rng = Rng::new(seed);
-        let history = QueueHistory::default();
-        let store = Store::new();
-        let ids = BTreeMap::new();
-        let mut run = Run { rng, store, history, ids, next_process: 100, terms_ns: Vec::new() };
+        let mut run = Run {
+            rng,
+            store: Store::new(),
+            history: QueueHistory::default(),
+            ids: BTreeMap::new(),
+            next_process: 100,
+            terms_ns: Vec::new(),
+        };
         let client = |number| Client { process: Process(number), delivery: None, pending: None };
         let mut clients: Vec<Client> = (0..5).map(client).collect();
         for step in 0..STEPS {

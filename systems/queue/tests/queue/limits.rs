@@ -83,8 +83,12 @@ fn a_purge_deletes_a_bounded_number_of_tasks() {
     for _ in 0..2 {
         for taken in store.take(take("q", TASKS_PER_ENTRY_MAX)) {
             let claim = LeaseOwner::Token(taken.token);
-            let error = Bytes::new();
-            store.apply(&Command::Bury { task: taken.task, claim, priority: None, error });
+            store.apply(&Command::Bury {
+                task: taken.task,
+                claim,
+                priority: None,
+                error: Bytes::new(),
+            });
         }
     }
     assert_eq!(counts(&store).buried, 300);

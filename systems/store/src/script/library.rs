@@ -235,8 +235,14 @@ impl LibraryHost {
                         "ERR second argument to redis.register_function must be a function",
                     ));
                 }
-                let flags = ScriptFlags::default();
-                (LibraryFunction { name: name.into(), description: None, flags }, *callback)
+                (
+                    LibraryFunction {
+                        name: name.into(),
+                        description: None,
+                        flags: ScriptFlags::default(),
+                    },
+                    *callback,
+                )
             }
             _ => return Ok(Err(WRONG_COUNT)),
         };

@@ -75,7 +75,6 @@ impl Script {
         let end = moment(span_ms.end, 1);
         let is_final = self.is_final;
         let client = node;
-        let is_interrupted = false;
         self.history.push(Operation {
             client,
             node,
@@ -84,7 +83,7 @@ impl Script {
             start,
             end,
             is_final,
-            is_interrupted,
+            is_interrupted: false,
         });
         self
     }

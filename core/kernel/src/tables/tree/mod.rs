@@ -164,9 +164,15 @@ impl Node {
     /// A node without a prefix, which can hold any keys.
     fn new(slots: Slots, count: usize) -> Self {
         let heads = [u64::MAX; WIDTH];
-        let vacancy = Vacancy::default();
-        let mut node =
-            Self { prefix_len: 0, shared: 0, shared_len: 0, count, heads, slots, vacancy };
+        let mut node = Self {
+            prefix_len: 0,
+            shared: 0,
+            shared_len: 0,
+            count,
+            heads,
+            slots,
+            vacancy: Vacancy::default(),
+        };
         node.compute_heads();
         node
     }

@@ -58,8 +58,7 @@ impl<S: Sink> Writer<S> {
         check_key(name, last_name)?;
         self.close_bucket()?;
         let name = name.to_vec();
-        let last_key = Vec::new();
-        self.open = Some(OpenBucket { name, last_key, tree: Tree::new() });
+        self.open = Some(OpenBucket { name, last_key: Vec::new(), tree: Tree::new() });
         Ok(())
     }
 

@@ -13,10 +13,14 @@ fn transaction(success: Vec<kv::Operation>) -> kv::Command {
 }
 
 fn put(key: Bytes, value: Bytes, lease: kv::LeaseId) -> kv::Operation {
-    let return_previous = true;
-    let keep_value = false;
-    let keep_lease = false;
-    kv::Operation::Put(kv::Put { key, value, lease, return_previous, keep_value, keep_lease })
+    kv::Operation::Put(kv::Put {
+        key,
+        value,
+        lease,
+        return_previous: true,
+        keep_value: false,
+        keep_lease: false,
+    })
 }
 
 fn all_keys() -> kv::KeyRange {
@@ -90,8 +94,7 @@ fn the_cost_of_a_take_depends_on_the_number_of_live_tasks() {
             replica.run(&Command::Delete { task, claim: None });
         }
         let queues = vec!["q".into()];
-        let kinds = Vec::new();
-        let take = Take { queues, kinds, count: 1, lease_ms: None, holder: None };
+        let take = Take { queues, kinds: Vec::new(), count: 1, lease_ms: None, holder: None };
         let cost = replica.repeated_cost(&Command::Take(take));
         assert!(cost < 600, "{cost} units");
     }
@@ -238,11 +241,10 @@ const OWNER: Bytes = Bytes::from_static(b"ann");
 
 fn claim(name: Bytes, client: u128) -> chat::Command {
     let client = ClientId(client);
-    let password_hash = Bytes::new();
     chat::Command::ClaimNick(chat::ClaimNick {
         name,
         client,
-        password_hash,
+        password_hash: Bytes::new(),
         allow_multiple: false,
         reserve_ms: 1000,
         address: None,

@@ -172,9 +172,7 @@ impl Queue {
 /// some responses are lost. At the end the queue is drained.
 fn run(seed: u64, bug: Bug) -> QueueHistory {
     let mut rng = TestRng(seed);
-    let tasks = BTreeMap::new();
-    let dead = Vec::new();
-    let mut queue = Queue { bug, now_ns: 0, numbers: 0, tasks, dead };
+    let mut queue = Queue { bug, now_ns: 0, numbers: 0, tasks: BTreeMap::new(), dead: Vec::new() };
     let mut history = QueueHistory::default();
     let mut workers: Vec<(u64, Option<Delivery>)> = (0..4).map(|worker| (worker, None)).collect();
     let mut open: BTreeMap<u64, (QueueInput, Option<QueueOutput>)> = BTreeMap::new();
