@@ -101,7 +101,7 @@ pub(crate) fn run(options: &CheckOptions) -> CommandResult {
     if options.json {
         println!("{}", json::results_to_json(&recorded, &results));
     } else {
-        report::print(&recorded, &results);
+        report::print(&recorded, &results, options.model);
     }
     if let Some(sentence) = write_page(options, &recorded, &results)?
         && !options.json

@@ -13,8 +13,21 @@ use super::{describe, history_file::RecordedHistory};
 /// The maximum number of operations listed.
 const OPERATIONS_MAX: usize = 10;
 
-/// Prints whether the history is linearizable, the operation that cannot be explained, and the results for all models.
-pub(super) fn print(recorded: &RecordedHistory, results: &ConsistencyReport) {
+/// Prints whether the history satisfies the requested model and whether it is linearizable, then the operation that
+/// cannot be explained, and the results for all models.
+pub(super) fn print(
+    recorded: &RecordedHistory,
+    results: &ConsistencyReport,
+    requested: Consistency,
+) {
+    if requested != Consistency::Linearizable {
+        let verb = match results.result(requested) {
+            ModelResult::Holds => "satisfies",
+            ModelResult::Violated(_) => "violates",
+            ModelResult::Unknown(_) => "may or may not satisfy",
+        };
+        println!("{} {verb} the model {}.\n", recorded.name, requested.name());
+    }
     println!("{}", verdict(recorded, results));
     let Outcomes { reads, writes, failed, unknown } = recorded.history.outcomes();
     if failed + unknown > 0 {

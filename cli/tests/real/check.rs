@@ -60,7 +60,9 @@ fn each_verdict_has_its_exit_code() {
     let stale = block("{\"process\":1,\"type\":\"invoke\"");
     let fresh = stale.replace("null", "5");
     assert_eq!(history_folder.check(&fresh, &[]).0, 0);
-    assert_eq!(history_folder.check(&stale, &["--model", "sequential"]).0, 0);
+    let (code, printed) = history_folder.check(&stale, &["--model", "sequential"]);
+    let first_line = printed.lines().next().unwrap();
+    assert!(code == 0 && first_line.ends_with(" satisfies the model sequential."), "{printed}");
     assert_eq!(history_folder.check(&stale, &["--model", "eventual", "--json"]).0, 1);
     let (code, printed) = history_folder.check(&stale.replacen("invoke", "ask", 1), &[]);
     assert!(code == 2 && printed.contains("line 1: \"type\" must be"), "{printed}");
