@@ -78,7 +78,7 @@ pub use object::{OBJECT_BYTES_MAX, OVERGROWN_BYTES, Object};
 pub use prune::REMNANTS_MAX;
 pub use query::{Query, QueryResult, TOMBSTONES_COUNTED_MAX};
 pub use request::{Participant, Quorum, Request, Response};
-pub use ring::{Move, Ring};
+pub use ring::{Move, Ring, walk_ring};
 pub use scan::{Cursor, Page, Scan};
 pub use state_machine::DynamoMachine;
 pub use value::{Change, ChangeError, Field, Kind, Rules, Value};

@@ -47,7 +47,7 @@ impl Ring {
             nodes.iter().flat_map(|node| (0..TOKENS).map(|token| (position(*node, token), *node)));
         let tokens: BTreeMap<u64, NodeId> = positions.collect();
         let preference_lists =
-            Partition::all().map(|partition| walk(&tokens, partition.start(), nodes.len()));
+            Partition::all().map(|partition| walk_ring(&tokens, partition.start(), nodes.len()));
         let preference_lists: Vec<_> = preference_lists.collect();
         assert!(
             preference_lists.iter().all(|list| list.len() == nodes.len()),
@@ -99,8 +99,9 @@ fn position(node: NodeId, token: u64) -> u64 {
     u64::try_from(hash >> 64).expect("the upper half of 128 bits fits in 64")
 }
 
-/// The different nodes clockwise from a position.
-fn walk(tokens: &BTreeMap<u64, NodeId>, from: u64, count: usize) -> Vec<NodeId> {
+/// The first `count` different nodes clockwise from a position, on a ring with these tokens.
+#[must_use]
+pub fn walk_ring(tokens: &BTreeMap<u64, NodeId>, from: u64, count: usize) -> Vec<NodeId> {
     let mut found = vec![];
     for (_, node) in tokens.range(from..).chain(tokens.range(..from)) {
         if found.len() == count {
