@@ -7,9 +7,15 @@ use std::{env, fmt::Write, fs, path::Path};
 /// The folder with the built modules, relative to this folder. For a release, `ARCHIPEL_PLAY_MODULES` overrides it.
 const BUILT: &str = "../simulator/player/built";
 
-/// The modules of the book's editor.
-const EDITOR_MODULES: [&str; 5] =
-    ["python.wasm.gz", "python-library.bin.gz", "amaro.js.gz", "acorn.js.gz", "licences.txt"];
+/// The modules of the book's editor, and the generator of its problems.
+const EDITOR_MODULES: [&str; 6] = [
+    "python.wasm.gz",
+    "python-library.bin.gz",
+    "amaro.js.gz",
+    "acorn.js.gz",
+    "problems.wasm.gz",
+    "licences.txt",
+];
 
 /// The stack of the main thread on Linux and macOS. Windows would give it only 1 MiB.
 const STACK_BYTES: usize = 8 << 20;

@@ -1,5 +1,5 @@
-//! `cargo xtask play`: builds the simulated cluster of `archipel play` and the check of the labs as compressed
-//! WebAssembly. It puts them and [`lab_modules`] where the program's build looks for them.
+//! `cargo xtask play`: builds the simulated cluster of `archipel play` and the book's lab check and problems as
+//! compressed WebAssembly. It puts them and [`lab_modules`] where the program's build looks for them.
 
 use std::{
     fs,
@@ -32,10 +32,11 @@ pub(crate) const PACKAGE: &str = "course/browser-module";
 const BUILT: &str = "simulator/player/built";
 
 /// The modules, each with its features and its maximum compressed size in bytes.
-const MODULES: [(&str, &[&str], usize); 3] = [
+const MODULES: [(&str, &[&str], usize); 4] = [
     ("cluster.wasm.gz", &[], 1_850_000),
     ("store.wasm.gz", &["--features", "store"], 2_500_000),
     ("course.wasm.gz", &["--no-default-features", "--features", "course"], 1_400_000),
+    ("problems.wasm.gz", &["--no-default-features", "--features", "problems"], 400_000),
 ];
 
 /// Builds the modules for all programs that are built afterwards.

@@ -154,11 +154,9 @@ impl Site {
         let tab = tab.zip(self.runs.as_ref());
         match (request.method(), tab) {
             (&Method::POST, Some((tab, runs))) => {
-                let body = Limited::new(request.into_body(), REQUEST_BYTES_MAX).collect().await;
-                let Ok(body) = body else {
+                let Some(request_text) = read_text(request).await else {
                     return text(StatusCode::PAYLOAD_TOO_LARGE, "The request is too long.\n");
                 };
-                let request_text = String::from_utf8_lossy(&body.to_bytes()).into_owned();
                 if let Some(tab) = tab.strip_suffix("/close") {
                     runs.close(tab);
                     return text(StatusCode::NO_CONTENT, "");
@@ -166,6 +164,7 @@ impl Site {
                 let response = runs.respond(tab, request_text).await;
                 respond(StatusCode::OK, "application/json", "no-store", response.into())
             }
+            (&Method::POST, None) if path == "play/problems" => generate_problems(request).await,
             (&Method::GET | &Method::HEAD, _) => self.file(path),
             _ => text(StatusCode::METHOD_NOT_ALLOWED, "Only GET and HEAD are allowed here.\n"),
         }
@@ -179,6 +178,24 @@ impl Site {
             None => text(StatusCode::NOT_FOUND, "There is no such file.\n"),
         }
     }
+}
+
+/// Responds to the practice page and the exam page of a program that was built without the modules.
+async fn generate_problems(request: Request<Incoming>) -> Response<Full<Bytes>> {
+    let Some(request_text) = read_text(request).await else {
+        return text(StatusCode::PAYLOAD_TOO_LARGE, "The request is too long.\n");
+    };
+    // A large exam takes seconds, during which the server must go on serving pages.
+    match tokio::task::spawn_blocking(move || problems::respond(&request_text)).await {
+        Ok(response) => respond(StatusCode::OK, "application/json", "no-store", response.into()),
+        Err(_) => text(StatusCode::INTERNAL_SERVER_ERROR, "The generator has failed.\n"),
+    }
+}
+
+/// The body of a request, or `None` if it is too long.
+async fn read_text(request: Request<Incoming>) -> Option<String> {
+    let body = Limited::new(request.into_body(), REQUEST_BYTES_MAX).collect().await.ok()?;
+    Some(String::from_utf8_lossy(&body.to_bytes()).into_owned())
 }
 
 /// True for requests from programs and from this server's own pages. This protects against other web sites, even if

@@ -49,10 +49,12 @@ window.archipelElements = {
 
   // ---- questions -----------------------------------------------------------------------------------
   function grade(form) {
-    const { right, accepts, rivals } = form.dataset;
-    const answer = new FormData(form).get("answer")?.trim();
+    const { right, digits, accepts, rivals } = form.dataset;
+    const answer = new FormData(form).getAll("answer").join(" ").trim();
     if (!answer) return null;
     if (right !== undefined) return answer === right;
+    // A list of digits may be written as "1 1 2", "[1,1,2]" or "112".
+    if (digits !== undefined) return answer.replace(/\D/g, "") === digits.replace(/\D/g, "");
     const question = form.querySelector("legend").textContent;
     return window.archipelAccepts(answer, accepts.split("|"), question, rivals?.split("|"));
   }
@@ -76,10 +78,24 @@ window.archipelElements = {
     form.dispatchEvent(new CustomEvent("archipel-answered", { bubbles: true }));
   }
 
+  /** A generated question has one attempt and earns no tick, since there is always another variant. */
+  function finishGeneratedQuestion(form, isRight) {
+    const correction = `${texts.wrong} ${texts.answer(form.dataset.generatedAnswer)}`;
+    finishQuestion(form, isRight ? texts.right : correction, isRight ? "good" : "bad");
+    form.querySelector(".feedback").focus();
+    form.querySelector("fieldset").disabled = true;
+    form.querySelector("button").remove();
+  }
+
   function checkQuestion(event) {
-    event.preventDefault();
     const form = event.target;
+    if (!form.matches("form.question")) return;
+    event.preventDefault();
     const isRight = grade(form);
+    if (form.dataset.generatedAnswer !== undefined && isRight !== null) {
+      finishGeneratedQuestion(form, isRight);
+      return;
+    }
     if (isRight) {
       storeSolved(form.id);
       finishQuestion(form, texts.right, "good");
@@ -155,9 +171,7 @@ window.archipelElements = {
   // ---- the page ------------------------------------------------------------------------------------
   document.addEventListener("DOMContentLoaded", () => {
     focusWideCode();
-    for (const form of document.querySelectorAll("form.question")) {
-      form.addEventListener("submit", checkQuestion);
-    }
+    document.addEventListener("submit", checkQuestion);
     for (const exercise of document.querySelectorAll(".exercise.break")) {
       exercise.querySelector(".check").addEventListener("click", () => checkRun(exercise));
     }

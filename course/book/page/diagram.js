@@ -331,15 +331,33 @@
       write(remark, x, rowsTop + rows.length * 24));
   }
 
+  /** A point such as `50,120`: across in percent, and down in pixels. @type {(text: string, width: number) => Point} */
+  function parsePoint(text, width) {
+    const [percent, y] = text.split(",").map(Number);
+    return [(percent * width) / 100, y];
+  }
+
+  /**
+   * A line behind the boxes: a `lane` between two points, or a `ring` with its middle and its radius.
+   * @type {(line: Line, width: number) => { path: string, bottom: number }}
+   */
+  function traceGuide({ ids, verb, words }, width) {
+    const [x, y] = parsePoint(verb, width);
+    if (ids[0] === "lane") {
+      const end = parsePoint(words[0], width);
+      return { path: `M${x} ${y}L${end}`, bottom: Math.max(y, end[1]) };
+    }
+    const radius = Number(words[0]);
+    const halfTo = (/** @type {number} */ down) => `A${radius} ${radius} 0 0 1 ${x} ${down}`;
+    return { path: `M${x} ${y - radius}${halfTo(y + radius)}${halfTo(y - radius)}`, bottom: y + radius };
+  }
+
   /**
    * A network partition: a zigzag between two points, with its label below the second.
    * @type {(line: Line, width: number) => SVGElement}
    */
   function drawPartition({ verb, words, label }, width) {
-    const [start, end] = [verb, words[0]].map((point) => {
-      const [percent, y] = point.split(",").map(Number);
-      return /** @type {Point} */ ([(percent * width) / 100, y]);
-    });
+    const [start, end] = [verb, words[0]].map((point) => parsePoint(point, width));
     const count = Math.ceil(Math.hypot(end[0] - start[0], end[1] - start[1]) / 12);
     const corners = Array.from({ length: count + 1 }, (_, index) => {
       const [x, y] = between(start, end, index / count);
@@ -352,7 +370,9 @@
   /** @type {(declared: Line[], steps: Line[][], width: number) => Drawing} */
   function drawBoxes(declared, steps, width) {
     const partitions = declared.filter(({ ids }) => ids[0] === "partition");
-    const parts = declared.filter((line) => !partitions.includes(line));
+    const guideLines = declared.filter(({ ids }) => ids[0] === "lane" || ids[0] === "ring");
+    const guides = guideLines.map((line) => traceGuide(line, width));
+    const parts = declared.filter((line) => !partitions.includes(line) && !guideLines.includes(line));
     /** @type {Map<string, Box>} */
     const boxes = new Map(parts.filter(({ verb }) => !(verb in ARROWS)).map(({ ids, verb, words, label }) => {
       const [x, y, across, height] = [...verb.split(","), ...words[0].split("x")].map(Number);
@@ -365,7 +385,8 @@
       if (!box) throw new Error(`the diagram has no part "${id}"`);
       return box;
     };
-    const height = Math.max(...[...boxes.values()].map((box) => box.y + box.height / 2)) + 14;
+    const bottoms = [...boxes.values()].map((box) => box.y + box.height / 2);
+    const height = Math.max(...bottoms, ...guides.map(({ bottom }) => bottom)) + 14;
     const lasting = parts.filter(({ verb }) => verb in ARROWS);
     const [used, items] = [new Map(), new Map()];
     const panels = steps.map((step) => {
@@ -387,7 +408,8 @@
         items.set(id, held.map((/** @type {string} */ item) => item.replace(/^\+/, "")));
         return drawBox(box, held, lines, used);
       });
-      return shape("svg", { width, height }, shape("g", { class: "events" }, ...edges.map(([arrow]) => arrow)),
+      return shape("svg", { width, height }, ...guides.map(({ path }) => shape("path", { class: "lane", d: path })),
+        shape("g", { class: "events" }, ...edges.map(([arrow]) => arrow)),
         ...partitions.map((line) => drawPartition(line, width)), ...drawn, ...edges.map(([, label]) => label));
     });
     return { head: null, panels, used };
@@ -501,7 +523,7 @@
   }
   Object.assign(window, { archipelSequence: drawInto });
 
-  /** For slides: draws one step without sentence, buttons and legend. @param {HTMLElement} place */
+  /** For slides and problems: draws one step without sentence, buttons and legend. @param {HTMLElement} place */
   function drawIllustration(place) {
     const draw = place.dataset.kind === "sequence" ? drawSequence : drawBoxes;
     const width = place.matches(".above") ? STRIP_WIDTH : COLUMN_WIDTH;
@@ -510,6 +532,7 @@
     // With a view box, the drawing grows to the width that the slide gives it.
     for (const svg of place.children) svg.setAttribute("viewBox", `0 0 ${width} ${svg.getAttribute("height")}`);
   }
+  Object.assign(window, { archipelIllustration: drawIllustration });
 
   document.addEventListener("DOMContentLoaded", () => {
     for (const place of document.querySelectorAll(".illustration")) {

@@ -15,8 +15,9 @@
       ({ title: crumb.textContent ?? "", href: crumb.getAttribute("href") ?? undefined })),
     tools: parts(".search"),
     menus: parts("#code-language, #teach"),
-    // The ids of a session's parts are the same in both languages.
-    onLanguage: () => location.assign(otherLanguage + (document.querySelector(".step") ? location.hash : "")),
+    // The ids of a session's parts and the names of generated problems are the same in both languages.
+    onLanguage: () =>
+      location.assign(otherLanguage + (document.querySelector(".step, .practice") ? location.hash : "")),
   });
   header.prepend(...parts("#contents-button"));
   placeholder.replaceWith(header);

@@ -12,6 +12,7 @@
  * @property {string} writes What the learner writes in it.
  * @property {OutlinePart[]} parts
  * @property {(OutlineLab & { isShort: boolean })[]} labs
+ * @property {{ id: string, title: string }[]} problems Its kinds of generated problems.
  *
  * @typedef {object} Outline
  * @property {{ title: string, purpose: string, sessions: OutlineSession[], project: OutlineProject }[]} systems
@@ -19,6 +20,9 @@
  *
  * @typedef {{ session: OutlineSession, part: OutlinePart, isResumed: boolean }} NextStep
  */
+
+/** For each kind of problem. `archipel learn` stores a limited number of ticks, and practice must not use them up. */
+const MISSES_MAX = 100;
 
 /** The outline in an element, combined with the reader's progress at this moment. */
 class CourseState {
@@ -51,6 +55,39 @@ class CourseState {
 
   countDone() {
     return this.sessions.filter((session) => this.isDone(session)).length;
+  }
+
+  /** The sessions of which more than half of the parts are done. */
+  coveredSessions() {
+    return this.sessions.filter((session) => 2 * this.openParts(session).length < session.parts.length);
+  }
+
+  problemKinds() {
+    const kinds = this.sessions.flatMap((session) => session.problems);
+    return [...new Map(kinds.map((kind) => [kind.id, kind])).values()];
+  }
+
+  /** The kinds of generated problems that the reader got wrong, and has not got right since. */
+  missedProblems() {
+    return this.problemKinds().filter(({ id }) => this.#countTicks("missed", id) > this.#countTicks("mended", id));
+  }
+
+  /**
+   * Ticks are never removed, so each change between wrong and right adds one: `missed:paxos:1`, `mended:paxos:1`,
+   * `missed:paxos:2` and so on.
+   * @type {(kind: string, isRight: boolean) => void}
+   */
+  recordProblem(kind, isRight) {
+    const isMissed = this.missedProblems().some(({ id }) => id === kind);
+    if (isMissed !== isRight) return;
+    const change = isRight ? "mended" : "missed";
+    const number = this.#countTicks(change, kind) + 1;
+    if (number <= MISSES_MAX) this.progress.add([`${change}:${kind}:${number}`]);
+  }
+
+  /** @type {(change: "missed" | "mended", kind: string) => number} */
+  #countTicks(change, kind) {
+    return this.progress.list().filter((name) => name.startsWith(`${change}:${kind}:`)).length;
   }
 
   /** @param {OutlineProject} project */

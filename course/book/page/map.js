@@ -27,6 +27,8 @@ document.addEventListener("DOMContentLoaded", () => {
       project: "Project", stages: "$0 of $1 stages",
       moreLabs: "More labs", optional: "Optional labs that fit where you are.", after: "After session $0",
       all: "All $0 labs", fewer: "Fewer labs",
+      practice: "Practice", covered: "New problems on what you have covered.", missed: "You got these wrong: $0.",
+      mix: "Practise a mix",
     },
     fr: {
       nextStep: "Votre prochaine étape", sessionsDone: "Séances terminées : $0 sur $1",
@@ -44,6 +46,8 @@ document.addEventListener("DOMContentLoaded", () => {
       project: "Projet", stages: "Étapes : $0 sur $1",
       moreLabs: "D'autres TP", optional: "Des TP facultatifs, adaptés à votre avancée.", after: "Après la séance $0",
       all: "Les $0 TP", fewer: "Moins de TP",
+      practice: "Entraînement", covered: "De nouveaux problèmes sur ce que vous avez vu.", missed: "À revoir : $0.",
+      mix: "S'entraîner sur un mélange",
     },
   }[language];
   const LABS_SHOWN = 4;
@@ -181,6 +185,15 @@ document.addEventListener("DOMContentLoaded", () => {
       element("div", { className: "four" }, ...cards));
   }
 
+  /** @param {Course} course */
+  function drawPractice(course) {
+    const missed = course.missedProblems().map(({ title }) => title);
+    if (missed.length === 0 && course.coveredSessions().length === 0) return "";
+    const text = missed.length > 0 ? `${texts.covered} ${fill(texts.missed, missed.join(" · "))}` : texts.covered;
+    return element("section", { className: "heading mix" }, element("h2", {}, texts.practice), span("task", text),
+      element("a", { href: "../practice.html" }, texts.mix));
+  }
+
   function draw() {
     /** @type {Course} */
     const course = Reflect.get(window, "archipelReadCourse")(map);
@@ -191,7 +204,7 @@ document.addEventListener("DOMContentLoaded", () => {
     map?.replaceChildren(
       element("div", { className: "world" }, drawNextStep(course), chart,
         element("div", { className: "four" }, ...systems)),
-      drawMoreLabs(course));
+      drawPractice(course), drawMoreLabs(course));
   }
 
   draw();

@@ -10,7 +10,9 @@
   /** True for the pages that have something to solve, but not for their views for teachers. */
   function isPartOfCourse() {
     const isForTeachers = /-(slides|notes|plan)(\.html)?$/.test(location.pathname);
-    return !isForTeachers && document.querySelector(".question, .exercise, .stages") !== null;
+    const hasGeneratedProblems = document.querySelector(".practice, .exam") !== null;
+    return !isForTeachers && !hasGeneratedProblems
+      && document.querySelector(".question, .exercise, .stages") !== null;
   }
 
   /** The title of the page, and of the session's part that the address points to. */

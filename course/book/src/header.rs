@@ -12,12 +12,13 @@ const SEARCH_ICON: &str = "M11 11l3 3M12 7.25a4.75 4.75 0 1 1-9.5 0 4.75 4.75 0 
 /// The header of the page at `path`, in the folder of its language.
 pub(crate) fn header(links: &Navigation<'_>, path: &str) -> String {
     let Navigation { home, language, .. } = *links;
-    let [contents, search, code_language, teach, guide] = [
+    let [contents, search, code_language, teach, guide, exam] = [
         ["Contents", "Sommaire"],
         ["Search", "Rechercher"],
         ["Programming language", "Langage de programmation"],
         ["Teach", "Enseigner"],
         ["Teaching with this book", "Enseigner avec ce livre"],
+        ["Print an exam", "Imprimer un examen"],
     ]
     .map(|text| language.choose(text));
     format!(
@@ -29,7 +30,8 @@ pub(crate) fn header(links: &Navigation<'_>, path: &str) -> String {
          placeholder=\"{search}\" aria-label=\"{search}\"></label>\n\
          <div id=\"code-language\" class=\"switch\" role=\"group\" aria-label=\"{code_language}\"></div>\n\
          <details id=\"teach\" class=\"menu\"><summary class=\"button quiet\">{teach}</summary>\
-         <div><a href=\"{home}teachers.html\">{guide}</a></div></details>\n</header>\n",
+         <div><a href=\"{home}teachers.html\">{guide}</a><a href=\"{home}exam.html\">{exam}</a>\
+         </div></details>\n</header>\n",
         other = language.other().tag(),
         contents_icon = icon(CONTENTS_ICON),
         search_icon = icon(SEARCH_ICON),

@@ -9,7 +9,7 @@ use crate::{
     Answers, Choice, Exercise, Language, Question, Task, Translated, choices, code, diagrams,
     exercises, figures, file, glossary, lab_inserts, load, map,
     markdown::{keep_punctuation, render_inline},
-    project_inserts, questions, sessions, walkthroughs, windows,
+    practice, project_inserts, questions, sessions, walkthroughs, windows,
 };
 
 /// The controls of a cluster in which the reader causes faults.
@@ -67,6 +67,8 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
         "start" => Ok(start_button(language, up)),
         "map" => Ok(map::outline("course-map", language, up)),
         "finish" => Ok(map::outline("course-finish", language, up)),
+        "practice" => Ok(practice::practice_page(language, up)),
+        "exam" => Ok(practice::exam_page(language, up)),
         "loads" => Ok(load::table(language)),
         "lab" | "solution" => {
             let (lab, version) = sessions::lab_and_version(name).ok_or("there is no such lab")?;

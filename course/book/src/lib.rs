@@ -7,6 +7,7 @@
 //!   sessions ─▶ load, navigation                  the ten sessions, whose pages take `excerpts` of the others
 //!   sessions ─▶ map                               the outline for the course map and the closing page
 //!   sessions ─▶ slides                            their slides, speaker's notes and lesson plans
+//!   sessions ─▶ practice                          the pages for generated problems and for exams
 //!   questions ─▶ run                          reads the right answers from runs of the cluster
 //! ```
 //! `course/book/README.md` describes the files of the book.
@@ -30,6 +31,7 @@ mod markdown;
 mod navigation;
 mod other_languages;
 mod pages;
+mod practice;
 mod project_inserts;
 mod questions;
 mod reading;

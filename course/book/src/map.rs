@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::{
     Contents, CourseSession, Language, Part, SessionPart, Translated,
     navigation::{parts_of, tasks},
-    project_inserts,
+    practice, project_inserts,
     questions::{in_both_languages, tables, text},
     sessions, stage_tick,
 };
@@ -72,6 +72,7 @@ impl Outline<'_> {
             "writes": self.text(&session.path),
             "parts": parts_of(session).iter().map(part).collect::<Value>(),
             "labs": session.labs().map(lab).collect::<Value>(),
+            "problems": practice::kinds_json(session, self.language),
         })
     }
 

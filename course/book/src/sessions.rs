@@ -300,11 +300,12 @@ pub(crate) fn further_links(arguments: &str, language: Language) -> Result<Strin
     let core = links(&session.core);
     let further = links(&session.further);
     let reading = crate::reading::markdown(session, language)?;
+    let practise = crate::practice::offer(session, language);
     Ok(translate!(
         language,
-        "### Going further\n\n{reading}\n\nThese pages are optional.\n\n{further}\n\
+        "{practise}\n\n### Going further\n\n{reading}\n\nThese pages are optional.\n\n{further}\n\
          The lessons that this session draws on also go into more detail:\n\n{core}",
-        "### Pour aller plus loin\n\n{reading}\n\nCes pages sont facultatives.\n\n{further}\n\
+        "{practise}\n\n### Pour aller plus loin\n\n{reading}\n\nCes pages sont facultatives.\n\n{further}\n\
          Les pages dont cette séance est tirée en disent aussi davantage\u{a0}:\n\n{core}"
     ))
 }

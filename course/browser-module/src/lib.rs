@@ -1,19 +1,24 @@
 //! The cluster of the page as WebAssembly. The page writes a request into [`request_buffer`], calls [`handle_request`],
 //! and reads the response from [`response`]; `simulator/player/page/cluster.js` is the other side. With the feature
-//! `course`, the module checks the labs of the book instead, for `course/book/editor/worker.js`.
+//! `course`, the module checks the labs of the book instead, for `course/book/editor/worker.js`. With
+//! `problems`, it generates problems for `course/book/page/problems.js`.
 //!
 //! This is the only package of the repository with `unsafe` attributes: a function that the page calls by its name must
 //! keep that name, and the compiler cannot check that no other crate uses it. There is no unsafe block.
 
 use std::{cell::RefCell, panic, sync::Once};
 
-#[cfg(not(feature = "course"))]
+#[cfg(not(any(feature = "course", feature = "problems")))]
 use archipel_player::{PlayResponder as Responder, panic_response};
 #[cfg(feature = "course")]
 use course::{Responder, panic_response};
+#[cfg(feature = "problems")]
+use problems::{Responder, panic_response};
 
 #[cfg(feature = "course")]
 mod course;
+#[cfg(feature = "problems")]
+mod problems;
 
 thread_local! {
     static RESPONDER: RefCell<Responder> = RefCell::default();

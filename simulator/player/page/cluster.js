@@ -68,7 +68,7 @@ async function compileModule(url) {
 }
 
 /** Starts a module. Returns a function that sends it a request. A panic ends the module, and a new one is started. */
-async function startModule(url) {
+export async function startModule(url) {
   const module = await compileModule(url);
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
   let { exports } = await WebAssembly.instantiate(module, {});

@@ -20,6 +20,7 @@ mod quiz;
 mod written;
 
 pub use mistakes::{CommonMistake, common_mistakes};
+pub(crate) use written::{WrittenExercise, written_exercises};
 
 use crate::{
     CourseSession, Language, SessionPart, expand,

@@ -1,4 +1,4 @@
-//! The written exercises of a lesson plan, from `plans/written.toml`.
+//! The written exercises of the lesson plans and of exams, from `plans/written.toml`.
 
 use std::sync::LazyLock;
 
@@ -6,22 +6,23 @@ use node_tester::translate;
 
 use crate::{
     CourseSession, Language, Translated,
-    questions::{number, tables, translated},
+    questions::{number, tables, text, translated},
 };
 
 /// An exercise that asks for a counterexample, an argument or a small design.
-struct WrittenExercise {
+pub(crate) struct WrittenExercise {
+    pub(crate) id: String,
     session: usize,
-    title: Translated,
-    asks: Translated,
-    answer: Translated,
-    marks: Vec<Mark>,
+    pub(crate) title: Translated,
+    pub(crate) asks: Translated,
+    pub(crate) answer: Translated,
+    pub(crate) marks: Vec<Mark>,
 }
 
 /// A line of a marking scheme.
-struct Mark {
-    points: usize,
-    reason: Translated,
+pub(crate) struct Mark {
+    pub(crate) points: usize,
+    pub(crate) reason: Translated,
 }
 
 static EXERCISES: LazyLock<Vec<WrittenExercise>> = LazyLock::new(|| {
@@ -31,6 +32,7 @@ static EXERCISES: LazyLock<Vec<WrittenExercise>> = LazyLock::new(|| {
             Ok(Mark { points: number(mark, "points")?, reason: translated(mark, "for")? })
         });
         Ok(WrittenExercise {
+            id: text(table, "id")?,
             session: number(table, "session")?,
             title: translated(table, "title")?,
             asks: translated(table, "asks")?,
@@ -40,7 +42,9 @@ static EXERCISES: LazyLock<Vec<WrittenExercise>> = LazyLock::new(|| {
     })
 });
 
-fn exercises_of(session: &CourseSession) -> impl Iterator<Item = &'static WrittenExercise> {
+pub(crate) fn written_exercises(
+    session: &CourseSession,
+) -> impl Iterator<Item = &'static WrittenExercise> {
     EXERCISES.iter().filter(|exercise| exercise.session == session.number)
 }
 
@@ -57,17 +61,17 @@ pub(super) fn markdown(session: &CourseSession, language: Language) -> String {
             "### {title}\n\n{asks}\n\n**Corrigé.** {answer}\n\n| points | pour |\n|---|---|\n{marks}\n"
         )
     };
-    exercises_of(session).map(section).collect()
+    written_exercises(session).map(section).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::exercises_of;
+    use super::written_exercises;
 
     #[test]
-    fn each_session_has_two_or_three_written_exercises_of_six_points() {
+    fn each_session_has_two_or_three_written_written_exercises_six_points() {
         for session in crate::sessions() {
-            let totals: Vec<usize> = exercises_of(session)
+            let totals: Vec<usize> = written_exercises(session)
                 .map(|exercise| exercise.marks.iter().map(|mark| mark.points).sum())
                 .collect();
             assert!(totals == [6, 6] || totals == [6, 6, 6], "{}: {totals:?}", session.path);
