@@ -1,7 +1,7 @@
 //! The papers of an exam. Their seeds come from the teacher's secret, which no paper reveals.
 //!
-//! The generator is public, so whoever knows a problem's seed can read its answer. A seed is therefore a SHA-256 hash of
-//! the secret, the variant and the kind, and is never printed.
+//! The generator is public, so whoever knows a problem's seed can read its answer. A seed is therefore a SHA-256 hash
+//! of the secret, the variant and the kind, and is never printed.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +24,8 @@ pub(crate) struct Paper {
     pub(crate) code: String,
 }
 
-/// The first `count` papers, each with one problem of every kind of these sessions. No problem is on two papers. A paper
-/// does not depend on `count`, and a problem depends neither on the other kinds nor on the language.
+/// The first `count` papers, each with one problem of every kind of these sessions. No problem is on two papers. A
+/// paper does not depend on `count`, and a problem depends neither on the other kinds nor on the language.
 pub(crate) fn papers(
     secret: &str,
     sessions: &[usize],
@@ -105,6 +105,6 @@ mod tests {
         let sessions: Vec<usize> = (1..=10).collect();
         let codes: Vec<String> =
             papers(SECRET, &sessions, 3, English).into_iter().map(|paper| paper.code).collect();
-        assert_eq!(codes, ["83B6", "4428", "8383"]);
+        assert_eq!(codes, ["4AD1", "4A33", "E2DC"]);
     }
 }

@@ -207,8 +207,8 @@ impl Run {
             let own = list(own.map(letter), language);
             description.push(translate!(
                 language,
-                "{name} has the events {own}, in this order.",
-                "{name} a les événements {own}, dans cet ordre."
+                "On the line of {name}: {own}.",
+                "Sur la ligne « {name} » : {own}."
             ));
         }
         for (row, event) in self.events.iter().enumerate() {

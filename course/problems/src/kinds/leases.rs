@@ -1,4 +1,7 @@
 //! Session 2: which worker holds a task, and whose token is accepted, in a timeline of leases.
+//!
+//! A test sends the same requests to `systems/queue`, which this crate does not include, to keep its module
+//! small.
 
 use node_tester::{language::Language, translate};
 
@@ -88,6 +91,8 @@ impl Variant for Leases {
             let outcomes: Vec<Outcome> =
                 leases.requests_with_token().map(|(_, outcome, _)| outcome).collect();
             let is_instructive = (4..=5).contains(&outcomes.len())
+                && (0..PEOPLE.len())
+                    .all(|worker| leases.requests.iter().any(|request| request.worker == worker))
                 && outcomes.contains(&Outcome::Accepted)
                 && outcomes.contains(&Outcome::OldToken)
                 && task.holder(leases.asked_at_s).is_some() == is_held
@@ -309,7 +314,13 @@ fn explain(request: Request, outcome: Outcome, task: Task, language: Language) -
 
 #[cfg(test)]
 mod tests {
-    use super::{Call, Leases, PEOPLE};
+    use kernel::{Bytes, ClusterTime, Wire};
+    use queue::{
+        Command, LeaseOwner, Put, QueueMachine, Response, Retry, Schedule, Take, TaskAttributes,
+    };
+    use standalone::SingleReplica;
+
+    use super::{Call, Leases, Outcome, PEOPLE};
     use crate::sample::{Keys, Sample};
 
     /// Goes through the run second by second, with a countdown for the lease.
@@ -348,10 +359,59 @@ mod tests {
         vec![vec![holder], (0..verdicts.len()).filter(|position| verdicts[*position]).collect()]
     }
 
+    /// Sends the requests to the servers' queue, and returns for each whether it has had an effect.
+    fn ask_real_queue(leases: &Leases) -> Vec<bool> {
+        let mut replica = SingleReplica::<QueueMachine>::default();
+        let mut send = |at_s: usize, command: Command| {
+            replica.now = ClusterTime(at_s as u64 * 1_000_000_000);
+            replica.run_ticks();
+            Response::from_bytes(replica.apply_command(&command.to_bytes()).unwrap()).unwrap()
+        };
+        let queue = Bytes::from("kitchen");
+        let put = Put {
+            queue: queue.clone(),
+            attributes: TaskAttributes::default(),
+            payload: Bytes::new(),
+            priority: 0,
+            schedule: Schedule::AtOnce,
+            lease_ms: Some(leases.lease_s as u64 * 1000),
+            retry: Some(Retry::UNLIMITED),
+            ttl_ms: None,
+        };
+        let Response::Put { task, .. } = send(0, Command::Put(put)) else {
+            panic!("the put failed")
+        };
+        let take =
+            Take { queues: vec![queue], kinds: Vec::new(), count: 1, lease_ms: None, holder: None };
+        let claim = |token: usize| LeaseOwner::Token(token as u64);
+        let responses = leases.requests.iter().map(|request| {
+            let command = match request.call {
+                Call::Take => Command::Take(take.clone()),
+                Call::Extend(token) => {
+                    Command::Extend { task, claim: claim(token), lease_ms: None }
+                }
+                Call::Complete(token) => {
+                    Command::Complete { task, claim: claim(token), result: Bytes::new() }
+                }
+            };
+            send(request.at_s, command)
+        });
+        let has_effect = |response: Response| match response {
+            Response::Delivered { tasks, .. } => !tasks.is_empty(),
+            other => !matches!(other, Response::Failed(_)),
+        };
+        responses.map(has_effect).collect()
+    }
+
     #[test]
     fn the_holder_and_the_accepted_tokens_match_brute_force_and_cannot_be_guessed() {
         let sample = Sample::<Leases>::draw();
         sample.assert_agrees_with(|leases| solve(leases, false));
+        for leases in &sample.variants {
+            let accepted: Vec<bool> =
+                leases.steps().map(|(_, outcome, _)| outcome == Outcome::Accepted).collect();
+            assert_eq!(accepted, ask_real_queue(leases), "{leases:?}");
+        }
         sample.assert_best_guess_at_most(30);
         sample.assert_rule_fails("the last worker to ask holds the task", 0, 40, |leases| {
             let mut past =

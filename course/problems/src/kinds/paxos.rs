@@ -70,7 +70,11 @@ impl Variant for Paxos {
         let target = dice.pick(&TARGETS);
         dice.until(|dice| {
             let paxos = Self::play(dice);
-            let has_rivals = paxos.rounds.iter().any(|round| round.value != paxos.rounds[0].value);
+            // Some node must still report another value than that of the last round.
+            let mut latest_votes =
+                (0..NODES).filter_map(|node| latest_vote(&paxos.rounds, &[node]));
+            let has_rivals = latest_votes
+                .any(|round| paxos.rounds[round].value != paxos.rounds[ROUNDS - 1].value);
             (has_rivals && paxos.case() == target).then_some(paxos)
         })
     }

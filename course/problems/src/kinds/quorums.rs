@@ -38,8 +38,11 @@ pub(super) struct Quorums {
 impl Variant for Quorums {
     fn draw(dice: &mut Dice) -> Self {
         // While all nodes are running, a read can always return the last version.
-        let target: Vec<usize> =
-            (0..VERSIONS).filter(|version| *version == VERSIONS - 1 || dice.one_in(2)).collect();
+        let is_targeted = |version: &usize| match version {
+            0 => dice.one_in(4),
+            _ => *version == VERSIONS - 1 || dice.one_in(2),
+        };
+        let target: Vec<usize> = (0..VERSIONS).filter(is_targeted).collect();
         dice.until(|dice| {
             let mut reached = vec![(0..NODES).collect()];
             for _ in 1..VERSIONS {
@@ -54,7 +57,10 @@ impl Variant for Quorums {
                 reached,
                 down: dice.subset(0..NODES, down_count),
             };
-            if quorums.possible(&[]) != target {
+            // Unless a read can return the initial value, some node must store a value that no read returns.
+            let is_hidden = |node: usize| !target.contains(&quorums.version_on(node));
+            let has_trap = target.contains(&0) || (0..NODES).any(is_hidden);
+            if !has_trap || quorums.possible(&[]) != target {
                 return None;
             }
             let afterwards = quorums.possible(&quorums.down);
@@ -253,7 +259,7 @@ mod tests {
         sample.assert_rule_fails("a read returns the last acknowledged write", 0, 75, |quorums| {
             vec![(0..VERSIONS).rfind(|version| quorums.is_acknowledged(*version)).unwrap()]
         });
-        sample.assert_rule_fails("a read can return what any node stores", 0, 35, |quorums| {
+        sample.assert_rule_fails("a read can return what any node stores", 0, 70, |quorums| {
             solve(quorums, &[], 1)
         });
     }

@@ -117,8 +117,8 @@ impl Variant for ClientHistory {
              Chaque barre est une requête, de son envoi à sa réponse.",
         ]);
         let asks = language.choose([
-            "Which models does this history satisfy?",
-            "Quels modèles cet historique respecte-t-il ?",
+            "Which models does this history satisfy, including those that follow from a stronger one?",
+            "Quels modèles cet historique respecte-t-il, y compris ceux qui découlent d'un modèle plus fort ?",
         ]);
         let choices = MODELS.map(|(_, definition)| language.choose(definition).to_owned());
         let question = Question {
@@ -173,7 +173,8 @@ impl ClientHistory {
         Self { operations }
     }
 
-    /// True if everybody takes part, each read concerns a key that is written, and one overlaps such a write.
+    /// True if everybody takes part, each read concerns a key that is written, and one overlaps such a write. The order
+    /// in which the requests begin must not explain all reads, or there would be nothing to search for.
     fn is_instructive(&self) -> bool {
         let (writes, reads): (Vec<&Operation>, Vec<&Operation>) =
             self.operations.iter().partition(|operation| operation.is_write);
@@ -182,7 +183,12 @@ impl ClientHistory {
                 write.key == read.key && write.begin < read.end && read.begin < write.end
             })
         };
+        let fits_beginnings = |read: &&Operation| {
+            writes.iter().filter(|write| write.key == read.key && write.begin < read.begin).count()
+                == read.value
+        };
         (2..=3).contains(&writes.len())
+            && !reads.iter().all(fits_beginnings)
             && (0..PEOPLE.len())
                 .all(|client| self.operations.iter().any(|one| one.client == client))
             && reads.iter().all(|read| writes.iter().any(|write| write.key == read.key))

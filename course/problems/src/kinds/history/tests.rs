@@ -104,7 +104,7 @@ fn the_models_and_their_explanations_match_brute_force_and_cannot_be_guessed() {
     sample.assert_rule_fails(
         "requests take effect in the order in which they begin",
         0,
-        55,
+        70,
         |history| {
             let order: Vec<usize> = (0..OPERATIONS).collect();
             let is_in_order =
