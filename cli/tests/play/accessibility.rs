@@ -72,6 +72,15 @@ fn the_pages_of_the_book_are_accessible() {
     ] {
         audit.check_page(&course, page);
     }
+    for page in [
+        "en/practice.html#problem=election-1",
+        "fr/practice.html#problem=vectors-1",
+        "en/exam.html",
+    ] {
+        course.open(&mut audit.browser, page);
+        audit.browser.wait_for("document.querySelector('.generated') !== null");
+        audit.check(page);
+    }
     click(&mut audit.browser, "#teach summary");
     audit.browser.evaluate("document.querySelector('#search').focus()");
     audit.browser.press("r");

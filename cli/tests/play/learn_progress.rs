@@ -37,7 +37,7 @@ fn expect_session(browser: &mut Browser, number: usize, state: &str, solved_labs
 }
 
 /// Gives the browser all ticks of these sessions, as their links in the contents list them.
-fn finish_sessions(browser: &mut Browser, numbers: impl IntoIterator<Item = usize>) {
+pub(super) fn finish_sessions(browser: &mut Browser, numbers: impl IntoIterator<Item = usize>) {
     for number in numbers {
         browser.evaluate(&format!(
             "archipelProgress.add([...document.querySelectorAll('#contents [href*=\"sessions/{number:02}.html#\"]')] \

@@ -69,7 +69,7 @@ mod tests {
     use super::written_exercises;
 
     #[test]
-    fn each_session_has_two_or_three_written_written_exercises_six_points() {
+    fn each_session_has_two_or_three_written_exercises_of_six_points() {
         for session in crate::sessions() {
             let totals: Vec<usize> = written_exercises(session)
                 .map(|exercise| exercise.marks.iter().map(|mark| mark.points).sum())
