@@ -26,12 +26,16 @@
   const texts = document.documentElement.lang.startsWith("fr") ? {
     exam: "Systèmes répartis : examen", key: "Corrigé, à ne pas distribuer", variant: "Sujet", name: "Nom :",
     total: "Total :", secret: "Secret :", sessions: "Séances :", written: "Exercices écrits, communs à tous les sujets",
-    rule: "Les questions d'un problème se partagent ses points à parts égales. Seule une réponse entièrement juste "
-      + "compte.",
+    problemRule: "Dans un problème à 4 points, les questions se partagent les points à parts égales, et seule une "
+      + "réponse entièrement juste compte. Il y a toujours au moins une case à cocher.",
+    essayRule: "Dans un exercice rédigé, une réponse partielle rapporte des points. Si la place manque, continuez "
+      + "sur une autre feuille.",
   } : {
     exam: "Distributed systems: exam", key: "Key, not for students", variant: "Variant", name: "Name:",
     total: "Total:", secret: "Secret:", sessions: "Sessions:", written: "Written exercises, the same in all variants",
-    rule: "The questions of a problem share its points equally. Only an answer that is entirely right counts.",
+    problemRule: "In a problem of 4 points, the questions share the points equally, and only an answer that is "
+      + "entirely right counts. At least one choice is always right.",
+    essayRule: "In a written exercise, a partial answer earns points. If you need more room, use another sheet.",
   };
   const PROBLEM_POINTS = 4;
 
@@ -60,10 +64,11 @@
       drawHeading(generated.length + index + 1, fromHtml("span", exercise.title), pointsOf(exercise), variant),
       fromHtml("p", exercise.asks)));
     const total = written.reduce((sum, exercise) => sum + pointsOf(exercise), generated.length * PROBLEM_POINTS);
+    const rules = [generated.length > 0 ? texts.problemRule : "", essays.length > 0 ? texts.essayRule : ""];
     return element("section", { className: "sheet" },
       element("h2", {}, element("span", {}, texts.exam), element("span", {}, variant)),
       element("p", { className: "name" }, texts.name),
-      element("p", {}, `${texts.total} ${total} points. ${generated.length > 0 ? texts.rule : ""}`),
+      element("p", {}, `${texts.total} ${total} points. ${rules.join(" ")}`),
       ...generated, ...essays);
   }
 

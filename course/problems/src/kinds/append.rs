@@ -67,15 +67,15 @@ impl Variant for Delivery {
                 language,
                 "A Raft follower is in term {own_term}, and its commit index is {own_commit}. It receives an \
                  AppendEntries, which may have been delayed, with term = {term}, prevLogIndex = {previous_index}, \
-                 prevLogTerm = {previous_term} and leaderCommit = {commit}.",
+                 prevLogTerm = {previous_term} and leaderCommit = {commit}, which is the leader's commit index.",
                 "Un suiveur de Raft en est au mandat {own_term}, et son index de validation vaut {own_commit}. Il \
                  reçoit un AppendEntries, peut-être retardé, avec term = {term}, prevLogIndex = {previous_index}, \
-                 prevLogTerm = {previous_term} et leaderCommit = {commit}."
+                 prevLogTerm = {previous_term} et leaderCommit = {commit}, qui est l'index de validation du leader."
             ),
             translate!(
                 language,
-                "The table shows the term of each entry in its log and in the message.",
-                "Le tableau donne le mandat de chaque entrée de son journal et du message."
+                "The table shows the term of each entry in the follower's log and in the message.",
+                "Le tableau donne le mandat de chaque entrée du journal du suiveur et du message."
             ),
         ];
         let mut replica = Replica::start(self.append.to, &self.follower);
@@ -148,10 +148,7 @@ impl Delivery {
         let message =
             [vec![None; self.append.previous_index], cells(&self.append.entries)].concat();
         let follower = translate!(language, "follower", "suiveur");
-        log_table(
-            &[(follower, cells(&self.follower.log)), ("message".to_owned(), message)],
-            language,
-        )
+        log_table(&[(follower, cells(&self.follower.log)), ("message".to_owned(), message)])
     }
 
     fn explain_log(&self, language: Language) -> Vec<String> {

@@ -60,11 +60,11 @@ impl Variant for Commit {
         let statement = translate!(
             language,
             "Node {leader} leads a Raft cluster of five nodes in term {term}. When it was elected, its commit index \
-             was {commit}. The table shows the term of each entry in its log. For each follower, it shows the entries \
-             that the follower has acknowledged to this leader.",
+             was {commit}. The table shows the term of each entry in its log. A follower's row has only the entries \
+             that it has acknowledged to this leader, which may be none.",
             "Le nœud {leader} est le leader d'un cluster Raft de cinq nœuds, au mandat {term}. À son élection, son \
-             index de validation valait {commit}. Le tableau donne le mandat de chaque entrée de son journal. Pour \
-             chaque suiveur, il montre les entrées que celui-ci a acquittées auprès de ce leader."
+             index de validation valait {commit}. Le tableau donne le mandat de chaque entrée de son journal. La \
+             ligne d'un suiveur n'a que les entrées qu'il a acquittées auprès de ce leader, et peut donc être vide."
         );
         let follower = self.follower + 1;
         let acknowledged = self.acknowledged;
@@ -114,7 +114,7 @@ impl Commit {
             let entries = self.state.log[..self.matched[node]].iter().copied().map(Some);
             (node_label(node, language) + role, entries.collect())
         };
-        log_table(&(0..NODES).map(log).collect::<Vec<_>>(), language)
+        log_table(&(0..NODES).map(log).collect::<Vec<_>>())
     }
 
     fn question(&self, asks: String, matched: [usize; NODES], language: Language) -> Question {

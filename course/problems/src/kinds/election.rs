@@ -75,11 +75,7 @@ impl Variant for Election {
             why: self.explain(language),
         };
         let logs: Vec<_> = (0..NODES).map(log).collect();
-        Problem {
-            statement: vec![statement],
-            figure: log_table(&logs, language),
-            questions: vec![question],
-        }
+        Problem { statement: vec![statement], figure: log_table(&logs), questions: vec![question] }
     }
 }
 

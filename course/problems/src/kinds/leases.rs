@@ -109,12 +109,13 @@ impl Variant for Leases {
                 language,
                 "A queue has one task. If the task is neither leased nor done, take gives it to the worker for \
                  {lease_s} seconds, with the next token: 1, then 2, and so on. With its token, a worker can complete \
-                 the task, or extend its lease to {lease_s} seconds from that moment. The queue accepts only the token \
-                 of a lease that is still running.",
+                 the task, or extend its lease to {lease_s} seconds from that moment. The queue accepts only the \
+                 token of a lease that is still running. A refused request changes nothing.",
                 "Une file contient une seule tâche. Si elle n'est ni sous bail ni terminée, take la confie au worker \
                  pour {lease_s} secondes, avec le jeton suivant : 1, puis 2, etc. Avec son jeton, un worker peut \
-                 terminer la tâche (complete), ou prolonger son bail (extend) de sorte qu'il expire {lease_s} secondes \
-                 après cette requête. La file n'accepte que le jeton d'un bail encore en cours."
+                 terminer la tâche (complete), ou prolonger son bail (extend) de sorte qu'il expire {lease_s} \
+                 secondes après cette requête. La file n'accepte que le jeton d'un bail encore en cours. Une requête \
+                 refusée ne change rien."
             ),
             translate!(
                 language,

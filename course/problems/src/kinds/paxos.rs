@@ -84,12 +84,14 @@ impl Variant for Paxos {
         let wish = DISHES[self.wish];
         let statement = translate!(
             language,
-            "Five acceptors choose a dish with Paxos. The table shows all promises and all votes so far; the other \
-             messages were lost. The proposer of round {next} would like {wish}. It goes on as soon as it has three \
-             promises, and learns only what these three report.",
-            "Cinq accepteurs choisissent un plat avec Paxos. Le tableau montre toutes les promesses et tous les votes \
-             jusqu'ici ; les autres messages se sont perdus. Le proposant du tour {next} préférerait {wish}. Il \
-             continue dès qu'il a trois promesses, et n'apprend que ce qu'elles lui signalent."
+            "Five acceptors choose a dish with Paxos. For each round so far, the table shows who has promised, and \
+             under each node the dish that it has voted for, if any. All other messages were lost. The proposer of \
+             round {next} would like {wish}. It goes on as soon as it has three promises, and learns only what these \
+             three report.",
+            "Cinq accepteurs choisissent un plat avec Paxos. Pour chaque tour passé, le tableau montre qui a promis \
+             et, sous chaque nœud, le plat pour lequel il a voté, s'il a voté. Tous les autres messages se sont \
+             perdus. Le proposant du tour {next} préférerait {wish}. Il continue dès qu'il a trois promesses, et \
+             n'apprend que ce qu'elles lui signalent."
         );
         Problem {
             statement: vec![statement],

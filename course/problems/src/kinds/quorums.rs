@@ -80,20 +80,19 @@ impl Variant for Quorums {
                 language,
                 "Five nodes store a colour. A client has written three new versions, one after the other. A write is \
                  acknowledged if it reaches at least W = {write_quorum} of the nodes, and otherwise times out. The \
-                 table shows which nodes each version has reached. A node keeps the highest version that it has \
-                 received, and the other messages are lost for good.",
+                 table shows which nodes each version has reached; it will never reach the others. A node keeps the \
+                 highest version that it has received.",
                 "Cinq nœuds conservent une couleur. Un client a écrit trois nouvelles versions, l'une après l'autre. \
                  Une écriture est confirmée si elle atteint au moins W = {write_quorum} des nœuds ; sinon, son délai \
-                 expire. Le tableau montre les nœuds que chaque version a atteints. Un nœud garde la plus grande \
-                 version reçue, et les autres messages sont perdus pour de bon."
+                 expire. Le tableau montre les nœuds que chaque version a atteints ; elle n'atteindra jamais les \
+                 autres. Un nœud garde la plus grande version reçue."
             ),
             translate!(
                 language,
-                "A read takes the answers of any R = {read_quorum} of the running nodes, and returns the colour with \
-                 the highest version. It fails if too few nodes are running, and it repairs nothing.",
-                "Une lecture prend les réponses de R = {read_quorum} des nœuds en marche, n'importe lesquels, et \
-                 renvoie la couleur de plus grande version. Elle échoue si trop peu de nœuds sont en marche, et ne \
-                 répare rien."
+                "A read asks R = {read_quorum} of the running nodes, chosen at random, and returns the colour of the \
+                 highest version that it finds. It fails if too few nodes are running, and it repairs nothing.",
+                "Une lecture interroge au hasard R = {read_quorum} des nœuds en marche, et renvoie la couleur de la \
+                 plus grande version trouvée. Elle échoue si trop peu de nœuds sont en marche, et ne répare rien."
             ),
         ];
         let questions = vec![self.question(&[], language), self.question(&self.down, language)];

@@ -146,9 +146,10 @@ impl Sharding {
         let asks = match placement {
             Placement::Modulo => translate!(
                 language,
-                "Which keys move if a key's machine is its hash modulo the number of machines, with {numbering}?",
-                "Quelles clés se déplacent si la machine d'une clé est son hachage modulo le nombre de machines, avec \
-                 {numbering} ?"
+                "Ignore the ring, and number the machines: {numbering}. Which keys move if a key's machine is its \
+                 hash modulo the number of machines?",
+                "Ignorez l'anneau, et numérotez les machines : {numbering}. Quelles clés se déplacent si la machine \
+                 d'une clé est son hachage modulo le nombre de machines ?"
             ),
             Placement::Ring => translate!(
                 language,

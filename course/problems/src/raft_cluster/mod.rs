@@ -6,8 +6,6 @@
 mod replica;
 mod run;
 
-use node_tester::language::Language;
-
 pub(crate) use self::{
     replica::Replica,
     run::{Run, index_on_majority},
@@ -57,9 +55,9 @@ impl Append {
 }
 
 /// A table of logs with their headings, whose cells are the terms of the entries.
-pub(crate) fn log_table(logs: &[(String, Vec<Option<usize>>)], language: Language) -> Figure {
+pub(crate) fn log_table(logs: &[(String, Vec<Option<usize>>)]) -> Figure {
     let length = logs.iter().map(|(_, log)| log.len()).max().unwrap_or_default();
-    let mut rows = vec![row(language.choose(["entry", "entrée"]), 1..=length)];
+    let mut rows = vec![row("index", 1..=length)];
     for (heading, log) in logs {
         let terms = (0..length).map(|position| log.get(position).copied().flatten());
         rows.push(row(

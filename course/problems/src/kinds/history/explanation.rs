@@ -5,8 +5,9 @@ use node_tester::{language::Language, translate};
 use super::{
     Operation,
     constraints::{Constraints, Reason},
+    request_name,
 };
-use crate::wording::{PEOPLE, joined, letter};
+use crate::wording::{PEOPLE, joined};
 
 const CAUSAL: &[Reason] = &[Reason::SameClient, Reason::ReadsFrom];
 const SEQUENTIAL: &[Reason] = &[Reason::SameClient, Reason::ReadsFrom, Reason::Misses];
@@ -42,7 +43,7 @@ pub(super) fn explain(operations: &[Operation], language: Language) -> Vec<Strin
 fn find_order(constraints: &Constraints<'_>, language: Language) -> Finding {
     match constraints.order() {
         Ok(order) => {
-            let order = joined(order.into_iter().map(letter), ", ");
+            let order = joined(order.into_iter().map(request_name), ", ");
             Ok(translate!(
                 language,
                 "The order {order} explains every read.",
@@ -73,7 +74,7 @@ fn check_causes(operations: &[Operation], language: Language) -> Finding {
         ));
     };
     let chain = describe_chain(&causes, &path, language);
-    let [write, read] = [path[0], path[path.len() - 1]].map(letter);
+    let [write, read] = [path[0], path[path.len() - 1]].map(request_name);
     Err(translate!(
         language,
         "{read} misses {write}, which is among its causes: {chain}.",
@@ -108,7 +109,7 @@ fn check_session(operations: &[Operation], is_after_write: bool, language: Langu
     let verb =
         language.choose(if is_after_write { ["writes", "écrit"] } else { ["reads", "lit"] });
     let older = operations[later].value;
-    let [first, second] = [earlier, later].map(letter);
+    let [first, second] = [earlier, later].map(request_name);
     Err(translate!(
         language,
         "{client} {verb} {key} = {value} in {first}, and then reads {older} in {second}.",
@@ -123,7 +124,7 @@ fn pairs(operations: &[Operation]) -> impl Iterator<Item = (usize, usize)> {
 
 fn describe_chain(constraints: &Constraints<'_>, chain: &[usize], language: Language) -> String {
     let describe = |link: &[usize]| {
-        let [first, second] = [link[0], link[1]].map(letter);
+        let [first, second] = [link[0], link[1]].map(request_name);
         let client = PEOPLE[constraints.operations[link[0]].client];
         let reason =
             match constraints.reason(link[0], link[1]).expect("a chain follows constraints") {

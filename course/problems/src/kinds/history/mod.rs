@@ -16,11 +16,7 @@ use history_checker::{
 use node_tester::{language::Language, translate};
 
 use super::Variant;
-use crate::{
-    Answer, Figure, Problem, Question,
-    dice::Dice,
-    wording::{PEOPLE, letter},
-};
+use crate::{Answer, Figure, Problem, Question, dice::Dice, wording::PEOPLE};
 
 const OPERATIONS: usize = 6;
 const KEYS: [char; 2] = ['x', 'y'];
@@ -44,10 +40,10 @@ const MODELS: [(Consistency, [&str; 2]); 5] = [
     (
         Consistency::Causal,
         [
-            "causal: no read misses a write among its causes, which are the client's earlier requests, the writes \
-             that it has read, and their causes in turn",
-            "causal : aucune lecture ne manque une écriture qui est parmi ses causes, à savoir les requêtes \
-             antérieures du client, les écritures qu'il a lues, et leurs propres causes",
+            "causal: no read misses a write among its causes; a request is caused by its client's earlier requests, \
+             by the write that it reads, and by all their causes",
+            "causal : aucune lecture ne manque une écriture qui est parmi ses causes ; une requête a pour causes les \
+             requêtes antérieures de son client, l'écriture qu'elle lit, et toutes leurs causes",
         ],
     ),
     (
@@ -98,6 +94,11 @@ struct Operation {
     begin: usize,
     /// The row in which it ends.
     end: usize,
+}
+
+/// The letters are not those with which the clients' names begin.
+const fn request_name(position: usize) -> char {
+    ['P', 'Q', 'R', 'S', 'T', 'U'][position]
 }
 
 impl Variant for ClientHistory {
@@ -235,7 +236,7 @@ impl ClientHistory {
         for (row, position) in self.rows() {
             let Operation { client, key, is_write, value, begin, .. } = self.operations[position];
             let client = PEOPLE[client];
-            let name = letter(position);
+            let name = request_name(position);
             let label = match (row == begin, is_write) {
                 (true, true) => translate!(
                     language,

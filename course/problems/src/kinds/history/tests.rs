@@ -2,8 +2,8 @@
 
 use node_tester::language::Language;
 
-use super::{ClientHistory, MODELS, OPERATIONS, Operation, explanation::explain};
-use crate::{sample::Sample, wording::letter};
+use super::{ClientHistory, MODELS, OPERATIONS, Operation, explanation::explain, request_name};
+use crate::sample::Sample;
 
 /// True if the request can follow those in `order`: a read must return the last value that they have written.
 fn fits(operations: &[Operation], order: &[usize], next: usize) -> bool {
@@ -85,7 +85,7 @@ fn assert_is_explained(history: &ClientHistory) {
     let Some((_, rest)) = why[0].split_once("The order ") else { return };
     let names = rest.chars().filter(char::is_ascii_uppercase);
     let order: Vec<usize> =
-        names.map(|name| (0..OPERATIONS).find(|one| letter(*one) == name).unwrap()).collect();
+        names.map(|name| (0..OPERATIONS).find(|one| request_name(*one) == name).unwrap()).collect();
     assert_eq!(order.len(), OPERATIONS);
     for (count, next) in order.iter().enumerate() {
         assert!(fits(operations, &order[..count], *next), "{why:?}");
