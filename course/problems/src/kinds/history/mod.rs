@@ -64,17 +64,13 @@ const MODELS: [(Consistency, [&str; 2]); 5] = [
     ),
 ];
 
-/// The answers that a variant aims for, as positions in [`MODELS`]. The first two are twice as frequent.
-const TARGETS: [&[usize]; 8] = [
-    &[0, 1, 2, 3, 4],
-    &[0, 1, 2, 3, 4],
-    &[1, 2, 3, 4],
-    &[1, 2, 3, 4],
-    &[2, 3, 4],
-    &[3, 4],
-    &[3],
-    &[4],
-];
+/// Two answers, as positions in [`MODELS`].
+const LINEARIZABLE: &[usize] = &[0, 1, 2, 3, 4];
+const ONLY_SEQUENTIAL: &[usize] = &[1, 2, 3, 4];
+
+/// The answers that a variant aims for.
+const TARGETS: [&[usize]; 8] =
+    [LINEARIZABLE, LINEARIZABLE, ONLY_SEQUENTIAL, ONLY_SEQUENTIAL, &[2, 3, 4], &[3, 4], &[3], &[4]];
 
 /// What three clients have seen of a store whose replicas lag.
 #[derive(Debug)]
@@ -104,8 +100,13 @@ const fn request_name(position: usize) -> char {
 impl Variant for ClientHistory {
     fn draw(dice: &mut Dice) -> Self {
         let target = dice.pick(&TARGETS);
+        // In the classic trap, each read is allowed by itself, but a later read returns the older value.
+        let needs_inversion = target == ONLY_SEQUENTIAL && !dice.one_in(3);
         dice.until(|dice| {
             let history = Self::play(dice);
+            if needs_inversion && history.misses_finished_write() {
+                return None;
+            }
             (history.is_instructive() && history.models() == target).then_some(history)
         })
     }
@@ -195,6 +196,16 @@ impl ClientHistory {
             && reads.iter().all(|read| writes.iter().any(|write| write.key == read.key))
             && reads.iter().any(overlaps_write)
             && reads.iter().any(|read| read.value > 0)
+    }
+
+    /// True if a read returns an older value than a write that has ended before the read began.
+    fn misses_finished_write(&self) -> bool {
+        let mut reads = self.operations.iter().filter(|operation| !operation.is_write);
+        reads.any(|read| {
+            let mut finished =
+                self.operations.iter().filter(|write| write.is_write && write.end < read.begin);
+            finished.any(|write| write.key == read.key && write.value > read.value)
+        })
     }
 
     /// For each row of the figure, the position of the operation that begins or ends in it.

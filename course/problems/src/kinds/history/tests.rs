@@ -2,7 +2,9 @@
 
 use node_tester::language::Language;
 
-use super::{ClientHistory, MODELS, OPERATIONS, Operation, explanation::explain, request_name};
+use super::{
+    ClientHistory, LINEARIZABLE, MODELS, OPERATIONS, Operation, explanation::explain, request_name,
+};
 use crate::sample::Sample;
 
 /// True if the request can follow those in `order`: a read must return the last value that they have written.
@@ -101,6 +103,9 @@ fn the_models_and_their_explanations_match_brute_force_and_cannot_be_guessed() {
     sample.assert_agrees_with(|history| vec![solve(history)]);
     sample.variants.iter().for_each(assert_is_explained);
     sample.assert_best_guess_at_most(30);
+    sample.assert_rule_fails("only missing a finished write is forbidden", 0, 15, |history| {
+        if history.misses_finished_write() { solve(history) } else { LINEARIZABLE.to_vec() }
+    });
     sample.assert_rule_fails(
         "requests take effect in the order in which they begin",
         0,
