@@ -36,7 +36,7 @@ const MODULES: [(&str, &[&str], usize); 4] = [
     ("cluster.wasm.gz", &[], 1_850_000),
     ("store.wasm.gz", &["--features", "store"], 2_500_000),
     ("course.wasm.gz", &["--no-default-features", "--features", "course"], 1_400_000),
-    ("problems.wasm.gz", &["--no-default-features", "--features", "problems"], 400_000),
+    ("problems.wasm.gz", &["--no-default-features", "--features", "problems"], 300_000),
 ];
 
 /// Builds the modules for all programs that are built afterwards.

@@ -326,6 +326,7 @@ mod tests {
             (format!("PUT / HTTP/1.1\r\n{host}"), "", "405", "Only GET"),
             (format!("POST /run/a HTTP/1.1\r\n{host}"), text, "200", "`nothing` is not shown"),
             (format!("POST /run/a/close HTTP/1.1\r\n{host}"), "", "204", ""),
+            (format!("POST /play/problems HTTP/1.1\r\n{host}"), text, "200", "unknown request"),
             ("GET / HTTP/1.1\r\nHost: example.com".into(), "", "403", "Only programs"),
             (format!("POST /run/a HTTP/1.1\r\n{host}\r\nOrigin: http://a.example"), "", "403", ""),
         ] {

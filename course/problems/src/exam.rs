@@ -105,6 +105,6 @@ mod tests {
         let sessions: Vec<usize> = (1..=10).collect();
         let codes: Vec<String> =
             papers(SECRET, &sessions, 3, English).into_iter().map(|paper| paper.code).collect();
-        assert_eq!(codes, ["41E1", "1F58", "96D1"]);
+        assert_eq!(codes, ["74D8", "F6B0", "B068"]);
     }
 }

@@ -124,6 +124,7 @@ pub(super) const BROWSER: &[&str] = &[
     // The book, its figures and its labs
     "answers_are_graded_and_stay_in_the_browser",
     "a_reader_breaks_a_cluster_with_a_bug",
+    "a_summary_leads_to_its_problems_whose_links_repeat_them",
     "a_lab_is_solved_in_each_language_with_the_folder_on_disk",
     "text_typed_in_an_old_tab_after_a_server_restart_is_saved_once_the_new_address_is_opened",
     // The player, with a simulated cluster and with a learner's program

@@ -141,8 +141,10 @@ impl Sharding {
     fn question(&self, placement: Placement, language: Language) -> Question {
         let count = self.machines.len();
         let old_count = count - 1;
-        let numbering =
-            joined((0..count).map(|machine| format!("{} = {machine}", letter(machine))), ", ");
+        let numbering = joined(
+            (0..count).map(|machine| format!("{}\u{a0}=\u{a0}{machine}", letter(machine))),
+            ", ",
+        );
         let asks = match placement {
             Placement::Modulo => translate!(
                 language,

@@ -129,7 +129,7 @@ impl Replica {
                 match record {
                     Record::Truncate(from) => self.log.truncate(small(from.0) - 1),
                     Record::Entries(entries) => {
-                        self.log.extend(entries.iter().map(|entry| small(entry.term().0)))
+                        self.log.extend(entries.iter().map(|entry| small(entry.term().0)));
                     }
                     _ => {}
                 }
