@@ -167,7 +167,7 @@ impl Members {
             // first heartbeat is awaited.
             let incarnation =
                 if node == self.me.node { self.me.incarnation } else { Incarnation(0) };
-            self.heartbeats.entry(node).or_insert(LastHeartbeat {
+            self.heartbeats.entry(node).or_insert_with(|| LastHeartbeat {
                 heartbeat: Heartbeat {
                     node,
                     incarnation,

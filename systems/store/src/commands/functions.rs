@@ -235,7 +235,7 @@ fn register(
             refuse_with(format!("ERR Error registering functions: {text}"))
         }
         Err(error) => {
-            let reason = scripts::limit_reason(error);
+            let reason = scripts::limit_reason(error, &context.keyspace.tables);
             refuse_with(format!(
                 "ERR Error registering functions: the library was stopped: {reason}"
             ))

@@ -11,6 +11,7 @@ use crate::{
     context::{CommandContext, CommandError, CommandResult, is, refuse, refuse_with},
     keyspace::Keyspace,
     memory::MemoryCheck,
+    memory_meter::BASE_BYTES,
     script::{
         self, CachedScript, Digest, FOLLOWS_REDIS_7, ScriptHost,
         library::FunctionEntry,
@@ -308,7 +309,7 @@ pub(super) fn run(
             let Origin { chunk, label, .. } = origin;
             return refuse_with(format!("{text} script: {label}, on @{chunk}{line}."));
         }
-        Err(error) => limit_reason(error),
+        Err(error) => limit_reason(error, &context.keyspace.tables),
     };
     context.keyspace.roll_back(savepoint)?;
     refuse_with(format!(
@@ -318,9 +319,12 @@ pub(super) fn run(
 }
 
 /// Which limit a script has exceeded.
-pub(super) const fn limit_reason(error: lua::Error) -> &'static str {
+pub(super) fn limit_reason(error: lua::Error, tables: &StoreTables<'_>) -> &'static str {
     match error {
         lua::Error::TooManySteps => "it takes too many steps",
+        lua::Error::TooMuchMemory if tables.memory.script_bytes_max() < BASE_BYTES => {
+            "it needs too much memory for the node with the lowest --memory-mib"
+        }
         lua::Error::TooMuchMemory => "it needs too much memory",
         lua::Error::TooDeep => "its calls are nested too deeply",
         lua::Error::Raised(_) | lua::Error::Yielded => "it has raised an error",

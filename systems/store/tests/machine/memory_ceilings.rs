@@ -27,7 +27,7 @@ pub(crate) fn set_members(replica: &mut Replica, nodes: &[u64]) {
 fn announce(replica: &mut Replica, node: u64, mib: Option<u64>) {
     let ceiling = MemoryCeiling { node: NodeId(node), bytes: mib.map(|mib| mib * MIB) };
     replica.apply(&Command::Ceiling(ceiling));
-    assert_eq!(MemoryCeiling::of(&replica.tables.read_view(), ceiling.node).unwrap(), ceiling);
+    assert_eq!(MemoryCeiling::of(&replica.tables.read_view(), ceiling.node), Ok(ceiling));
 }
 
 /// A replica of three members, without ceilings.
@@ -38,8 +38,8 @@ fn replica() -> Replica {
 }
 
 fn is_script_stopped(replica: &mut Replica) -> bool {
-    let reply = eval(replica, SCRIPT).unwrap();
-    assert!(reply == "*1\r\n:30\r\n" || reply.contains("too much memory"), "{reply}");
+    let reply = eval(replica, SCRIPT).expect("a stopped script gets a reply");
+    assert!(reply == "*1\r\n:30\r\n" || reply.contains("--memory-mib"), "{reply}");
     reply.contains("too much memory")
 }
 
@@ -57,8 +57,8 @@ fn read_within(replica: &mut Replica, command: &str, bytes: usize) -> String {
     let commands = [parse_command(command), parse_command("scard set")];
     let mut reply = Reply::default();
     run_read_only_within(&view, 0, &commands, ReadConditions::default(), &mut reply, limits)
-        .unwrap();
-    let text = String::from_utf8(reply.bytes).unwrap();
+        .expect("the tables are whole");
+    let text = String::from_utf8_lossy(&reply.bytes);
     text.strip_suffix(":5000\r\n").expect("the next command is not affected").to_owned()
 }
 
