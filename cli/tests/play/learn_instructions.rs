@@ -24,7 +24,8 @@ pub(super) fn cases(table: &str) -> Vec<(&str, Vec<&str>)> {
 
 /// All places in the course that need a test case.
 fn places(course: &Course, browser: &mut Browser) -> BTreeSet<String> {
-    course.open(browser, "en/index.html");
+    // The figures move into this page, so it must be as wide as a lesson. The front page has two columns.
+    course.open(browser, "en/troubleshooting.html");
     let files = book::site_files();
     let pages = files.iter().filter_map(|name| name.strip_prefix("en/")?.strip_suffix(".html"));
     // A session reuses the figures of its lessons. `session_steps.rs` tests them within the session.
