@@ -107,6 +107,8 @@ fn the_pages_for_teachers_are_accessible() {
         audit.check(&page);
     }
     audit.browser.open(&board.replace("/board", "/welcome"));
+    click(&mut audit.browser, "#language");
+    wait_for_text(&mut audit.browser, "section:not([hidden])", "La classe est joignable");
     audit.check("the class's welcome page");
     audit.finish();
 }

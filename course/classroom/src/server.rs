@@ -165,6 +165,7 @@ fn page(path: &str) -> ApiResponse {
             ApiResponse::file(SCRIPT, include_bytes!("../page/board-learners.js"))
         }
         "/board-link.js" => ApiResponse::file(SCRIPT, include_bytes!("../page/board-link.js")),
+        "/welcome.js" => ApiResponse::file(SCRIPT, include_bytes!("../page/welcome.js")),
         "/board.css" => ApiResponse::file(STYLE, include_bytes!("../page/board.css")),
         "/header.js" => ApiResponse::file(SCRIPT, HEADER_SCRIPT),
         "/header.css" => ApiResponse::file(STYLE, HEADER_STYLE),
