@@ -135,6 +135,8 @@ type Node struct {
 	isHolding   bool
 	held        []Message
 	warned      map[string]bool
+	getState    func() any // The argument of ShowEachChange.
+	shownState  string     // Its last result, as JSON.
 }
 
 // NewNode returns the node of this program. From now on, fmt.Println writes to the log.
@@ -171,11 +173,32 @@ func (n *Node) Run() {
 	n.mutex.Unlock()
 	input := bufio.NewReaderSize(os.Stdin, 1<<16)
 	for {
-		line, err := input.ReadBytes('\n')
-		if err != nil {
+		lines := readLines(input)
+		if len(lines) == 0 {
 			return
 		}
-		n.Do(func() { n.handle(parseMessage(line)) })
+		// No timer runs between lines that arrive together. That lets `archipel lab up` tell timers from handlers.
+		n.Do(func() {
+			for _, line := range lines {
+				n.handle(parseMessage(line))
+				n.showIfChanged()
+			}
+		})
+	}
+}
+
+// readLines waits for a line, and returns it with the others that have arrived. It returns none when the input ends.
+func readLines(input *bufio.Reader) [][]byte {
+	var lines [][]byte
+	for {
+		line, err := input.ReadBytes('\n')
+		if err != nil {
+			return lines
+		}
+		lines = append(lines, line)
+		if rest, _ := input.Peek(input.Buffered()); !slices.Contains(rest, '\n') {
+			return lines
+		}
 	}
 }
 
@@ -185,6 +208,7 @@ func (n *Node) Do(action func()) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	action()
+	n.showIfChanged()
 }
 
 // Send sends a message, which may get lost.
@@ -242,6 +266,25 @@ func (n *Node) CallExclusively(dest string, body Body, onReply func(Message)) {
 // Show shows any JSON value as the state of this node in `archipel lab play`.
 func (n *Node) Show(state any) {
 	n.Send("lab", Body{"type": "show", "state": state})
+}
+
+// ShowEachChange calls getState after every handler and timer, and shows the result whenever it has changed.
+func (n *Node) ShowEachChange(getState func() any) {
+	n.getState = getState
+}
+
+func (n *Node) showIfChanged() {
+	if n.getState == nil || n.ID == "" {
+		return
+	}
+	state, err := json.Marshal(n.getState())
+	if err != nil {
+		panic(err)
+	}
+	if string(state) != n.shownState {
+		n.shownState = string(state)
+		n.Show(json.RawMessage(state))
+	}
 }
 
 // Log writes any values to the log, which is standard error.

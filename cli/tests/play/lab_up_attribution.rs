@@ -3,10 +3,13 @@
 
 use std::fs;
 
-use harness::{wait_for, wait_until};
+use harness::{Folder, archipel, run, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use super::lab_up::{Up, solution};
+use super::{
+    lab_up::{Up, solution},
+    learn_machine::add_go,
+};
 
 /// Takes the place of `node.run()`. It prints what each message does to the program's own variables, without asking
 /// what the program shows. The queue and the chat show nothing, so `SHOWS` does that for them.
@@ -219,4 +222,40 @@ fn in_the_chat_each_post_is_blamed_on_the_message_that_brought_it() {
             .any(|message| message["to"] == 2 && message["changes"].to_string().contains("two"))
     });
     assert!(demo.compare(&history) >= 4);
+}
+
+/// A write outlasts the timer that it starts, so that the timer is due before the node reads its next line.
+const GO_WRITE: &str = r#"func write(message Message) {
+	var body struct{ Key, Value string }
+	message.Decode(&body)
+	data[body.Key] = body.Value
+	node.After(0, func() { role = "after " + body.Value })
+	time.Sleep(20 * time.Millisecond)
+	node.Reply(message, Body{"type": "write_ok"})
+}
+"#;
+
+#[test]
+#[ignore = "needs Go: `cargo xtask ci --only play` runs it"]
+fn the_starter_in_go_shows_its_state_and_no_message_is_blamed_for_the_work_of_a_timer() {
+    let folder = Folder::new("lab-up");
+    run(archipel().args(["lab", "new", "failover", "--go", "--dir"]).arg(folder.path())).success();
+    let starter = fs::read_to_string(folder.join("main.go")).unwrap();
+    let program = starter
+        .replace("package main\n", "package main\n\nimport \"time\"\n")
+        .replace("\"write\", handleWrite", "\"write\", write");
+    fs::write(folder.join("main.go"), program + GO_WRITE).unwrap();
+    let demo = Demo { up: Up::start_with(folder, 0, add_go) };
+
+    // A change that differs only in its digits would get no row.
+    let names: Vec<String> = ('a'..='t').map(String::from).collect();
+    for name in &names {
+        assert_eq!(demo.book(0, name), 200);
+    }
+    let history = demo.up.wait_for_history("the last timer", |history| {
+        history["rows"].to_string().contains("after t")
+    });
+    let changes = messages(&history).flat_map(|message| message["changes"].as_array().unwrap());
+    let blamed: Vec<&str> = changes.map(|change| change["new"].as_str().unwrap()).collect();
+    assert_eq!(blamed, names);
 }

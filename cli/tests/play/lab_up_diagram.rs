@@ -1,11 +1,11 @@
 //! The live diagram of `archipel lab up` in a browser. `session_steps.rs` plays the sessions' demos on the same page.
 
 use std::{
-    env, fs,
+    fs,
     time::{Duration, Instant},
 };
 
-use harness::{Folder, archipel, foreign, run};
+use harness::{Folder, archipel, run, wait_until};
 use process_table::{RunningProcess, proc_fs};
 use serde_json::json;
 
@@ -15,6 +15,7 @@ use super::{
     lab_up::Up,
     lab_up_history::start_with_program,
     learn_labs::text_of,
+    learn_machine::add_go,
     served::{submit, wait_for_text},
 };
 
@@ -159,6 +160,21 @@ fn each_change_stands_in_its_own_column_and_a_program_without_a_state_gets_advic
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_program_that_confirms_a_write_but_shows_no_key_gets_advice() {
+    let program = COPYING.replace(r#"{message["body"]["key"]: message["body"]["value"]}"#, "{}");
+    let up = start_with_program("failover", "main.py", &program);
+    up.wait_for_peers(0);
+    let mut page = open(&up);
+    write(&mut page, "Ada");
+    wait_until("all nodes show a state", || {
+        up.controls.processes().iter().all(|node| node["shown"]["data"] == json!({}))
+    });
+    page.open(&up.controls.address);
+    wait_for_text(&mut page, "#advice", "Your program does not show its data");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_project_of_the_store_has_a_form_and_reports_a_lost_write() {
     let up = Up::start("store-server");
     let mut page = open(&up);
@@ -193,11 +209,7 @@ fn the_demo_of_raft_works_in_go() {
     let program =
         program.replace("150 * time.M", "2000 * time.M").replace("300 * time.M", "4000 * time.M");
     fs::write(folder.join("main.go"), program).unwrap();
-    let up = Up::start_with(folder, 0, |command| {
-        let path = env::var_os("PATH").unwrap_or_default();
-        let folders = [foreign("go/bin")].into_iter().chain(env::split_paths(&path));
-        command.env("PATH", env::join_paths(folders).unwrap());
-    });
+    let up = Up::start_with(folder, 0, add_go);
     let mut page = open(&up);
     let old = leader_other_than(&mut page, "none");
     up.fault(&format!("isolate {old}")).success();

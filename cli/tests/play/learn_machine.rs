@@ -321,10 +321,18 @@ fn a_program_ends_when_its_session_is_stopped_or_the_server_is_killed() {
 
 /// Lets a command find the Node that runs TypeScript.
 pub(super) fn add_node(command: &mut Command) {
-    let folders = [harness::foreign("node/bin/node").with_file_name("")];
+    add_to_path(command, harness::foreign("node/bin/node").with_file_name(""));
+}
+
+/// Lets a command find Go.
+pub(super) fn add_go(command: &mut Command) {
+    add_to_path(command, harness::foreign("go/bin"));
+}
+
+fn add_to_path(command: &mut Command, folder: PathBuf) {
     let path = env::var_os("PATH").unwrap_or_default();
-    command
-        .env("PATH", env::join_paths(folders.into_iter().chain(env::split_paths(&path))).unwrap());
+    let folders = [folder].into_iter().chain(env::split_paths(&path));
+    command.env("PATH", env::join_paths(folders).unwrap());
 }
 
 #[test]

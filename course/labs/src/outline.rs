@@ -15,6 +15,22 @@ const TEMPLATE: &str = "";
 
 /// The template's example handler. It is copied for each message type, together with the line that registers it.
 const EXAMPLE: &str = "handleExample";
+/// The template's lines that create the node, and that run it.
+const NEW_NODE: &str = "var node = NewNode()\n";
+const RUN: &str = "\tnode.Run()\n";
+
+/// A part of a store's state. The outline has a variable with its name.
+#[derive(Clone, Copy)]
+pub(crate) struct Field {
+    name: &'static str,
+    initial_value: &'static str,
+}
+
+const FIELDS: [Field; 3] = [
+    Field { name: "role", initial_value: "\"\"" },
+    Field { name: "epoch", initial_value: "0" },
+    Field { name: "data", initial_value: "map[string]any{}" },
+];
 
 impl Lab {
     /// If the lab's starter in this language is only an outline: the language of the starter from which the outline is
@@ -25,13 +41,14 @@ impl Lab {
         is_outline.then(|| self.code_languages().next())?
     }
 
-    /// True if its starter shows the keys of a store, by which `archipel lab up` finds lost writes.
-    pub(crate) fn shows_data(&self, code_language: CodeLanguage) -> bool {
+    /// The fields of a store's state that its starter shows. `archipel lab up` needs them to find lost writes.
+    pub(crate) fn shown_fields(&self, code_language: CodeLanguage) -> Vec<Field> {
         let starter = self.code(code_language, Version::Starter, Language::English);
-        starter
-            .unwrap_or_default()
-            .lines()
-            .any(|line| line.contains("node.show(") && line.contains("data"))
+        let starter = starter.unwrap_or_default();
+        let call =
+            starter.lines().find(|line| line.contains("node.show(") && line.contains("data"));
+        let call = call.unwrap_or_default();
+        FIELDS.into_iter().filter(|field| call.contains(field.name)).collect()
     }
 
     /// The types of the messages that its starter handles, in order.
@@ -70,18 +87,31 @@ pub(crate) fn task(kind: &str, language: Language) -> String {
     )
 }
 
-/// The function with which a store shows its state. An outline has no state yet, so the learner adds the calls.
-fn show_function(language: Language) -> String {
-    let comment = language.choose([
-        "// Call this at the start and after each change, so that `archipel lab up` shows the role and the data.",
-        "// Appelez ceci au démarrage et après chaque changement : `archipel lab up` montre le rôle et les données.",
-    ]);
-    let call = r#"node.Show(Body{"role": role, "data": data})"#;
-    format!("{comment}\nfunc show(role string, data map[string]any) {{\n\t{call}\n}}")
+/// Adds the variables of a store's state to the template, and the call that shows each of their changes.
+fn add_state(template: &str, fields: &[Field], language: Language) -> String {
+    let mut variables = language.choose([
+        "// Keep your state in these variables. `archipel lab up` shows them, and looks for lost writes in `data`.\n",
+        "// Gardez votre état dans ces variables : `archipel lab up` les montre, et y cherche les écritures perdues.\n",
+    ]).to_owned();
+    let mut entries = Vec::new();
+    for Field { name, initial_value } in fields {
+        let remark = match *name {
+            "role" => language.choose([
+                r#" // Such as "leader" or "follower"."#,
+                r#" // Par exemple "leader" ou "follower"."#,
+            ]),
+            _ => "",
+        };
+        variables.extend(["var ", name, " = ", initial_value, remark, "\n"]);
+        entries.push(format!("{name:?}: {name}"));
+    }
+    let state = entries.join(", ");
+    let call = format!("\tnode.ShowEachChange(func() any {{ return Body{{{state}}} }})\n");
+    template.replace(NEW_NODE, &format!("{NEW_NODE}\n{variables}")).replace(RUN, &(call + RUN))
 }
 
-/// A program with a handler for each type. Without any, it keeps the example.
-pub(crate) fn render(types: &[String], shows_data: bool, language: Language) -> String {
+/// A program with a handler for each type, which shows these fields. Without any type, it keeps the example.
+pub(crate) fn render(types: &[String], fields: &[Field], language: Language) -> String {
     let repeat = |text: &str, separator: &str| {
         if !text.contains(EXAMPLE) || types.is_empty() {
             return text.to_owned();
@@ -94,11 +124,13 @@ pub(crate) fn render(types: &[String], shows_data: bool, language: Language) -> 
         types.iter().map(fill).collect::<Vec<_>>().join(separator)
     };
     let expand = |paragraph: &str| match paragraph.starts_with(&format!("func {EXAMPLE}")) {
-        true if shows_data => show_function(language) + "\n\n" + &repeat(paragraph, "\n\n"),
         true => repeat(paragraph, "\n\n"),
         false => paragraph.lines().map(|line| repeat(line, "\n")).collect::<Vec<_>>().join("\n"),
     };
-    let template = TEMPLATE.replace('\r', "");
+    let mut template = TEMPLATE.replace('\r', "");
+    if !fields.is_empty() {
+        template = add_state(&template, fields, language);
+    }
     template.trim_end().split("\n\n").map(expand).collect::<Vec<_>>().join("\n\n") + "\n"
 }
 

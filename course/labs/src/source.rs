@@ -256,7 +256,7 @@ impl Lab {
     ) -> Option<String> {
         if let Some(other) = self.outlined_from(code_language) {
             let render =
-                || outline::render(&self.handled_types(other), self.shows_data(other), language);
+                || outline::render(&self.handled_types(other), &self.shown_fields(other), language);
             return (version == Version::Starter).then(render);
         }
         Some(self.derive(self.source_in(code_language)?, code_language, version, language))

@@ -16,6 +16,8 @@ import { NO_RESPONSE, askQuietly, say, toBody, toText } from "./parts.js";
  */
 
 const EXCHANGES_MAX = 30;
+const KEY_DOES_NOT_EXIST = 20;
+const CONFIRMED = say("confirmed", "confirmée");
 const LOST = say("confirmed, then lost", "confirmée, puis perdue");
 
 export const exchanges = element("ol", { id: "exchanges", "aria-live": "polite", tabindex: 0 });
@@ -83,14 +85,18 @@ function noteRequest(request, tag, isInWords = false) {
     { request: nodePrefix() + (isInWords ? words : toText(request)), reply: "…", outcome: "pending", isInWords, tag };
   add(exchange);
   return (reply) => {
-    if ("error" in reply || reply.type === "error") settle(exchange, toText(reply.error ?? reply), "bad");
+    const isMissing = isInWords && (reply.programCode ?? reply.code) === KEY_DOES_NOT_EXIST;
+    if (isMissing) settle(exchange, say("does not exist", "n'existe pas"), "bad");
+    else if ("error" in reply || reply.type === "error") settle(exchange, toText(reply.error ?? reply), "bad");
     else if (!isInWords) settle(exchange, toText(reply), "good");
-    else settle(exchange, type === "read" ? toText(reply.value) : say("confirmed", "confirmée"), "good");
+    else settle(exchange, type === "read" ? toText(reply.value) : CONFIRMED, "good");
   };
 }
 
 /** @type {(request: Body, reply: Body, tag?: number) => void} */
 export const noteExchange = (request, reply, tag) => noteRequest(request, tag)(reply);
+
+export const hasConfirmedWrite = () => listed.some(({ reply }) => reply === CONFIRMED);
 
 /** @param {number[]} tags Those of the confirmed writes that are lost. */
 export function markLostExchanges(tags) {

@@ -3,6 +3,7 @@
 import { settings } from "./connection.js";
 import { conditionOf } from "./controls.js";
 import { button, element } from "./elements.js";
+import { hasConfirmedWrite } from "./exchanges.js";
 import { nameOf } from "./history.js";
 import { describeLostWrite, describeReplacedEntry } from "./notes.js";
 import { say, showChildren, toBody } from "./parts.js";
@@ -39,6 +40,7 @@ export const drawBanners = () => element("div", { id: "banners" }, errors, outco
 const dismissed = new Set();
 /** Since when all nodes run without showing a state. @type {number | null} */
 let statelessSince = null;
+let hasShownKey = false;
 
 /** @type {(id: string, kind: string, headline: string, text: (Node | string)[], buttons?: Node[]) => HTMLElement[]} */
 function drawBanner(id, kind, headline, text, buttons = []) {
@@ -104,6 +106,7 @@ export function showProblems(system) {
     const text = [place, error].filter(Boolean).join("\n\n");
     return text ? element("pre", { class: "error", "data-process": name, tabindex: 0 }, text) : [];
   }));
+  hasShownKey ||= system.nodes.some(({ shown }) => Object.keys(toBody(toBody(shown).data)).length > 0);
   if (system.nodes.length > 1 && system.nodes.every(lacksState)) statelessSince ??= performance.now();
   else statelessSince = null;
   const isDue = statelessSince !== null && performance.now() - statelessSince > FIRST_STATE_MS;
@@ -114,7 +117,9 @@ export function showProblems(system) {
 function lacksState(process) {
   const { data, values, log } = toBody(process.shown);
   const hasStore = ["registers", "store", "raft"].includes(settings.page);
-  return hasStore && conditionOf(process) === "running" && !data && !values && !log;
+  // A starter in Go shows an empty variable if the learner keeps the keys elsewhere.
+  const showsData = data && (hasShownKey || !hasConfirmedWrite());
+  return hasStore && conditionOf(process) === "running" && !showsData && !values && !log;
 }
 
 /** @param {string} codeLanguage */
