@@ -172,7 +172,7 @@ fn find(name: &str, find_play_file: fn(&str) -> Option<ServedFile>) -> Option<Se
 }
 
 /// Rewrites the commands in a page to the form that this reader has to type. Programs and configuration files stay
-/// unchanged.
+/// unchanged. The editor finds that form in `data-command`, and uses it in its messages.
 fn adapt_page(page: &str, mut invocation: Invocation) -> String {
     const KINDS: [&str; 6] = ["sh", "bash", "shell", "console", "powershell", "text"];
     invocation.words = notation::html::escape(&invocation.words);
@@ -187,7 +187,8 @@ fn adapt_page(page: &str, mut invocation: Invocation) -> String {
         (attributes.is_empty() || KINDS.iter().any(is_kind))
             .then(|| format!("{before}<code{attributes}>{}</code>", invocation.adapt(code)))
     };
-    page.split_inclusive("</code>")
+    page.replacen("<html ", &format!("<html data-command=\"{}\" ", invocation.words), 1)
+        .split_inclusive("</code>")
         .map(|part| adapt(part).unwrap_or_else(|| part.to_owned()))
         .collect()
 }

@@ -110,6 +110,19 @@ fn a_command_of_the_book_works_as_printed_if_archipel_is_not_installed() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_editor_names_the_command_with_which_archipel_was_started() {
+    let mut learn = Learn::start(|command| {
+        command.env("ARCHIPEL_COMMAND", "\"/my <clone>/$&/archipel\"");
+    });
+    let browser = &mut Browser::start();
+    open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
+    learn.process.kill();
+    let command = json!("\"/my <clone>/$&/archipel\" learn");
+    browser.wait_for(&format!("learner.texts('.lab .place code')[0] === {command}"));
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_second_browser_shows_what_the_first_has_stored_under_version_0_5_0() {
     let mut learn = Learn::start(|_| {});
     let mut first = Browser::start();

@@ -62,7 +62,8 @@ fn read_the_story_and_the_output(page: &str) {
     assert_eq!(texts_of(browser, ".values b"), json!(["970", "950"]));
     assert_eq!(texts_of(browser, ".arrow-badge"), json!(["line 17", "line 17", "line 13"]));
     assert!(!text_of(browser, ".lab .result").contains('`'));
-    assert_eq!(browser.evaluate("learner.row(13).dataset.note"), "sent 950, expected 970");
+    assert_eq!(browser.evaluate("learner.row(13).dataset.note"), "✗ sent 950, expected 970");
+    assert_eq!(texts_of(browser, ".broken-rule > code:first-child"), json!(["same-answer"]));
 
     // The marks and the arrows follow their lines, and a changed line loses its mark.
     type_program(browser, &format!("\n\n{WRONG_BANK}"));
@@ -86,6 +87,7 @@ fn read_the_story_and_the_output(page: &str) {
         "    if payment == 'p1': print('left:', balance)\n    node.reply(",
     );
     assert!(check(browser, &printing).starts_with("You have solved"));
+    assert_eq!(texts_of(browser, ".broken-rule"), json!([]));
     click(browser, ".show-output");
     assert_eq!(text_of(browser, ".printed .lines"), "left: 970");
 }
@@ -112,7 +114,7 @@ fn a_crash_and_a_timeout_and_a_story_of_five_nodes_fit_a_laptop() {
     check(browser, &WRONG_BANK.replace("seen.add(", "print('last words'); seen.ad("));
     expect_on_screen(browser, &[".conclusion", ".details pre", ".error-line"]);
     let note = browser.evaluate("learner.row(15).dataset.note");
-    assert!(note.as_str().unwrap().starts_with("AttributeError"), "{note}");
+    assert!(note.as_str().unwrap().starts_with("✗ AttributeError"), "{note}");
     assert_eq!(texts_of(browser, ".printed .lines"), json!(["last words"]));
 
     check(
@@ -121,6 +123,9 @@ fn a_crash_and_a_timeout_and_a_story_of_five_nodes_fit_a_laptop() {
     );
     expect_on_screen(browser, &[".conclusion", ".marked .note", ".error-line", ".watch"]);
     assert_eq!(texts_of(browser, ".values"), json!([]));
+    // No line has sent anything wrong, so none is blamed.
+    let note = browser.evaluate("document.querySelector('.error-line').dataset.note");
+    assert!(note.as_str().unwrap().starts_with("Look here first: this line "), "{note}");
 
     open_lab(browser, &address(&learn, "consensus-labs/raft-vote"), Python);
     check(browser, &read_program("raft-vote > counts a copied vote", Python));

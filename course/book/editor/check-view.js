@@ -2,6 +2,7 @@
 // to the text that was checked, and says so once that has changed.
 
 import { drawAttempts, updateDifferences } from "./attempts.js";
+import { markBrokenRule } from "./broken-rule.js";
 import { drawNextStep } from "./next-step.js";
 import { drawOutput } from "./output.js";
 import { Panel } from "./panel.js";
@@ -106,6 +107,8 @@ export class CheckView {
     drawResult(this.result, result, { lab, session, showLine });
     this.noteChange();
     if (!story) return;
+    // A harder check has the rules of another lab.
+    if (!isHarder) markBrokenRule(lab, result.rule);
     showEditor();
     editor.mark(listMarks(story), text);
     const decisive = findDecisiveLine(story);
@@ -117,6 +120,7 @@ export class CheckView {
     this.#edited.hidden = true;
     this.#summary.replaceChildren();
     this.#draft?.editor.mark([]);
+    markBrokenRule(this.options.lab, null);
     this.panel.setCount("output", 0);
     this.panel.panes.output.replaceChildren(create("p", { className: "soft" }, texts.outputAfterCheck));
   }
@@ -134,7 +138,7 @@ export class CheckView {
     this.#shownCheck = check;
     if (!check) {
       const keys = ` ${texts.keys} ${texts.leaveEditor}`;
-      this.result.replaceChildren(create("p", { className: "soft" }, ...withCode(texts.checkHere), keys));
+      this.result.replaceChildren(create("p", { className: "soft" }, texts.checkHere, keys));
     } else if (check.outcome?.isSolved === false) {
       const verdict = create("strong", { className: "bad" }, texts.failedBefore);
       this.result.replaceChildren(create("p", {}, verdict, " ", ...withCode(check.outcome.conclusion)));

@@ -109,12 +109,23 @@ function addButtons(lab) {
   lab.querySelector(".programs")?.replaceChildren(...choices);
 }
 
+/** Only the tabs of the other labs get a tick, because the text in this editor may not be the one that has passed. */
+function tickTabs() {
+  for (const lab of labs) {
+    for (const [index, tab] of lab.querySelectorAll(".programs > *").entries()) {
+      tab.classList.toggle("solved", labs[index] !== lab && labs[index].matches(".solved"));
+    }
+  }
+}
+
 /** Docks the labs of a session, and a lab on its own page. mdBook has no `article`. @param {HTMLElement[]} all */
 export function dockLabs(all) {
   const [article, path] = [document.querySelector("article"), location.pathname.replace(/\.html$/, "")];
   labs.push(...all.filter((lab) => lab.closest(".step") || path.endsWith(`/${lab.dataset.page}`)));
   if (!article || labs.length === 0) return;
   labs.forEach(addButtons);
+  tickTabs();
+  document.addEventListener("archipel-progress", tickTabs);
   fitStarters();
   addEventListener("resize", fitStarters);
   beingRead = findLabBeingRead();

@@ -8,6 +8,7 @@
 //                ─▶ library-view                 the library's file, in the editor's place
 //                ─▶ check-view ─▶ panel          the tabs below it:
 //                              ─▶ result         the verdict, with its `story` as a diagram, or the `next-step`
+//                              ─▶ broken-rule    the mark in the lab's task
 //                              ─▶ output         what the program has printed
 //                              ─▶ attempts       the copies, each as a `comparison`, which draws a `diff`
 //                ─▶ solution                     our solution as such a comparison

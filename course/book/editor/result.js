@@ -3,7 +3,7 @@
 import { drawNextStep } from "./next-step.js";
 import { nameOrigin } from "./output.js";
 import { NARROW_LANES_MAX, drawDiagram, findDecisiveLine } from "./story.js";
-import { button, create, createMenu, helpLink, linkTo, texts, withCode } from "./texts.js";
+import { button, create, createMenu, drawCode, helpLink, linkTo, texts, withCode } from "./texts.js";
 
 /**
  * @typedef {import("./story.js").Story} Story
@@ -173,7 +173,7 @@ function drawActions(result, { lab, session }) {
 
 /** A backtick that has no partner in its line is part of the program. @param {string} text */
 const withCodeInLines = (text) =>
-  text.split(/`([^`\n]+)`/).map((part, index) => (index % 2 ? create("code", {}, part) : part));
+  text.split(/`([^`\n]+)`/).map((part, index) => (index % 2 ? drawCode(part) : part));
 
 /** A text of the checker, in which indented lines quote the program or its output. @param {string} text */
 function drawText(text) {

@@ -156,7 +156,11 @@ export function drawDiagram(host, story, showLine) {
   sequence.show(layOut(story, showLine));
 }
 
-/** What stands beside each line that the story names. @type {(story: Story) => import("./rows.js").LineMark[]} */
+/**
+ * What stands beside each line that the story names. The first is only a lead, unless it has crashed or has sent the
+ * wrong message.
+ * @type {(story: Story) => import("./rows.js").LineMark[]}
+ */
 export function listMarks(story) {
   const { lines, events, comparison, details } = story;
   const decisive = findDecisiveLine(story);
@@ -173,5 +177,9 @@ export function listMarks(story) {
     const note = (line === decisive && error) || told.replaceAll("`", "");
     notes.set(line, note.length > NOTE_CHARACTERS_MAX ? `${note.slice(0, NOTE_CHARACTERS_MAX)}…` : note);
   }
-  return [...notes].map(([line, note]) => ({ line, note, isDecisive: line === decisive }));
+  return [...notes].map(([line, note]) => {
+    if (line !== decisive) return { line, note, isDecisive: false };
+    const isAtFault = line === offending || error !== undefined;
+    return { line, note: `${isAtFault ? "✗" : texts.lookHere} ${note}`, isDecisive: true };
+  });
 }

@@ -21,7 +21,7 @@ const ENGLISH = {
   scenesPassed: (/** @type {number} */ passed, /** @type {number} */ count) => `${passed} of ${count} scenes passed`,
   runNotPassed: "A random run did not pass", harderKind: "harder check",
   expected: "Expected", actual: "Your program", rule: "The rule", clues: "Clues", endOfLog: "The end of your log",
-  tellMore: "Tell me more",
+  tellMore: "Tell me more", brokenRule: "Broken in your last check", lookHere: "Look here first: this line",
   inWords: "Read it in words", inParts: "Back to the overview", diagram: "What happened",
   scene: "Scene", randomRun: "Random run with seed",
   yourNode: "Your node", you: "you", client: "Client", disk: "Disk", losesPower: "loses power",
@@ -50,7 +50,7 @@ const ENGLISH = {
   useFolder: "Use that folder",
   programMissing: "You have solved this lab before, but its program is not in this folder. Stop `archipel learn`, and "
     + "start it in the folder where you worked.",
-  checkHere: "Check tests your program, as `archipel lab check` does in a terminal.",
+  checkHere: "Check tests your program, and explains what goes wrong.",
   passedBefore: "✓ This program has passed the check.", failedBefore: "✗ This program has failed the check.",
   harderCheck: "Run the harder check", passedHarder: "Your program has passed the harder check.",
   explainSystem: "Starts your program as real processes, on a page where you can send it requests and break it",
@@ -135,6 +135,7 @@ const FRENCH = {
   runNotPassed: "Une exécution aléatoire n'a pas réussi", harderKind: "vérification plus sévère",
   expected: "Attendu", actual: "Votre programme", rule: "La règle", clues: "Pistes",
   endOfLog: "La fin de votre sortie d'erreur", tellMore: "En savoir plus",
+  brokenRule: "Violée lors de votre dernière vérification", lookHere: "Regardez d'abord ici : cette ligne",
   inWords: "Lire le récit", inParts: "Revenir à la vue d'ensemble", diagram: "Ce qui s'est passé",
   scene: "Scène", randomRun: "Exécution aléatoire de graine",
   yourNode: "Votre nœud", you: "vous", client: "Client", disk: "Disque", losesPower: "subit une coupure de courant",
@@ -163,7 +164,7 @@ const FRENCH = {
   useFolder: "Utiliser ce dossier",
   programMissing: "Vous avez déjà réussi ce TP, mais son programme n'est pas dans ce dossier. Arrêtez "
     + "`archipel learn`, et relancez-le dans le dossier où vous avez travaillé.",
-  checkHere: "Vérifier teste votre programme, comme `archipel lab check` dans un terminal.",
+  checkHere: "Vérifier teste votre programme, et explique ce qui ne va pas.",
   passedBefore: "✓ Ce programme a réussi la vérification.", failedBefore: "✗ Ce programme a échoué à la vérification.",
   harderCheck: "Lancer la vérification plus sévère",
   passedHarder: "Votre programme a réussi la vérification plus sévère.",
@@ -267,7 +268,13 @@ export const linkTo = (up, page, label) => create("a", { href: `${up}${texts.lan
 export const helpLink = (up) =>
   Object.assign(linkTo(up, "troubleshooting", texts.troubleshooting), { className: "help", target: "_blank" });
 
+/** What the reader types to start archipel. After `cargo run`, it is a path, which `archipel learn` puts here. */
+const { command = "archipel" } = document.documentElement.dataset;
+
+/** A piece of code. If it is a command of the course, it works as shown. @param {string} code */
+export const drawCode = (code) => create("code", {}, code.replace(/^archipel(?= (learn|lab)\b)/, () => command));
+
 /** A text whose parts between backticks are code. @param {string} text */
-export const withCode = (text) => text.split("`").map((part, index) => (index % 2 ? create("code", {}, part) : part));
+export const withCode = (text) => text.split("`").map((part, index) => (index % 2 ? drawCode(part) : part));
 
 export const messageOf = (/** @type {unknown} */ error) => (error instanceof Error ? error.message : `${error}`);

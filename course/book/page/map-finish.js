@@ -92,7 +92,10 @@ document.addEventListener("DOMContentLoaded", () => {
 
   /** mdBook's pages have no editor, and so no work to download. */
   async function offerDownload() {
-    const { downloadAll } = await import(new URL(`${top?.dataset.up}play/editor/backup.js`, location.href).href);
+    const load = (/** @type {string} */ name) =>
+      import(new URL(`${top?.dataset.up}play/editor/${name}.js`, location.href).href);
+    const { downloadAll } = await load("backup");
+    const { messageOf, withCode } = await load("texts");
     const problem = element("span", { className: "problem", role: "status" });
     const download = element("button", { type: "button" }, texts.download);
     download.addEventListener("click", async () => {
@@ -100,7 +103,7 @@ document.addEventListener("DOMContentLoaded", () => {
         const problems = await downloadAll();
         problem.textContent = problems.length > 0 ? `${texts.leftOut} ${problems.join(" ")}` : "";
       } catch (error) {
-        problem.textContent = /** @type {Error} */ (error).message.replaceAll("`", "");
+        problem.replaceChildren(...withCode(messageOf(error)));
       }
     });
     document.querySelector(".finish .heading")?.append(problem, download);

@@ -36,6 +36,7 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
         "archive.js",
         "attempts.js",
         "backup.js",
+        "broken-rule.js",
         "check-view.js",
         "class-hand-in.js",
         "class-link.js",

@@ -79,8 +79,8 @@ export async function askControls(path, body) {
   const headers = { Authorization: `Bearer ${FRAGMENT.exec(fragment)?.[1]}` };
   const response = await fetch(path, { method: body === undefined ? "GET" : "POST", headers, body }).catch(() => null);
   if (!response) {
-    throw new Error(say("The system has stopped. To start it again, run “archipel lab up” or press “Run my system”.",
-      "Le système est arrêté. Pour le relancer, tapez « archipel lab up » ou cliquez sur « Lancer mon système »."));
+    throw new Error(say("The system has stopped. Press “Run my system” in the book, or repeat your command “lab up”.",
+      "Le système est arrêté. Cliquez sur « Lancer mon système » dans le livre, ou relancez votre « lab up »."));
   }
   if (response.status === 401) {
     throw new Error(say("Open the whole address that “archipel lab up” has printed: it changes at each start.",
