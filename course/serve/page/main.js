@@ -34,6 +34,12 @@ const OF_PROJECTS = [
   { name: "store", pages: ["replicas"], make: store },
 ];
 const NO_CLIENTS = { name: "none", make: noClients };
+/** The heading under `archipel lab up`, by a manifest's `page`. Other systems get the name of their lab. */
+const SYSTEMS = [
+  { title: say("Your queue", "Votre file"), pages: ["queue", "lines"] },
+  { title: say("Your store", "Votre base"), pages: ["registers", "store", "raft", "replicas"] },
+  { title: say("Your chat", "Votre chat"), pages: ["chat"] },
+];
 
 const lab = settings.lab ?? "";
 const ofProject = OF_PROJECTS.find(({ pages }) => pages.includes(settings.page));
@@ -120,11 +126,12 @@ const tabs = element("nav", { class: "tabs", "aria-label": "Clients" }, ...(ofPr
 if (settings.hasControls) {
   const hasChooser = ofProject ? ofProject.name === "store" : hasClients;
   const menus = drawSystemControls(() => chosenClient().client.onRestart?.());
-  const trail = [{ title: say("Run my system", "Lancer mon système") }];
+  const trail = [{ title: say(`Running ${lab}`, `${lab} en marche`) }];
   const clients = element("section", { id: "clients" }, hasChooser ? chooser : null, place, history, exchanges);
   const side = element("div", { id: "side" }, element("div", { id: "title" }, heading, tabs), drawDemo(), clients,
     logLegend);
-  document.title = heading.textContent = lab;
+  document.title = lab;
+  heading.textContent = SYSTEMS.find(({ pages }) => pages.includes(settings.page))?.title ?? lab;
   document.body.append(header.draw({ trail, tools: [summary], menus }), silence, problem,
     element("main", { id: "up", "data-page": settings.page }, side, drawDiagram(network)));
   repeat(refreshDiagram);
