@@ -1,5 +1,6 @@
 //! Upgrades clusters from b6905e9 and from release 0.4.0 to this version, node by node, while clients check what they
-//! read. The old programs are built from the repository's history.
+//! read. It also opens a learner's browser profile of release 0.5.0. The old programs are built from the repository's
+//! history.
 
 use std::{
     env, fs,
@@ -9,6 +10,7 @@ use std::{
 use crate::{
     earlier_build,
     nextest::{self, Tests},
+    play,
     succeed::succeed,
 };
 
@@ -18,7 +20,7 @@ pub(crate) const TESTS: &str = "test(/::upgrade::soak_/)";
 /// The environment variable in which the tests get the path of the earlier program.
 const OLD: &str = "ARCHIPEL_OLD";
 
-/// An earlier build from which clusters are upgraded.
+/// An earlier build from which a user may upgrade.
 struct Origin {
     commit: &'static str,
     /// A profile of that commit that is quick to build.
@@ -27,26 +29,38 @@ struct Origin {
     variable: &'static str,
     /// The filter for the tests of its systems.
     tests: &'static str,
+    /// Installs what these tests need.
+    needs: fn(&Path) -> Result<(), String>,
 }
 
-const ORIGINS: [Origin; 2] = [
+const ORIGINS: [Origin; 3] = [
     // The first commit whose data, options, routes and fields are still supported.
     Origin {
         commit: "b6905e9",
         profile: "quick",
         variable: OLD,
         tests: "test(/::upgrade::soak_an_upgrade_of_a_(store|queue)_/)",
+        needs: nextest::needs,
     },
     // Release 0.4.0.
     Origin {
         commit: "b5d31906",
         profile: "unoptimized",
         variable: "ARCHIPEL_OLD_0_4",
-        tests: TESTS,
+        tests: "test(/^real::upgrade::soak_/)",
+        needs: nextest::needs,
+    },
+    // Release 0.5.0.
+    Origin {
+        commit: "17c2c080",
+        profile: "unoptimized",
+        variable: "ARCHIPEL_OLD_0_5",
+        tests: "test(/^play::upgrade::soak_/)",
+        needs: play::needs,
     },
 ];
 
-/// Upgrades clusters from each earlier build, and prints what clients observed.
+/// Upgrades from each earlier build, and prints what clients observed.
 ///
 /// # Errors
 /// If an old program cannot be built, or a promise was broken.
@@ -58,9 +72,9 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
 
 fn upgrade_from(root: &Path, origin: &Origin) -> Result<(), String> {
     let commit = origin.commit;
-    println!("soak: upgrades of clusters from {commit}, under load");
+    println!("soak: upgrades from {commit}");
     let old = old_program(root, origin)?;
-    nextest::needs(root)?;
+    (origin.needs)(root)?;
     let mut tests = nextest::command(root, Tests::Ignored, origin.tests, 1)?;
     succeed(tests.args(["--profile", "unhurried", "--no-capture"]).env(OLD, old)).map_err(|_| {
         format!(

@@ -55,8 +55,8 @@ const OPTIONS: &[&str] = &[
 #[derive(Debug)]
 pub(crate) struct Browser {
     /// Declared before the folder, so that the browser ends before its folder is removed.
-    _process: Process,
-    _folder: Folder,
+    process: Process,
+    folder: Folder,
     connection: BufReader<UnixStream>,
     calls: u64,
     page: String,
@@ -69,9 +69,21 @@ impl Browser {
     }
 
     /// Starts a browser through this `sh`, which may run on a test host.
-    pub(crate) fn start_with(mut shell: Command) -> Self {
+    pub(crate) fn start_with(shell: Command) -> Self {
+        Self::start_in(Folder::new("browser"), shell)
+    }
+
+    /// Closes the browser as a user does, and starts a new one with the same profile.
+    pub(crate) fn restart(mut self) -> Self {
+        // The browser may end before it responds.
+        let close = json!({ "id": 0, "method": "Browser.close" });
+        self.connection.get_mut().write_all(format!("{close}\0").as_bytes()).unwrap();
+        self.process.wait();
+        Self::start_in(self.folder, harness::command("sh"))
+    }
+
+    fn start_in(folder: Folder, mut shell: Command) -> Self {
         require_program("chromium");
-        let folder = Folder::new("browser");
         let (ours, theirs) = UnixStream::pair().unwrap();
         ours.set_read_timeout(Some(TIMEOUT)).unwrap();
         shell.args(["-c", "exec \"$@\" 3<&0 4>&0 </dev/null >/dev/null 2>&1", "sh"]);
@@ -86,8 +98,7 @@ impl Browser {
         let process =
             Process::start(shell.env("TMPDIR", folder.path()).stdin(OwnedFd::from(theirs)));
         let connection = BufReader::new(ours);
-        let mut browser =
-            Self { _process: process, _folder: folder, connection, calls: 0, page: String::new() };
+        let mut browser = Self { process, folder, connection, calls: 0, page: String::new() };
         browser.open_tab();
         browser
     }

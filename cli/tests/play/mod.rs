@@ -52,6 +52,7 @@ mod reports;
 mod served;
 mod session_steps;
 mod shop;
+mod upgrade;
 
 use harness::{Process, archipel};
 use serde_json::Value;
