@@ -122,18 +122,14 @@ fn a_failed_scene_is_a_sequence_diagram_in_both_languages() {
     let folder = Folder::new("lab-play-scene");
     let (_server, mut browser) =
         watch_failure(&folder, "raft-leaders", &["--scene", "shorter-log"]);
-    browser.wait_for(&includes(
-        "#sequence .failure[aria-current]",
-        "The rule `up-to-date` is broken.",
-    ));
+    browser
+        .wait_for(&includes("#sequence .failure[aria-current]", "The rule up-to-date is broken."));
     browser.wait_for(&includes("#sequence", "request_vote {"));
     browser.wait_for(&includes("#sequence .change", "term:"));
     browser.save_screenshot("lab-sequence");
     click(&mut browser, "#language");
-    browser.wait_for(&includes(
-        "#sequence .failure[aria-current]",
-        "La règle `up-to-date` est violée.",
-    ));
+    browser
+        .wait_for(&includes("#sequence .failure[aria-current]", "La règle up-to-date est violée."));
     browser.wait_for(&includes("#show-details", "Détails"));
     browser.wait_for("document.querySelector('#verdict').textContent.includes('Vous')");
     click(&mut browser, "#verdict summary");

@@ -191,7 +191,7 @@ fn the_project_of_the_store_has_a_form_and_reports_a_lost_write() {
     wait_for_text(
         &mut page,
         "#outcomes",
-        &format!("{old} replaced Dan with Eve. No message is known"),
+        &format!("{old} replaced Dan with Eve. This page only polls"),
     );
     wait_for_text(&mut page, ".marked", "Dan");
     wait_for_text(&mut page, "#exchanges", "colour = Dan confirmed, then lost");

@@ -100,7 +100,7 @@ async function refreshProcesses() {
   chosenClient().client.showSystem?.(system);
   const running = system.nodes.filter((node) => conditionOf(node) === "running").length;
   const all = system.nodes.length;
-  summary.textContent = say(`${running} of ${all} processes running`, `Processus en marche : ${running} sur ${all}`);
+  summary.textContent = say(`${running} of ${all} processes running`, `En marche : ${running} sur ${all}`);
   summary.className = running === all ? "healthy" : "wrong";
 }
 

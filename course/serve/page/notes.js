@@ -1,5 +1,6 @@
 // Puts the history's notes and lost writes into words. Each sentence states only what was observed.
 
+import { settings } from "./connection.js";
 import { nameOf, record } from "./history.js";
 import { say } from "./parts.js";
 
@@ -39,8 +40,12 @@ export function describeSuspects({ suspects: { length: count }, mayBeTimer }) {
 
 /** Says what is known about the origin of a change that has no certain cause. @param {Attribution} attribution */
 export function describeDoubt(attribution) {
+  if (settings.isProject) {
+    return say("This page only polls a project's state, so it cannot name the cause.",
+      "Cette page ne relève l'état d'un projet que par moments, et ne peut donc pas nommer la cause.");
+  }
   if (attribution.suspects.length === 0) {
-    return say("No message is known to be the cause.", "Aucun message connu n'en est la cause.");
+    return say("No message is known to be the cause.", "Rien ne permet d'attribuer ce changement à un message.");
   }
   const origin = describeSuspects(attribution);
   return say(`The change came ${origin}: the program did not show its state after each message.`,

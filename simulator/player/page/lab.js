@@ -3,7 +3,15 @@
 
 import { element } from "./elements.js";
 import { formatTime } from "./events.js";
+import { drawText } from "./sequence.js";
 import { texts } from "./texts.js";
+
+/**
+ * Marks the parts between backticks as code. A backtick that has no partner is part of the text.
+ * @type {(text: string) => import("./sequence.js").RichText}
+ */
+const withCode = (text) =>
+  text.split(/`([^`\n]+)`/).map((part, index) => (index % 2 ? { text: part, kind: "code" } : part));
 
 /**
  * A node of the lab. `before` is its previous state if the current step has changed it, and null otherwise.
@@ -68,8 +76,8 @@ export function drawFoldedVerdict(host, failure) {
     return;
   }
   const [summary, ...story] = failure.split("\n");
-  host.replaceChildren(story.length === 0 ? element("p", {}, summary)
-    : element("details", {}, element("summary", {}, summary.replace(/\s?:$/, "")),
+  host.replaceChildren(story.length === 0 ? element("p", {}, ...drawText(withCode(summary)))
+    : element("details", {}, element("summary", {}, ...drawText(withCode(summary.replace(/\s?:$/, "")))),
       element("pre", { tabindex: 0 }, story.join("\n").replace(/^\n+/, ""))));
 }
 
@@ -112,7 +120,7 @@ export function prepareDiagram(diagram) {
       const message = rows[start]?.text.match(/(\S+) \{.*/);
       if (message) text = text.split(message[0]).join(message[1]);
     }
-    return { ...note, text };
+    return { ...note, text: withCode(text) };
   };
   /** @param {RecordedRow} row */
   const prepare = (row) => {

@@ -191,7 +191,7 @@ export class Sequence {
 }
 
 /** @param {RichText} text */
-function drawText(text) {
+export function drawText(text) {
   if (typeof text === "string") return [text];
   return text.map((part) => (typeof part === "string" ? part : element("span", { class: part.kind }, part.text)));
 }
