@@ -62,6 +62,8 @@ fn read_the_story_and_the_output(page: &str) {
     assert_eq!(texts_of(browser, ".values b"), json!(["970", "950"]));
     assert_eq!(texts_of(browser, ".arrow-badge"), json!(["line 17", "line 17", "line 13"]));
     assert!(!text_of(browser, ".lab .result").contains('`'));
+    let marked = [r#"pay payment "p1", amount 30 · again"#, "pay_ok balance 950"];
+    assert_eq!(texts_of(browser, ".marked .label"), json!(marked));
     assert_eq!(browser.evaluate("learner.row(13).dataset.note"), "✗ sent 950, expected 970");
     assert_eq!(texts_of(browser, ".broken-rule > code:first-child"), json!(["same-answer"]));
 
@@ -69,6 +71,7 @@ fn read_the_story_and_the_output(page: &str) {
     type_program(browser, &format!("\n\n{WRONG_BANK}"));
     expect_on_screen(browser, &[".edited"]);
     assert_eq!(browser.evaluate("learner.row(15).className"), "error-line");
+    assert_eq!(texts_of(browser, ".arrow-badge"), json!(["line 19", "line 19", "line 15"]));
     click(browser, ".sequence-row:has(.arrow-badge) .event");
     assert_eq!(browser.evaluate("learner.cursorLine()"), 19);
     type_program(browser, &WRONG_BANK.replace("# again", "# mended"));
@@ -125,7 +128,7 @@ fn a_crash_and_a_timeout_and_a_story_of_five_nodes_fit_a_laptop() {
     assert_eq!(texts_of(browser, ".values"), json!([]));
     // No line has sent anything wrong, so none is blamed.
     let note = browser.evaluate("document.querySelector('.error-line').dataset.note");
-    assert!(note.as_str().unwrap().starts_with("Look here first: this line "), "{note}");
+    assert!(note.as_str().unwrap().starts_with("Look around here: this line "), "{note}");
 
     open_lab(browser, &address(&learn, "consensus-labs/raft-vote"), Python);
     check(browser, &read_program("raft-vote > counts a copied vote", Python));

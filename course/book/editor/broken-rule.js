@@ -18,9 +18,11 @@ const rulesOf = ({ textContent }) => /^\s*([^:]*?)\s*:/.exec(textContent ?? "")?
 /** Replaces the earlier mark. @type {(lab: HTMLElement, rule: string | null) => void} */
 export function markBrokenRule(lab, rule) {
   for (const item of listItems(lab)) {
-    const isBroken = rule !== null && rulesOf(item).includes(rule);
+    const names = rulesOf(item);
+    const isBroken = rule !== null && names.includes(rule);
+    const name = names.length > 1 ? ` (${rule})` : "";
     item.classList.toggle("broken-rule", isBroken);
     item.querySelector(":scope > .broken")?.remove();
-    if (isBroken) item.append(create("small", { className: "broken" }, texts.brokenRule));
+    if (isBroken) item.append(create("small", { className: "broken" }, texts.brokenRule + name));
   }
 }

@@ -6,7 +6,7 @@ import { markBrokenRule } from "./broken-rule.js";
 import { drawNextStep } from "./next-step.js";
 import { drawOutput } from "./output.js";
 import { Panel } from "./panel.js";
-import { drawError, drawProgress, drawResult, drawScenes } from "./result.js";
+import { drawError, drawProgress, drawResult, drawScenes, renumberLines } from "./result.js";
 import { findDecisiveLine, listMarks } from "./story.js";
 import { create, helpLink, texts, withCode } from "./texts.js";
 
@@ -61,6 +61,7 @@ export class CheckView {
   noteChange() {
     const text = this.#draft?.editor.read();
     this.#edited.hidden = this.#checkedText === null || this.#checkedText === text;
+    renumberLines(this.result, (line) => this.#draft?.editor.follow(line, this.#checkedText ?? "") ?? line);
     if (this.#isIdle) this.#showEarlierCheck(this.#checks.find((check) => check.text === text));
     if (this.panel.panes.attempts.hidden) return;
     if (this.#draft?.copies.fingerprint() === this.#listed) updateDifferences(this.panel.panes.attempts);

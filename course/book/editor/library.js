@@ -43,6 +43,13 @@ function translate(className, member) {
   return { ...member, summary: Reflect.get(texts.lang === "fr" ? FRENCH : ENGLISH, key) ?? member.summary };
 }
 
+/** What a handler calls comes first. A starter has already made the calls that set a node up. @param {Member} member */
+function rank({ name, parameters }) {
+  if (name === "reply") return 0;
+  if (/^(on|on_init|onInit|run)$/.test(name)) return 3;
+  return parameters ? 1 : 2;
+}
+
 /** Null if the server has not delivered it. @type {(language: string) => Promise<Library | null>} */
 export async function readLibrary(language) {
   const [[file, text] = []] = await loadLibrary(language);
@@ -56,8 +63,7 @@ export async function readLibrary(language) {
   for (const [className, members] of declared) {
     const own = members.map((member) => translate(className, member))
       .filter(({ name, summary }) => summary && !/^[_#]/.test(name));
-    // Methods come first, because a program calls them far more often than it reads a field.
-    classes.set(className, own.sort((one, other) => Number(!one.parameters) - Number(!other.parameters)));
+    classes.set(className, own.sort((one, other) => rank(one) - rank(other)));
   }
   return { file, text, classes };
 }

@@ -107,9 +107,23 @@ function drawFailure(host, result, story, context) {
 
   const line = findDecisiveLine(story);
   const heading = create("div", { className: "heading" }, drawConclusion(conclusion));
-  if (line) heading.append(button(`${texts.showLine} ${line}`, "button quiet show-line", () => context.showLine(line)));
+  if (line) {
+    const show = button(`${texts.showLine} ${line}`, "button quiet show-line", () => context.showLine(line));
+    heading.append(Object.assign(show, { value: line }));
+  }
   host.replaceChildren(heading, parts);
   if (events.length > 0) drawDiagram(diagram, story, context.showLine);
+}
+
+/**
+ * Updates the line numbers on a result's buttons after an edit.
+ * @type {(host: HTMLElement, follow: (line: number) => number) => void}
+ */
+export function renumberLines(host, follow) {
+  for (const tag of host.querySelectorAll(".arrow-badge, .show-line")) {
+    const line = follow(Number(tag.getAttribute("value")));
+    tag.textContent = (tag.textContent ?? "").replace(/\d+$/, `${line}`);
+  }
 }
 
 /** @param {string} conclusion */

@@ -55,15 +55,15 @@ export const formatSeconds = (ms) =>
 
 /**
  * The type of a message and its fields, with the compared value in its colour.
- * @type {(e: StoryEvent, c: Comparison | null) => RichText}
+ * @type {(e: StoryEvent, c: Comparison | null) => Exclude<RichText, string>}
  */
 function describeMessage({ body, label = "", role }, comparison) {
-  if (!body || label.includes("…") || typeof body.type !== "string") return label;
+  if (!body || label.includes("…") || typeof body.type !== "string") return [label];
   const fields = Object.entries(body).filter(([name]) => !UNSHOWN_FIELDS.includes(name));
   const isCompared = (/** @type {string} */ name) => name === comparison?.field;
   // A narrow diagram cuts off the end of a label.
   fields.sort(([one], [other]) => Number(isCompared(other)) - Number(isCompared(one)));
-  /** @type {RichText} */
+  /** @type {Exclude<RichText, string>} */
   const parts = [{ text: body.type, kind: "code" }];
   for (const [index, [name, value]] of fields.entries()) {
     const text = JSON.stringify(value);
@@ -99,6 +99,20 @@ function isSameBroadcast(previous, event) {
   return essence(previous) === essence(event);
 }
 
+/** What two copies of a message have in common. @param {StoryEvent} event */
+const contentOf = ({ from, to, body }) => JSON.stringify([from, to, { ...body, msg_id: null }]);
+
+/** True if the program has received the same message before. @type {(events: StoryEvent[], step: number) => boolean} */
+function isRepeated(events, step) {
+  const { kind, role, body, sentBy, lost } = events[step];
+  if (kind !== "message" || role !== "evidence" || !body || sentBy || lost) return false;
+  return events.slice(0, step).some((earlier) => !earlier.lost && contentOf(earlier) === contentOf(events[step]));
+}
+
+/** @type {(request: StoryEvent, next: StoryEvent | undefined) => boolean} */
+const isAnsweredWrongly = ({ from, body }, next) => next?.role === "violation" && next.omittedBefore === 0
+  && next.to === from && body?.msg_id !== undefined && next.body?.in_reply_to === body.msg_id;
+
 /** @type {(story: Story, showLine: (line: number) => void) => Diagram} */
 function layOut(story, showLine) {
   const { parties, events, comparison, details } = story;
@@ -124,11 +138,13 @@ function layOut(story, showLine) {
     const to = parties.indexOf(event.to ?? "");
     const line = lineOf(event.sentBy);
     const isWrong = role === "violation";
-    const badge = line ? { text: `${texts.line} ${line}`, onClick: () => showLine(line) } : undefined;
+    const badge = line ? { text: `${texts.line} ${line}`, value: line, onClick: () => showLine(line) } : undefined;
     const arrowKind = isWrong ? "wrong" : line ? "of-program" : "of-others";
     if (!isSameBroadcast(events[step - 1], event)) {
       const text = describeMessage(event, comparison);
-      rows.push({ step, at, lane: from, text, badge, isMarked: isWrong, conditions, kind: role });
+      if (isRepeated(events, step)) text.push(" · ", { text: texts.again, kind: "strong" });
+      const isMarked = isWrong || isAnsweredWrongly(event, events[step + 1]);
+      rows.push({ step, at, lane: from, text, badge, isMarked, conditions, kind: role });
     }
     const row = rows.length - 1;
     arrows.push({ from, to, start: row, end: row, isLost: event.lost, kind: event.lost ? "lost" : arrowKind });

@@ -69,6 +69,7 @@ export function startLauncher(launcher, saveEditor) {
   const result = create("div", { className: "outcome", role: "status" });
   const run = systemButton(saveEditor ?? (() => findSavedProgram(starters)), result);
   run.classList.add("main");
+  run.textContent = launcher.dataset.label ?? texts.runSystem;
   // The text names the button, so a web site shows it too, with the reason why it does not work there.
   run.hidden = false;
   if (!machine) {

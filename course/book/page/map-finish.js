@@ -20,6 +20,7 @@ document.addEventListener("DOMContentLoaded", () => {
       open: "Un arrêt vide sur la carte est une séance qu'il vous reste à terminer.",
       finish: "Terminer la séance $0", build: "À construire à la séance $0",
       stages: "Étapes : $0 sur $1", inFull: "Réussis en entier : $0 sur $1",
+      run: ["Lancer ma file", "Lancer ma base", "Lancer mon chat", "Lancer ma base Raft"],
       download: "Télécharger tout mon travail", leftOut: "Ces programmes n'y figurent pas :",
     }
     : {
@@ -27,11 +28,12 @@ document.addEventListener("DOMContentLoaded", () => {
       built: ["You have four distributed systems ahead of you.", "You have built one of four distributed systems.",
         "You have built two of four distributed systems.", "You have built three of four distributed systems.",
         "You have built four distributed systems."],
-      moral: "In session 5, your store lost Ada's confirmed booking. In the same partition, your Raft "
-        + "breaks no promise.",
+      moral: "In session 5, your store lost Ada's confirmed booking. Your Raft survives the same partition, "
+        + "and breaks no promise.",
       open: "An empty stop on the map is a session that you have yet to finish.",
       finish: "Finish session $0", build: "Build it in session $0",
       stages: "$0 of $1 stages", inFull: "$0 of $1 solved in full",
+      run: ["Run my queue", "Run my store", "Run my chat", "Run my database"],
       download: "Download all my work", leftOut: "These programs were left out:",
     };
 
@@ -117,6 +119,8 @@ document.addEventListener("DOMContentLoaded", () => {
     markWays(course);
   }
 
+  // The editor's script puts the buttons there later.
+  for (const [index, launcher] of all(".built .launcher").entries()) launcher.dataset.label = texts.run[index];
   draw();
   document.addEventListener("archipel-progress", draw);
   offerDownload().catch(() => {});

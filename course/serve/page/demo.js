@@ -66,7 +66,8 @@ function fill(card, steps) {
     segments.replaceChildren(...Array.from({ length: count }, (_, other) =>
       element("i", { class: other === position ? "here" : other < position && "done" })));
     text.replaceChildren(...step.content);
-    done.textContent = isAfterSuccess ? say("✓ Step done", "✓ Étape faite") : "";
+    const previous = (steps[index - 1]?.position ?? 0) + 1;
+    done.textContent = isAfterSuccess ? say(`✓ Step ${previous} done`, `✓ Étape ${previous} faite`) : "";
     back.hidden = index === 0;
     next.hidden = index === steps.length - 1;
     next.textContent = awaited.length > 0 ? say("Skip →", "Passer →") : say("Next →", "Suite →");

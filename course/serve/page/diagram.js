@@ -78,12 +78,13 @@ function offerFilters() {
   const subjects = settings.page === "queue" ? say("A task", "Une tâche") : say("A key", "Une clé");
   const groups = [
     { by: "subject", label: subjects, names: messages.flatMap(({ subject }) => subject ?? []) },
+    { by: "changes", label: say("Its changes", "Ses changements"), names: [] },
     { by: "process", label: say("A process", "Un processus"), names: record.names },
     { by: "kind", label: say("A type", "Un type"), names: messages.map(({ kind }) => kind) },
   ].flatMap(({ by, label, names }) => {
     const offered = [...new Set([...(filter?.by === by ? [filter.name] : []), ...names])].slice(0, CHOICES_MAX).sort();
-    const options = offered.map((name) =>
-      element("option", { value: `${by} ${name}` }, say("Follow ", "Suivre ") + name));
+    const verb = by === "changes" ? say("Changes of", "Changements de") : say("Follow", "Suivre");
+    const options = offered.map((name) => element("option", { value: `${by} ${name}` }, `${verb} ${name}`));
     return options.length > 0 ? element("optgroup", { label }, ...options) : [];
   });
   showChildren(filterMenu, [element("option", { value: "" }, say("All messages", "Tous les messages")), ...groups]);
@@ -187,7 +188,7 @@ async function followRequest(matches) {
 }
 
 /**
- * Follows the key of a lost write, and scrolls to where the write or a log entry was removed.
+ * Shows the changes of a lost write's key, and scrolls to where the write or a log entry was removed.
  * @type {(outcome: Outcome, opensDetails: boolean) => void}
  */
 function reveal({ write, removals: [removal] }, opensDetails) {
@@ -197,7 +198,7 @@ function reveal({ write, removals: [removal] }, opensDetails) {
   }
   followed = null;
   selected = opensDetails ? (findRowsOf(rowsByTime(), removal).at(-1) ?? null) : null;
-  setFilter(write ? { by: "subject", name: write.key } : null);
+  setFilter(write ? { by: "changes", name: write.key } : null);
   freezeAt(opensDetails ? "[aria-current]" : ".marked");
 }
 

@@ -29,7 +29,9 @@ let follow = () => {};
 
 /** @param {Exchange} exchange */
 function drawExchange({ request, reply, outcome, isInWords, tag }) {
-  const content = [element("span", {}, request), " ", element("span", { class: outcome }, reply)];
+  const [node = ""] = /^n\d+ /.exec(request) ?? [];
+  const asked = element("span", {}, element("b", {}, node), request.slice(node.length));
+  const content = [asked, " ", element("span", { class: outcome }, reply)];
   const attributes = { class: isInWords ? "in-words" : "in-json" };
   if (tag === undefined || !settings.hasControls) return element("li", attributes, element("div", {}, ...content));
   const title = say("Highlight its messages in the diagram", "Surligner ses messages dans le diagramme");

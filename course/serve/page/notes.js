@@ -69,6 +69,9 @@ function describeLinks(links) {
   const sides = links[0].map((end) => all.filter((other) => isListed(end, other))).sort((a, b) => a.length - b.length);
   const isSplit = links.length === 2 * sides[0].length * sides[1].length
     && sides[0].every((one) => sides[1].every((other) => isListed(one, other) && isListed(other, one)));
+  if (isSplit && sides[0].length === 1 && sides[1].length === all.length - 1 && all.length > 2) {
+    return say(`between ${nameOf(sides[0][0])} and the others`, `entre ${nameOf(sides[0][0])} et les autres`);
+  }
   if (isSplit) {
     const [small, large] = sides.map((side) =>
       (side.length > 1 ? `{${side.map(nameOf).join(", ")}}` : nameOf(side[0])));
@@ -113,9 +116,10 @@ export function describeReplacedEntry(replacement) {
   return describeRemoval(replacement, what, replacement.new && describeEntry(replacement.new));
 }
 
-/** @type {(write: LostWrite) => { headline: string, explanation: string }} */
-export function describeLostWrite({ key, value, confirmedBy, stoppedHolders, removal }) {
-  const confirmation = say(`${nameOf(confirmedBy)} confirmed it.`, `${nameOf(confirmedBy)} l'a confirmée.`);
+/** @type {(write: LostWrite, wasIsolated: boolean) => { headline: string, explanation: string }} */
+export function describeLostWrite({ key, value, confirmedBy, stoppedHolders, removal }, wasIsolated) {
+  const when = wasIsolated ? say(" while it was cut off", " alors qu'il était isolé") : "";
+  const confirmation = `${nameOf(confirmedBy)} ${say("confirmed it", "l'a confirmée")}${when}.`;
   const absence = say("No running node shows it any more.", "Plus aucun nœud en marche ne l'affiche.");
   if (stoppedHolders.length === 0) {
     const how = removal?.kind === "replaced" ? describeRemoval(removal, removal.old, removal.new)

@@ -7,6 +7,7 @@ import { hasConfirmedWrite } from "./exchanges.js";
 import { nameOf } from "./history.js";
 import { describeLostWrite, describeReplacedEntry } from "./notes.js";
 import { say, showChildren, toBody } from "./parts.js";
+import { wasConfirmedInIsolation } from "./rows.js";
 import { uncommitted } from "./state.js";
 
 /** @import { System } from "./controls.js" */
@@ -63,7 +64,8 @@ export function findOutcomes({ lostWrites, notes: timedNotes }) {
   if (lostWrites.length > 0) {
     return lostWrites.slice(-LOST_WRITES_MAX).reverse().map((write) => {
       const removals = write.removal && write.stoppedHolders.length === 0 ? [write.removal] : [];
-      return { id: `${write.request} ${removals.length}`, ...describeLostWrite(write), removals, write };
+      const texts = describeLostWrite(write, wasConfirmedInIsolation(write));
+      return { id: `${write.request} ${removals.length}`, ...texts, removals, write };
     });
   }
   const notes = timedNotes.map(({ note }) => note);

@@ -7,7 +7,7 @@ import { say } from "./parts.js";
 
 /** @import { Change, Group, HistoryRow, Message, Removal } from "./history.js" */
 /** @import { Arrow, Change as DrawnChange, RichText, Row } from "./sequence.js" */
-/** @typedef {{ by: "subject" | "process" | "kind", name: string } | null} Filter Null lets everything pass. */
+/** @typedef {{ by: "subject" | "changes" | "process" | "kind", name: string } | null} Filter Null lets all pass. */
 /** @typedef {HistoryRow & { messages?: Message[], until?: number }} JoinedRow A broadcast, and its last time. */
 /**
  * @typedef {object} Emphasis
@@ -43,6 +43,7 @@ export const messagesOf = ({ message, fold = [] }) => (message ? [message] : fol
 export function filterRows(rows, filter, marked) {
   if (!filter) return rows;
   if (filter.by === "subject") return followSubject(rows, filter.name, marked);
+  if (filter.by === "changes") return followChanges(rows, filter.name, marked);
   /** @param {Message} message */
   const passes = ({ from, to, kind }) =>
     (filter.by === "kind" ? [kind] : [nameOf(from), nameOf(to)]).includes(filter.name);
@@ -65,11 +66,26 @@ function followSubject(rows, subject, marked) {
   const names = (message) => message.subject === subject || message.body.includes(JSON.stringify(subject));
   const requests = new Set(rows.map(({ message }) => (message && names(message) ? message.request : null)));
   requests.delete(null);
-  return rows.filter(({ number, message, state, note }) => {
-    const changes = (message ?? state)?.changes ?? [];
-    if (note || marked.has(number) || changes.some(({ name }) => name === subject || name === "role")) return true;
-    return message && (names(message) || requests.has(message.request));
-  });
+  return rows.filter((row) => isTurningPoint(row, subject, marked)
+    || (row.message && (names(row.message) || requests.has(row.message.request))));
+}
+
+/**
+ * The short story of a key: what has changed it or a role, and the replies to the clients that have written it.
+ * @type {(rows: HistoryRow[], key: string, marked: Set<number>) => HistoryRow[]}
+ */
+function followChanges(rows, key, marked) {
+  const writes = new Set(rows.flatMap(({ message }) =>
+    (message?.from === null && message.subject === key && message.kind !== "read" ? message.id : [])));
+  /** @param {Message} message */
+  const isOfWriter = ({ from, to, request }) => (from === null || to === null) && writes.has(request ?? -1);
+  return rows.filter((row) => isTurningPoint(row, key, marked) || (row.message && isOfWriter(row.message)));
+}
+
+/** @type {(row: HistoryRow, subject: string, marked: Set<number>) => boolean} */
+function isTurningPoint({ number, message, state, note }, subject, marked) {
+  const changes = (message ?? state)?.changes ?? [];
+  return Boolean(note) || marked.has(number) || changes.some(({ name }) => name === subject || name === "role");
 }
 
 /**
@@ -214,6 +230,12 @@ function findConditions(rows) {
   });
 }
 
+/** True if a node was cut off when it confirmed a write. @param {import("./history.js").LostWrite} write */
+export function wasConfirmedInIsolation({ request, confirmedBy }) {
+  const reply = [...record.rows.values()].find(({ message }) => message?.request === request && message.to === null);
+  return reply !== undefined && findConditions([reply])[0][confirmedBy].includes("isolated");
+}
+
 /** @type {(rows: JoinedRow[], emphasis: Emphasis, hasClientLane: boolean) => { rows: Row[], arrows: Arrow[] }} */
 export function toDiagram(rows, { followed, marked }, hasClientLane) {
   /** @param {number | null} process */
@@ -231,7 +253,7 @@ export function toDiagram(rows, { followed, marked }, hasClientLane) {
   function draw({ messages, fold = [], note, state }, index, isMarked) {
     if (note) {
       const kind = "request" in note ? emphasis(note.request) : "";
-      return { lane: null, text: describeEvent(note), isFailure: isFailure(note), kind };
+      return { lane: null, text: describeEvent(note), isFailure: isFailure(note), kind: `fault ${kind}` };
     }
     if (state) {
       const lane = laneOf(state.process);

@@ -35,7 +35,7 @@ function steadyWriter() {
     toggle.textContent = labels[Number(isOn)];
     if (isOn) reportUse(LABELS.keepWriting);
     if (!isRunning) run();
-  }, { id: "keep-writing", class: "button quiet push" });
+  }, { id: "keep-writing", class: "button push" });
   const counts = element("small", { id: "write-counts" }, say("Writes to “counter”: ", "Écritures de « counter » : "),
     confirmed, say(" confirmed, ", " confirmées, "), failed, say(" not confirmed", " non confirmées"));
   return { toggle, chart: element("div", { id: "steady-writes" }, bars, counts) };

@@ -30,7 +30,7 @@ import { element, svgElement } from "./elements.js";
  * @property {number | null} lane A row without one is a sentence across the diagram.
  * @property {RichText} text
  * @property {Change[]} [changes]
- * @property {{ text: string, title?: string, onClick: () => void }} [badge]
+ * @property {{ text: string, title?: string, value?: number, onClick: () => void }} [badge]
  * @property {boolean} [isMarked]
  * @property {boolean} [isFailure] The sentence reports a failure.
  * @property {string[][]} [conditions] For each lane, what holds from this row on: `leader`, `isolated` or `down`.
@@ -172,7 +172,8 @@ export class Sequence {
     const label = element("span", { class: lane === null ? "note" : "label" }, ...drawText(text));
     const isLeftward = arrows.length > 0 && arrows.every(({ from, to }) => to < from);
     if (lane !== null) placeLabel(label, lane, arrows, isLeftward);
-    const time = at === undefined || above?.at === at ? "" : (formatTime?.(at) ?? "");
+    const hasSameTime = above?.at === at && (!isMarked || above?.isMarked);
+    const time = at === undefined || hasSameTime ? "" : (formatTime?.(at) ?? "");
     const classes = `event ${kind} ${isFailure ? "failure" : ""} ${step > currentStep && !isLive ? "later" : ""}`;
     const event = element("button", { type: "button", class: classes, title: label.textContent || null,
       tabindex: isLive ? 0 : -1, "aria-current": step === currentStep ? "step" : null,
@@ -182,8 +183,9 @@ export class Sequence {
     const line = element("div", { class: isMarked ? "sequence-row marked" : "sequence-row" }, event);
     if (badge) {
       const side = isLeftward ? "on-right" : "";
+      const { title, value, onClick: onclick } = badge;
       const button = element("button",
-        { type: "button", class: `arrow-badge ${side}`, title: badge.title, onclick: badge.onClick }, badge.text);
+        { type: "button", class: `arrow-badge ${side}`, title, value, onclick }, badge.text);
       line.append(element("span", { class: "badges" }, anchor(button, lane ?? 0)));
     }
     return line;
