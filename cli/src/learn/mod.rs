@@ -49,7 +49,7 @@ Get help when you are stuck:
   archipel learn troubleshooting
 
 Write the example programs of the book:
-  archipel learn --examples examples
+  archipel learn --examples my-examples
 
 Write a container for the lessons:
   archipel learn --compose linux

@@ -131,13 +131,16 @@ fn after_a_syntax_error_is_fixed_the_button_runs_the_saved_program() {
     page.open_tab();
     page.open(&first_address);
     wait_for_text(&mut page, "#errors [data-process=n0]", "SyntaxError");
+    wait_for_text(&mut page, "#unsolved", "has not passed its check");
 
     page.switch_to(&book);
     let solution = code(Lab::named("one-node").unwrap(), CodeLanguage::Python, Version::Solution);
     type_program(&mut page, &solution);
+    page.evaluate("archipelProgress.add(['one-node'])");
     let second_address = run_system(&mut page, ".lab");
     page.open_tab();
     open(&mut page, &second_address);
+    assert_eq!(text_of(&mut page, "#unsolved"), "");
     send_form(&mut page, "#write", false);
 }
 

@@ -13,6 +13,7 @@ export function compareWithSolution(lab, readProgram) {
   const details = document.querySelector(`details.solution[data-solution-of="${lab}"]`);
   const listings = details?.querySelector(":scope > .tabs");
   if (!details || !listings) return () => {};
+  if (document.querySelectorAll("details.solution").length > 1) details.querySelector("summary")?.append(` (${lab})`);
   const host = create("div", {});
   const alone = create("details", { className: "alone" }, create("summary", {}, texts.solutionAlone));
   listings.replaceWith(host, alone);
@@ -28,6 +29,10 @@ export function compareWithSolution(lab, readProgram) {
     const ours = { text: heading + (whole?.textContent ?? ""), name: texts.onlyInSolution };
     host.replaceChildren(drawComparison({ text: program.text, name: texts.onlyInYours }, ours, program.language));
   }
-  details.addEventListener("toggle", update);
+  details.addEventListener("toggle", () => {
+    update();
+    // Beside an editor, the text changes its width, which moves everything in it.
+    if (document.querySelector(".docked.current")) details.scrollIntoView();
+  });
   return update;
 }

@@ -3,6 +3,7 @@
 
 import { askMachine, machine } from "./machine.js";
 import { placeOfLab } from "./places.js";
+import { progress } from "./progress-record.js";
 import { button, create, messageOf, texts, withCode } from "./texts.js";
 
 /** @typedef {import("./places.js").LabProgram} LabProgram */
@@ -25,7 +26,9 @@ export function systemButton(save, result) {
       const { lab, language, isShort } = program;
       const started = await askMachine("up", { lab, language, short: isShort, lang: texts.lang });
       if (started.error) throw new Error(started.error);
-      const address = /** @type {WindowWithHeader} */ (window).archipelHeader.withChoices(started.address);
+      const page = new URL(started.address);
+      if (!progress.has(lab)) page.searchParams.set("unsolved", "");
+      const address = /** @type {WindowWithHeader} */ (window).archipelHeader.withChoices(page.href);
       tab?.location.replace(address);
       const { place } = await placeOfLab(program).read();
       const link = create("a", { href: address, target: "_blank", className: "system-page" }, texts.openSystem);

@@ -3,8 +3,9 @@
 (() => {
   const texts = document.documentElement.lang.startsWith("fr")
     ? { whole: "Tout afficher", slides: "Diapositives", plan: "Fiche de l'enseignant", print: "Imprimer",
-      preparing: "Préparation…" }
-    : { whole: "Show all", slides: "Slides", plan: "Lesson plan", print: "Print", preparing: "Preparing…" };
+      preparing: "Préparation…", open: "Cette partie sera cochée quand vous aurez résolu ses questions." }
+    : { whole: "Show all", slides: "Slides", plan: "Lesson plan", print: "Print", preparing: "Preparing…",
+      open: "This part gets its tick once you have solved its questions." };
 
   const steps = /** @type {HTMLElement[]} */ ([...document.querySelectorAll("article > .step")]);
   const article = steps[0]?.parentElement;
@@ -97,6 +98,7 @@
     showStep();
     scrollToTarget();
     steps.forEach(watchEnd);
+    for (const step of steps) step.querySelector(":scope > .next")?.setAttribute("data-open", texts.open);
     addEventListener("hashchange", () => {
       showStep();
       scrollToTarget();

@@ -72,14 +72,14 @@ fn listing(path: &str, line: usize, text: &str, language: Language) -> (&'static
 fn how_to_run(path: &str, language: Language) -> Option<String> {
     let name = path.strip_prefix("course/book/programs/")?;
     let run = match name.rsplit_once('.')? {
-        (_, "py") => format!("<code>python3 examples/{name}</code> (Windows: <code>py</code>)"),
-        (_, "ts") => format!("<code>node examples/{name}</code> (Node 24)"),
+        (_, "py") => format!("<code>python3 my-examples/{name}</code> (Windows: <code>py</code>)"),
+        (_, "ts") => format!("<code>node my-examples/{name}</code> (Node 24)"),
         (stem, "rs") => {
-            format!("<code>rustc --edition 2024 examples/{name} &amp;&amp; ./{stem}</code>")
+            format!("<code>rustc --edition 2024 my-examples/{name} &amp;&amp; ./{stem}</code>")
         }
         _ => return None,
     };
-    let write = "<code>archipel learn --examples examples</code>";
+    let write = "<code>archipel learn --examples my-examples</code>";
     Some(translate!(
         language,
         "To run the whole program in a terminal: {write}, then {run}",

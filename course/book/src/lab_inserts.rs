@@ -11,8 +11,10 @@ pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -
     let name = &lab.name;
     let editor = editor(lab, version, language, up);
     let introduction = language.choose([
-        "Or begin in a terminal, with an editor of your own:",
-        "Ou commencez dans un terminal, avec l'éditeur de votre choix :",
+        "Or begin in a terminal, with an editor of your own. In a clone of archipel, work in the folder `my-labs`, as \
+         this page does:",
+        "Ou commencez dans un terminal, avec l'éditeur de votre choix. Dans un clone d'archipel, travaillez dans le \
+         dossier `my-labs`, comme le fait cette page :",
     ]);
     let short = if version == Version::ShortStarter { " --short" } else { "" };
     let commands = tabs(CodeLanguage::IN_BOOK.map(CodeLanguage::name).map(|code_language| {

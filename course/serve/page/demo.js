@@ -3,7 +3,7 @@
 import { askControls, recall, remember } from "./controls.js";
 import { button, element } from "./elements.js";
 import { LABELS, onUse } from "./labels.js";
-import { menu, say } from "./parts.js";
+import { linkToBook, menu, say } from "./parts.js";
 
 /** @typedef {{ title: string, html: string }} Experiment */
 /**
@@ -53,7 +53,15 @@ function fill(card, steps) {
   const text = element("div", { class: "step", "aria-live": "polite" });
   const done = element("small", { class: "good" });
   const back = button(say("← Back", "← Retour"), () => show(current - 1), { class: "button quiet" });
-  const next = button("", () => show(current + 1), { id: "next-step" });
+  const next = button("", goOn, { id: "next-step" });
+  const toBook = linkToBook("button second push");
+  /** The steps whose controls the learner has not used. @type {Set<number>} */
+  const skipped = new Set();
+
+  function goOn() {
+    if (awaited.length > 0) skipped.add(current);
+    show(current + 1);
+  }
 
   /** @type {(index: number, isAfterSuccess?: boolean) => void} */
   function show(index, isAfterSuccess = false) {
@@ -61,16 +69,20 @@ function fill(card, steps) {
     const step = steps[index];
     const { position, count } = step;
     awaited = step.controls;
+    skipped.delete(index);
+    const isDone = (/** @type {number} */ other) => other < position && !skipped.has(index - position + other);
     place.textContent = say(`Demo · step ${position + 1} of ${count}`, `Démo · étape ${position + 1} sur ${count}`);
     title.textContent = step.title;
     segments.replaceChildren(...Array.from({ length: count }, (_, other) =>
-      element("i", { class: other === position ? "here" : other < position && "done" })));
+      element("i", { class: other === position ? "here" : isDone(other) && "done" })));
     text.replaceChildren(...step.content);
     const previous = (steps[index - 1]?.position ?? 0) + 1;
     done.textContent = isAfterSuccess ? say(`✓ Step ${previous} done`, `✓ Étape ${previous} faite`) : "";
     back.hidden = index === 0;
     next.hidden = index === steps.length - 1;
-    next.textContent = awaited.length > 0 ? say("Skip →", "Passer →") : say("Next →", "Suite →");
+    if (toBook) toBook.hidden = !next.hidden;
+    const onward = position + 1 < count ? say("Next →", "Suite →") : say("Next demo →", "Autre démo →");
+    next.textContent = awaited.length > 0 ? say("Skip →", "Passer →") : onward;
     next.className = awaited.length > 0 ? "button quiet push" : "button second push";
     remember("step", index);
   }
@@ -83,6 +95,6 @@ function fill(card, steps) {
   const beginnings = steps.flatMap((step, index) => (step.position === 0 ? button(step.title, () => show(index)) : []));
   show(Math.min(recall("step", 0), steps.length - 1));
   card.append(element("div", { class: "row" }, place, menu(say("Demos", "Démos"), ...beginnings)),
-    title, segments, text, element("div", { class: "row" }, back, done, next));
+    title, segments, text, element("div", { class: "row" }, back, done, next, toBook));
   card.hidden = false;
 }

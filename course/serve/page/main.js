@@ -9,7 +9,7 @@ import { element } from "./elements.js";
 import { noteEvent } from "./events.js";
 import { exchanges } from "./exchanges.js";
 import { drawNodes, showNodes } from "./nodes.js";
-import { header, isFrench, say, showChildren } from "./parts.js";
+import { header, isFrench, linkToBook, say, showChildren } from "./parts.js";
 import { lines, ownPages } from "./project.js";
 import { queue } from "./queue.js";
 import { noClients, requests } from "./requests.js";
@@ -93,7 +93,8 @@ async function refreshNodes() {
 const silence = element("p", { id: "silence", class: "error", role: "alert" });
 
 async function refreshProcesses() {
-  const system = await refreshSystem().catch((error) => showChildren(silence, [new Text(error.message)]));
+  const system = await refreshSystem().catch((error) =>
+    showChildren(silence, [new Text(`${error.message} `), linkToBook("") ?? new Text()]));
   document.body.classList.toggle("outdated", !system);
   if (!system) return;
   silence.textContent = "";

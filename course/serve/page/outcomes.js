@@ -5,6 +5,7 @@ import { conditionOf } from "./controls.js";
 import { button, element } from "./elements.js";
 import { hasConfirmedWrite } from "./exchanges.js";
 import { nameOf } from "./history.js";
+import { LABELS, onUse } from "./labels.js";
 import { describeLostWrite, describeReplacedEntry } from "./notes.js";
 import { say, showChildren, toBody } from "./parts.js";
 import { wasConfirmedInIsolation } from "./rows.js";
@@ -34,8 +35,12 @@ const SHOW_CALLS = {
 const outcomes = element("div", { id: "outcomes", role: "alert" });
 const errors = element("div", { id: "errors", role: "alert" });
 const advice = element("div", { id: "advice", role: "status" });
+const unsolved = element("div", { id: "unsolved" });
 
-export const drawBanners = () => element("div", { id: "banners" }, errors, outcomes, advice, uncommitted);
+export function drawBanners() {
+  if (takeUnsolvedFlag()) unsolved.append(...drawUnsolved());
+  return element("div", { id: "banners" }, errors, unsolved, outcomes, advice, uncommitted);
+}
 
 /** The ids of the banners that the learner has closed. @type {Set<string>} */
 const dismissed = new Set();
@@ -54,6 +59,23 @@ function drawBanner(id, kind, headline, text, buttons = []) {
     element("div", {}, element("h2", {}, headline), element("p", {}, ...text)), ...buttons,
     button("×", dismiss, { class: "button quiet close", "aria-label": say("Dismiss", "Masquer") }));
   return [banner];
+}
+
+/** The book adds this flag to the address. It is removed, because it may be out of date after a reload. */
+function takeUnsolvedFlag() {
+  const address = new URL(location.href);
+  const isSet = address.searchParams.has("unsolved");
+  address.searchParams.delete("unsolved");
+  if (isSet) history.replaceState(null, "", address);
+  return isSet;
+}
+
+function drawUnsolved() {
+  // The learner may have solved the lab since.
+  onUse((label) => label === LABELS.restartAll && unsolved.replaceChildren());
+  const headline = say("Your program has not passed its check yet", "Votre programme n'a pas encore réussi le TP");
+  return drawBanner("unsolved", "", headline, [say("So it may not do what the lesson says.",
+    "Il se peut donc qu'il ne fasse pas ce que dit la leçon.")]);
 }
 
 /**

@@ -38,6 +38,12 @@ export function toText(value) {
 /** @type {(value: unknown) => Body} */
 export const toBody = (value) => (typeof value === "object" && value !== null ? { ...value } : {});
 
+/** A link to the page of the book that has led here; null if none has. @param {string} className */
+export function linkToBook(className) {
+  const href = document.querySelector(".trail a")?.getAttribute("href");
+  return href ? element("a", { href, class: className }, say("Back to the book", "Retour au livre")) : null;
+}
+
 /**
  * Sends a request, and returns the body of its reply. After a failure, that has the field `error`.
  * @type {(type: string, fields?: Body) => Promise<Body>}
