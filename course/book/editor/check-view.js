@@ -2,10 +2,11 @@
 // to the text that was checked, and says so once that has changed.
 
 import { drawAttempts, updateDifferences } from "./attempts.js";
+import { markBrokenRule } from "./broken-rule.js";
 import { drawNextStep } from "./next-step.js";
 import { drawOutput } from "./output.js";
 import { Panel } from "./panel.js";
-import { drawError, drawProgress, drawResult, drawScenes } from "./result.js";
+import { drawError, drawProgress, drawResult, drawScenes, renumberLines } from "./result.js";
 import { findDecisiveLine, listMarks } from "./story.js";
 import { create, helpLink, texts, withCode } from "./texts.js";
 
@@ -60,6 +61,7 @@ export class CheckView {
   noteChange() {
     const text = this.#draft?.editor.read();
     this.#edited.hidden = this.#checkedText === null || this.#checkedText === text;
+    renumberLines(this.result, (line) => this.#draft?.editor.follow(line, this.#checkedText ?? "") ?? line);
     if (this.#isIdle) this.#showEarlierCheck(this.#checks.find((check) => check.text === text));
     if (this.panel.panes.attempts.hidden) return;
     if (this.#draft?.copies.fingerprint() === this.#listed) updateDifferences(this.panel.panes.attempts);
@@ -106,6 +108,8 @@ export class CheckView {
     drawResult(this.result, result, { lab, session, showLine });
     this.noteChange();
     if (!story) return;
+    // A harder check has the rules of another lab.
+    if (!isHarder) markBrokenRule(lab, result.rule);
     showEditor();
     editor.mark(listMarks(story), text);
     const decisive = findDecisiveLine(story);
@@ -117,6 +121,7 @@ export class CheckView {
     this.#edited.hidden = true;
     this.#summary.replaceChildren();
     this.#draft?.editor.mark([]);
+    markBrokenRule(this.options.lab, null);
     this.panel.setCount("output", 0);
     this.panel.panes.output.replaceChildren(create("p", { className: "soft" }, texts.outputAfterCheck));
   }
@@ -134,7 +139,7 @@ export class CheckView {
     this.#shownCheck = check;
     if (!check) {
       const keys = ` ${texts.keys} ${texts.leaveEditor}`;
-      this.result.replaceChildren(create("p", { className: "soft" }, ...withCode(texts.checkHere), keys));
+      this.result.replaceChildren(create("p", { className: "soft" }, texts.checkHere, keys));
     } else if (check.outcome?.isSolved === false) {
       const verdict = create("strong", { className: "bad" }, texts.failedBefore);
       this.result.replaceChildren(create("p", {}, verdict, " ", ...withCode(check.outcome.conclusion)));

@@ -3,7 +3,7 @@
 import { drawNextStep } from "./next-step.js";
 import { nameOrigin } from "./output.js";
 import { NARROW_LANES_MAX, drawDiagram, findDecisiveLine } from "./story.js";
-import { button, create, createMenu, helpLink, linkTo, texts, withCode } from "./texts.js";
+import { button, create, createMenu, drawCode, helpLink, linkTo, texts, withCode } from "./texts.js";
 
 /**
  * @typedef {import("./story.js").Story} Story
@@ -107,9 +107,23 @@ function drawFailure(host, result, story, context) {
 
   const line = findDecisiveLine(story);
   const heading = create("div", { className: "heading" }, drawConclusion(conclusion));
-  if (line) heading.append(button(`${texts.showLine} ${line}`, "button quiet show-line", () => context.showLine(line)));
+  if (line) {
+    const show = button(`${texts.showLine} ${line}`, "button quiet show-line", () => context.showLine(line));
+    heading.append(Object.assign(show, { value: line }));
+  }
   host.replaceChildren(heading, parts);
   if (events.length > 0) drawDiagram(diagram, story, context.showLine);
+}
+
+/**
+ * Updates the line numbers on a result's buttons after an edit.
+ * @type {(host: HTMLElement, follow: (line: number) => number) => void}
+ */
+export function renumberLines(host, follow) {
+  for (const tag of host.querySelectorAll(".arrow-badge, .show-line")) {
+    const line = follow(Number(tag.getAttribute("value")));
+    tag.textContent = (tag.textContent ?? "").replace(/\d+$/, `${line}`);
+  }
 }
 
 /** @param {string} conclusion */
@@ -173,7 +187,7 @@ function drawActions(result, { lab, session }) {
 
 /** A backtick that has no partner in its line is part of the program. @param {string} text */
 const withCodeInLines = (text) =>
-  text.split(/`([^`\n]+)`/).map((part, index) => (index % 2 ? create("code", {}, part) : part));
+  text.split(/`([^`\n]+)`/).map((part, index) => (index % 2 ? drawCode(part) : part));
 
 /** A text of the checker, in which indented lines quote the program or its output. @param {string} text */
 function drawText(text) {

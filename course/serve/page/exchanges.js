@@ -16,6 +16,8 @@ import { NO_RESPONSE, askQuietly, say, toBody, toText } from "./parts.js";
  */
 
 const EXCHANGES_MAX = 30;
+const KEY_DOES_NOT_EXIST = 20;
+const CONFIRMED = say("confirmed", "confirmée");
 const LOST = say("confirmed, then lost", "confirmée, puis perdue");
 
 export const exchanges = element("ol", { id: "exchanges", "aria-live": "polite", tabindex: 0 });
@@ -27,7 +29,9 @@ let follow = () => {};
 
 /** @param {Exchange} exchange */
 function drawExchange({ request, reply, outcome, isInWords, tag }) {
-  const content = [element("span", {}, request), " ", element("span", { class: outcome }, reply)];
+  const [node = ""] = /^n\d+ /.exec(request) ?? [];
+  const asked = element("span", {}, element("b", {}, node), request.slice(node.length));
+  const content = [asked, " ", element("span", { class: outcome }, reply)];
   const attributes = { class: isInWords ? "in-words" : "in-json" };
   if (tag === undefined || !settings.hasControls) return element("li", attributes, element("div", {}, ...content));
   const title = say("Highlight its messages in the diagram", "Surligner ses messages dans le diagramme");
@@ -83,14 +87,18 @@ function noteRequest(request, tag, isInWords = false) {
     { request: nodePrefix() + (isInWords ? words : toText(request)), reply: "…", outcome: "pending", isInWords, tag };
   add(exchange);
   return (reply) => {
-    if ("error" in reply || reply.type === "error") settle(exchange, toText(reply.error ?? reply), "bad");
+    const isMissing = isInWords && (reply.programCode ?? reply.code) === KEY_DOES_NOT_EXIST;
+    if (isMissing) settle(exchange, say("does not exist", "n'existe pas"), "bad");
+    else if ("error" in reply || reply.type === "error") settle(exchange, toText(reply.error ?? reply), "bad");
     else if (!isInWords) settle(exchange, toText(reply), "good");
-    else settle(exchange, type === "read" ? toText(reply.value) : say("confirmed", "confirmée"), "good");
+    else settle(exchange, type === "read" ? toText(reply.value) : CONFIRMED, "good");
   };
 }
 
 /** @type {(request: Body, reply: Body, tag?: number) => void} */
 export const noteExchange = (request, reply, tag) => noteRequest(request, tag)(reply);
+
+export const hasConfirmedWrite = () => listed.some(({ reply }) => reply === CONFIRMED);
 
 /** @param {number[]} tags Those of the confirmed writes that are lost. */
 export function markLostExchanges(tags) {

@@ -9,7 +9,7 @@ import { element } from "./elements.js";
 import { noteEvent } from "./events.js";
 import { exchanges } from "./exchanges.js";
 import { drawNodes, showNodes } from "./nodes.js";
-import { header, isFrench, say, showChildren } from "./parts.js";
+import { header, isFrench, linkToBook, say, showChildren } from "./parts.js";
 import { lines, ownPages } from "./project.js";
 import { queue } from "./queue.js";
 import { noClients, requests } from "./requests.js";
@@ -34,6 +34,12 @@ const OF_PROJECTS = [
   { name: "store", pages: ["replicas"], make: store },
 ];
 const NO_CLIENTS = { name: "none", make: noClients };
+/** The heading under `archipel lab up`, by a manifest's `page`. Other systems get the name of their lab. */
+const SYSTEMS = [
+  { title: say("Your queue", "Votre file"), pages: ["queue", "lines"] },
+  { title: say("Your store", "Votre base"), pages: ["registers", "store", "raft", "replicas"] },
+  { title: say("Your chat", "Votre chat"), pages: ["chat"] },
+];
 
 const lab = settings.lab ?? "";
 const ofProject = OF_PROJECTS.find(({ pages }) => pages.includes(settings.page));
@@ -87,14 +93,15 @@ async function refreshNodes() {
 const silence = element("p", { id: "silence", class: "error", role: "alert" });
 
 async function refreshProcesses() {
-  const system = await refreshSystem().catch((error) => showChildren(silence, [new Text(error.message)]));
+  const system = await refreshSystem().catch((error) =>
+    showChildren(silence, [new Text(`${error.message} `), linkToBook("") ?? new Text()]));
   document.body.classList.toggle("outdated", !system);
   if (!system) return;
   silence.textContent = "";
   chosenClient().client.showSystem?.(system);
   const running = system.nodes.filter((node) => conditionOf(node) === "running").length;
   const all = system.nodes.length;
-  summary.textContent = say(`${running} of ${all} processes running`, `Processus en marche : ${running} sur ${all}`);
+  summary.textContent = say(`${running} of ${all} processes running`, `En marche : ${running} sur ${all}`);
   summary.className = running === all ? "healthy" : "wrong";
 }
 
@@ -120,11 +127,12 @@ const tabs = element("nav", { class: "tabs", "aria-label": "Clients" }, ...(ofPr
 if (settings.hasControls) {
   const hasChooser = ofProject ? ofProject.name === "store" : hasClients;
   const menus = drawSystemControls(() => chosenClient().client.onRestart?.());
-  const trail = [{ title: say("Run my system", "Lancer mon système") }];
+  const trail = [{ title: say(`Running ${lab}`, `${lab} en marche`) }];
   const clients = element("section", { id: "clients" }, hasChooser ? chooser : null, place, history, exchanges);
   const side = element("div", { id: "side" }, element("div", { id: "title" }, heading, tabs), drawDemo(), clients,
     logLegend);
-  document.title = heading.textContent = lab;
+  document.title = lab;
+  heading.textContent = SYSTEMS.find(({ pages }) => pages.includes(settings.page))?.title ?? lab;
   document.body.append(header.draw({ trail, tools: [summary], menus }), silence, problem,
     element("main", { id: "up", "data-page": settings.page }, side, drawDiagram(network)));
   repeat(refreshDiagram);

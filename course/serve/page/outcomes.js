@@ -3,9 +3,12 @@
 import { settings } from "./connection.js";
 import { conditionOf } from "./controls.js";
 import { button, element } from "./elements.js";
+import { hasConfirmedWrite } from "./exchanges.js";
 import { nameOf } from "./history.js";
+import { LABELS, onUse } from "./labels.js";
 import { describeLostWrite, describeReplacedEntry } from "./notes.js";
 import { say, showChildren, toBody } from "./parts.js";
+import { wasConfirmedInIsolation } from "./rows.js";
 import { uncommitted } from "./state.js";
 
 /** @import { System } from "./controls.js" */
@@ -32,13 +35,18 @@ const SHOW_CALLS = {
 const outcomes = element("div", { id: "outcomes", role: "alert" });
 const errors = element("div", { id: "errors", role: "alert" });
 const advice = element("div", { id: "advice", role: "status" });
+const unsolved = element("div", { id: "unsolved" });
 
-export const drawBanners = () => element("div", { id: "banners" }, errors, outcomes, advice, uncommitted);
+export function drawBanners() {
+  if (takeUnsolvedFlag()) unsolved.append(...drawUnsolved());
+  return element("div", { id: "banners" }, errors, unsolved, outcomes, advice, uncommitted);
+}
 
 /** The ids of the banners that the learner has closed. @type {Set<string>} */
 const dismissed = new Set();
 /** Since when all nodes run without showing a state. @type {number | null} */
 let statelessSince = null;
+let hasShownKey = false;
 
 /** @type {(id: string, kind: string, headline: string, text: (Node | string)[], buttons?: Node[]) => HTMLElement[]} */
 function drawBanner(id, kind, headline, text, buttons = []) {
@@ -53,6 +61,23 @@ function drawBanner(id, kind, headline, text, buttons = []) {
   return [banner];
 }
 
+/** The book adds this flag to the address. It is removed, because it may be out of date after a reload. */
+function takeUnsolvedFlag() {
+  const address = new URL(location.href);
+  const isSet = address.searchParams.has("unsolved");
+  address.searchParams.delete("unsolved");
+  if (isSet) history.replaceState(null, "", address);
+  return isSet;
+}
+
+function drawUnsolved() {
+  // The learner may have solved the lab since.
+  onUse((label) => label === LABELS.restartAll && unsolved.replaceChildren());
+  const headline = say("Your program has not passed its check yet", "Votre programme n'a pas encore réussi le TP");
+  return drawBanner("unsolved", "", headline, [say("So it may not do what the lesson says.",
+    "Il se peut donc qu'il ne fasse pas ce que dit la leçon.")]);
+}
+
 /**
  * The lost writes or, without any, the log entries that were replaced since the last fault or repair.
  * @type {(report: Report) => Outcome[]}
@@ -61,7 +86,8 @@ export function findOutcomes({ lostWrites, notes: timedNotes }) {
   if (lostWrites.length > 0) {
     return lostWrites.slice(-LOST_WRITES_MAX).reverse().map((write) => {
       const removals = write.removal && write.stoppedHolders.length === 0 ? [write.removal] : [];
-      return { id: `${write.request} ${removals.length}`, ...describeLostWrite(write), removals, write };
+      const texts = describeLostWrite(write, wasConfirmedInIsolation(write));
+      return { id: `${write.request} ${removals.length}`, ...texts, removals, write };
     });
   }
   const notes = timedNotes.map(({ note }) => note);
@@ -104,6 +130,7 @@ export function showProblems(system) {
     const text = [place, error].filter(Boolean).join("\n\n");
     return text ? element("pre", { class: "error", "data-process": name, tabindex: 0 }, text) : [];
   }));
+  hasShownKey ||= system.nodes.some(({ shown }) => Object.keys(toBody(toBody(shown).data)).length > 0);
   if (system.nodes.length > 1 && system.nodes.every(lacksState)) statelessSince ??= performance.now();
   else statelessSince = null;
   const isDue = statelessSince !== null && performance.now() - statelessSince > FIRST_STATE_MS;
@@ -114,7 +141,9 @@ export function showProblems(system) {
 function lacksState(process) {
   const { data, values, log } = toBody(process.shown);
   const hasStore = ["registers", "store", "raft"].includes(settings.page);
-  return hasStore && conditionOf(process) === "running" && !data && !values && !log;
+  // A starter in Go shows an empty variable if the learner keeps the keys elsewhere.
+  const showsData = data && (hasShownKey || !hasConfirmedWrite());
+  return hasStore && conditionOf(process) === "running" && !showsData && !values && !log;
 }
 
 /** @param {string} codeLanguage */
