@@ -502,8 +502,8 @@ fn describe_mismatch(own: LogEnd, previous: usize, facts: &Facts) -> String {
     if index < previous {
         return translate!(
             facts.language,
-            "But your log ended at index {index}.",
-            "Or votre journal finissait à l'index {index}."
+            "But by your own messages, your log ended at index {index}.",
+            "Or, d'après vos messages, votre journal finissait à l'index {index}."
         );
     }
     translate!(
