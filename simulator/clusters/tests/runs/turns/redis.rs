@@ -2,8 +2,8 @@
 
 use kernel::{Bytes, EntryKind, Incarnation, NodeId, Wire};
 use store::{
-    Batch, Command, CommandArgs, NodeReport, ReadConditions, Reply, ReplyLimits, Setting,
-    StoreMachine, SubscriptionKind,
+    Batch, Command, CommandArgs, MemoryCeiling, NodeReport, ReadConditions, Reply, ReplyLimits,
+    Setting, StoreMachine, SubscriptionKind,
     commands::{COMMAND_TABLE, CommandSpec, lookup_command},
     run_read_only_within,
 };
@@ -172,6 +172,7 @@ fn every_command_of_the_store_stays_within_a_turn() {
         Command::Chunk { object: 0, number: 0, bytes: filler(1 << 20) },
         Command::Track,
         Command::Report(NodeReport { node, incarnation, address: String::new(), changes }),
+        Command::Ceiling(MemoryCeiling { node, bytes: Some(1) }),
     ]);
 }
 
