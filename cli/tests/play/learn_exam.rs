@@ -31,9 +31,9 @@ fn a_paper_reveals_no_secret_and_no_answer_and_its_key_can_be_printed_again() {
     set(&mut browser, "secret", SECRET);
     set(&mut browser, "variants", "3");
     click(&mut browser, "[name=written][value=three-silences]");
-    let variants = texts(&mut browser, ".sheet > h2 > :last-child");
+    let variants = texts(&mut browser, ".exam-sheet > h2 > :last-child");
     assert_eq!(variants.len(), 3);
-    assert_eq!(texts(&mut browser, ".sheet .generated").len(), 3 * problems::KINDS.len());
+    assert_eq!(texts(&mut browser, ".exam-sheet .generated").len(), 3 * problems::KINDS.len());
 
     let markup = browser.evaluate("document.querySelector('.sheets').innerHTML");
     for giveaway in ["data-right", "data-accepts", "data-digits", "\"why\"", "only silence"] {
@@ -58,7 +58,7 @@ fn a_paper_reveals_no_secret_and_no_answer_and_its_key_can_be_printed_again() {
     set(&mut browser, "secret", SECRET);
     set(&mut browser, "view", "key");
     assert_eq!(texts(&mut browser, ".answers h3"), variants[..2]);
-    assert_eq!(text_of(&mut browser, ".sheet code"), SECRET);
+    assert_eq!(text_of(&mut browser, ".exam-sheet code"), SECRET);
 
     let request = json!({ "ask": "exam", "secret": SECRET, "sessions": [1], "variants": 2 });
     let exam: Value = serde_json::from_str(&problems::respond(&request.to_string())).unwrap();
@@ -66,10 +66,10 @@ fn a_paper_reveals_no_secret_and_no_answer_and_its_key_can_be_printed_again() {
     assert_eq!(texts(&mut browser, ".answers tr:first-child b")[1], total.to_string());
 
     course.open(&mut browser, "en/exam.html");
-    assert_eq!(texts(&mut browser, ".sheet > h2 > :last-child"), variants[..2]);
+    assert_eq!(texts(&mut browser, ".exam-sheet > h2 > :last-child"), variants[..2]);
     set(&mut browser, "secret", "exam2027");
     assert!(text_of(&mut browser, ".exam [role=alert]").contains("at least 12 characters"));
-    assert_eq!(browser.evaluate("document.querySelector('.sheet')"), Value::Null);
+    assert_eq!(browser.evaluate("document.querySelector('.exam-sheet')"), Value::Null);
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_paper_for_all_sessions_has_at_most_six_pages() {
         course.open(&mut browser, &format!("{language}/exam.html"));
         set(&mut browser, "secret", SECRET);
         set(&mut browser, "variants", "1");
-        assert_eq!(texts(&mut browser, ".sheet").len(), 1);
+        assert_eq!(texts(&mut browser, ".exam-sheet").len(), 1);
         // As narrow as A4 and as short as Letter, in inches.
         let pdf = browser.call("Page.printToPDF", json!({ "paperWidth": 8.27, "paperHeight": 11 }));
         let pdf = BASE64_STANDARD.decode(pdf["data"].as_str().unwrap()).unwrap();

@@ -65,7 +65,7 @@
       fromHtml("p", exercise.asks)));
     const total = written.reduce((sum, exercise) => sum + pointsOf(exercise), generated.length * PROBLEM_POINTS);
     const rules = [generated.length > 0 ? texts.problemRule : "", essays.length > 0 ? texts.essayRule : ""];
-    return element("section", { className: "sheet" },
+    return element("section", { className: "exam-sheet" },
       element("h2", {}, element("span", {}, texts.exam), element("span", {}, variant)),
       element("p", { className: "name" }, texts.name),
       element("p", {}, `${texts.total} ${total} points. ${rules.join(" ")}`),
@@ -102,7 +102,7 @@
     drawKey({ secret, sessions, papers, written }, isWorked) {
       const problemCount = papers[0].problems.length;
       const variants = problemCount > 0 ? papers : [];
-      return [element("section", { className: "sheet" },
+      return [element("section", { className: "exam-sheet" },
         element("h2", {}, texts.key),
         element("p", {}, `${texts.secret} `, element("code", { textContent: secret }),
           ` · ${texts.sessions} ${sessions.join(", ") || "–"}`),
