@@ -68,7 +68,8 @@ impl FormatVersion {
     /// 19. Every way to close or silence a chat room without an owner lapses. Guests keep what they could read.
     /// 20. The store publishes events and aborts a `WATCH` when Redis does. Scripts can call `INFO` and `PUBSUB`.
     /// 21. The store refuses a write or a script that does not fit into the memory of its smallest member.
-    pub const LATEST: Self = Self(21);
+    /// 22. So does the key/value store, which also ends a large lease in steps. The store counts more of its lists.
+    pub const LATEST: Self = Self(22);
 
     /// The format that the group writes, according to its tables.
     ///

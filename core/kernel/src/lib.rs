@@ -26,6 +26,7 @@ mod incarnation;
 mod input_codec;
 pub mod lease;
 pub mod membership;
+pub mod memory_ceiling;
 pub mod node;
 pub mod outcome;
 pub mod record;
@@ -47,6 +48,7 @@ pub use ids::{
 };
 pub use incarnation::StartTag;
 pub use membership::{Member, Membership};
+pub use memory_ceiling::{CeilingRow, MemoryCeiling};
 pub use node::{Effect, Effects, FetchId, FetchOutcome, Image, Input, Node, QueryId, Role};
 pub use outcome::{FatalError, LogDiskStatus, Refusal};
 pub use record::{HardState, Record, SnapshotMeta};

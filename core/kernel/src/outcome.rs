@@ -84,10 +84,10 @@ impl fmt::Display for Refusal {
             Self::TooFewVoters => formatter.write_str(
                 "a majority of the new voters cannot be reached; the cluster would become unavailable",
             ),
-            Self::TooMuchWork => {
-                formatter.write_str(
-"the request reads or writes more rows than one request may, or takes too much memory")
-            }
+            Self::TooMuchWork => formatter.write_str(
+                "the request reads or writes more rows than one request may, or takes too much memory for the member \
+                 with the lowest --memory-mib",
+            ),
             Self::TooManySessions => formatter.write_str("too many idempotency keys are stored"),
         }
     }

@@ -10,7 +10,7 @@ use std::{
 use archipel_kernel::{
     Budget, Bytes, ClusterTime, DurableView, EntryId, FatalError, Index, ReadView, Rng, TableId,
     Tables, TablesMeta, Term,
-    tables::{Flush, HotKey, pair_hash},
+    tables::{Flush, HotKey, PagedScan, pair_hash},
 };
 
 type Map = BTreeMap<Bytes, Bytes>;
@@ -33,6 +33,23 @@ impl DurableView for MapStorage {
         let range =
             self.0.range::<[u8], _>((Bound::Included(from), Bound::Excluded(to))).take(limit);
         Ok(range.map(|(key, value)| (key.clone(), value.clone())).collect())
+    }
+
+    fn scan_within(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        limit: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+        let mut rows = self.scan(from, to, limit)?;
+        let mut bytes = 0;
+        rows.retain(|(key, value)| {
+            let has_room = bytes <= bytes_max;
+            bytes += key.len() + value.len();
+            has_room
+        });
+        Ok(rows)
     }
 }
 
@@ -484,4 +501,56 @@ fn an_entry_is_not_applied_twice() {
     let mut tables = Tables::new(Arc::new(MapStorage::default()), TablesMeta::default());
     tables.advance(EntryId::new(Term(1), Index(1)), ClusterTime(0));
     tables.advance(EntryId::new(Term(1), Index(1)), ClusterTime(0));
+}
+
+#[test]
+fn a_paged_scan_returns_the_rows_of_a_plain_scan_in_short_pages_and_counts_the_same_work() {
+    const TABLE: TableId = TableId(16);
+    const VALUE_BYTES_MAX: u64 = 400_000;
+    for seed in 0..10 {
+        let mut rng = Rng::new(seed);
+        let mut storage = MapStorage::default();
+        let mut tables = tables(&storage, TablesMeta::default());
+        let mut model = BTreeMap::new();
+        for step in 0..60 {
+            let key = rng.below(40).to_be_bytes();
+            if rng.ratio(1, 4) {
+                tables.delete(TABLE, &key).unwrap();
+                model.remove(&key);
+            } else {
+                let value = vec![step; usize::try_from(rng.below(VALUE_BYTES_MAX)).unwrap()];
+                tables.put(TABLE, &key, &value).unwrap();
+                model.insert(key, value);
+            }
+            if step == 45 {
+                storage = storage.with(&tables.start_flush());
+                tables.finish_flush(Arc::new(storage.clone()));
+            }
+        }
+
+        for limit in 1..=model.len() + 1 {
+            let _ = tables.begin_entry(u64::MAX);
+            let plain = tables.scan(TABLE, &[], None, limit).unwrap();
+            let plain_work = tables.work();
+            assert!(
+                plain.iter().map(|(_, value)| value).eq(model.values().take(limit)),
+                "seed {seed}"
+            );
+
+            let _ = tables.begin_entry(u64::MAX);
+            let mut scan = PagedScan::new(TABLE, &[], None, limit);
+            let mut paged = Vec::new();
+            while let Some(page) = tables.next_page(&mut scan).unwrap() {
+                let bytes: u64 = page.iter().map(|(_, value)| value.len() as u64).sum();
+                assert!(
+                    bytes < (1 << 20) + VALUE_BYTES_MAX,
+                    "seed {seed}: a page of {bytes} bytes"
+                );
+                paged.extend(page);
+            }
+            assert!(paged == plain, "seed {seed}, limit {limit}");
+            assert_eq!(tables.work(), plain_work, "seed {seed}, limit {limit}");
+            assert_eq!(scan.is_at_end_of_range(), limit > model.len());
+        }
+    }
 }

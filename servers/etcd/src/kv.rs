@@ -13,7 +13,7 @@ use tonic::Status;
 
 use super::{
     EtcdService, MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, convert, errors, reserved::Reserved,
-    unexpected_response,
+    unary::SMALL_BYTES_MAX, unexpected_response,
 };
 
 impl EtcdService {
@@ -39,33 +39,32 @@ impl EtcdService {
         }
     }
 
-    pub(crate) async fn put(&self, request: PutRequest) -> Result<PutResponse, Status> {
-        let request = check_size(request)?;
-        let put = Operation::Put(convert::put(request)?);
-        match only_reply(self.execute_client_txn(put.into_transaction()).await?)? {
-            (revision, OpResultKind::Put(previous)) => Ok(PutResponse {
+    pub(crate) async fn put(&self, request: PutRequest) -> Result<Reserved<PutResponse>, Status> {
+        let put = Operation::Put(convert::put(check_size(request)?)?);
+        let respond = |revision, replies| match only_reply(replies)? {
+            OpResultKind::Put(previous) => Ok(PutResponse {
                 header: self.header(revision),
                 prev_kv: previous.map(convert::key_value),
             }),
-            (_, reply) => Err(errors::internal_error(&format!("no reply to a put: {reply:?}"))),
-        }
+            reply => Err(errors::internal_error(&format!("no reply to a put: {reply:?}"))),
+        };
+        self.execute_client_txn(put.into_transaction(), respond).await
     }
 
     pub(crate) async fn delete_range(
         &self,
         request: DeleteRangeRequest,
-    ) -> Result<DeleteRangeResponse, Status> {
+    ) -> Result<Reserved<DeleteRangeResponse>, Status> {
         let delete = Operation::Delete(convert::delete(check_size(request)?)?);
-        match only_reply(self.execute_client_txn(delete.into_transaction()).await?)? {
-            (revision, OpResultKind::Deleted { count, previous }) => Ok(DeleteRangeResponse {
+        let respond = |revision, replies| match only_reply(replies)? {
+            OpResultKind::Deleted { count, previous } => Ok(DeleteRangeResponse {
                 header: self.header(revision),
                 deleted: count.cast_signed(),
                 prev_kvs: previous.into_iter().map(convert::key_value).collect(),
             }),
-            (_, reply) => {
-                Err(errors::internal_error(&format!("no reply to a deletion: {reply:?}")))
-            }
-        }
+            reply => Err(errors::internal_error(&format!("no reply to a deletion: {reply:?}"))),
+        };
+        self.execute_client_txn(delete.into_transaction(), respond).await
     }
 
     pub(crate) async fn txn(&self, request: TxnRequest) -> Result<Reserved<TxnResponse>, Status> {
@@ -73,13 +72,13 @@ impl EtcdService {
         let serializable = is_serializable(&request);
         let transaction = convert::transaction(request)?;
         transaction.check().map_err(errors::store_error)?;
-        let ((revision, replies), permit) = if transaction.writes() {
-            (self.execute_client_txn(transaction).await?, None)
-        } else {
-            let read = self.run_large_query(Query::ReadTxn(transaction), serializable).await?;
-            (txn_result(read.message)?, read.permit)
-        };
-        Ok(Reserved { message: convert::txn_response(replies, self.header(revision)), permit })
+        let respond = |revision, replies| Ok(convert::txn_response(replies, self.header(revision)));
+        if transaction.writes() {
+            return self.execute_client_txn(transaction, respond).await;
+        }
+        let read = self.run_large_query(Query::ReadTxn(transaction), serializable).await?;
+        let (revision, replies) = txn_result(read.message)?;
+        Ok(Reserved { message: respond(revision, replies)?, permit: read.permit })
     }
 
     pub(crate) async fn compact(
@@ -107,14 +106,31 @@ impl EtcdService {
         }
     }
 
-    /// Executes a client's own transaction, in its session, if it has one.
-    async fn execute_client_txn(
+    /// Executes a client's own transaction, in its session, if it has one. `respond` gets the store's revision and the
+    /// replies, and returns the message for the client.
+    async fn execute_client_txn<M: Message>(
         &self,
         transaction: Transaction,
-    ) -> Result<(u64, TxnResult), Status> {
-        let command = Command::Txn(transaction);
+        respond: impl FnOnce(u64, TxnResult) -> Result<M, Status>,
+    ) -> Result<Reserved<M>, Status> {
+        let admission = match (&self.returned_items, transaction.returned_items_max()) {
+            (Some(returned_items), count @ 1..) => {
+                let memory = self.node_server.response_memory_permit(SMALL_BYTES_MAX);
+                Some(Box::pin(returned_items.admit(count, memory)).await)
+            }
+            _ => None,
+        };
+
         let budget = self.node_server.retry_budget();
-        txn_result(self.execute_with(command, self.session, budget).await?)
+        let response = self.execute_with(Command::Txn(transaction), self.session, budget).await?;
+        let (revision, replies) = txn_result(response)?;
+        let message = respond(revision, replies)?;
+
+        let permit = match admission {
+            Some(admission) => Some(admission.into_permit(message.encoded_len()).await),
+            None => None,
+        };
+        Ok(Reserved { message, permit })
     }
 
     pub(super) async fn execute_txn(
@@ -139,11 +155,10 @@ impl EtcdService {
     }
 }
 
-/// The store's revision, and the reply to the only operation.
-fn only_reply((revision, replies): (u64, TxnResult)) -> Result<(u64, OpResultKind), Status> {
+/// The reply to the only operation.
+fn only_reply(replies: TxnResult) -> Result<OpResultKind, Status> {
     let reply = replies.results.into_iter().next();
-    let reply = reply.ok_or_else(|| errors::internal_error("no reply to an operation"))?;
-    Ok((revision, reply.kind))
+    Ok(reply.ok_or_else(|| errors::internal_error("no reply to an operation"))?.kind)
 }
 
 fn txn_result(response: KvResponse) -> Result<(u64, TxnResult), Status> {

@@ -27,6 +27,7 @@ mod methods;
 mod metrics;
 mod require_leader;
 mod reserved;
+mod returned_items;
 mod server;
 mod snapshot;
 mod streaming;
@@ -84,6 +85,8 @@ pub struct EtcdService {
     reads: SharedReads,
     renewals: Arc<kv_service::Renewals>,
     elections: kv_service::Elections,
+    /// `None` if the node's memory has no limit.
+    returned_items: Option<returned_items::ReturnedItems>,
     /// Sends repeated notifications while this node cannot keep its streams up to date.
     outages: Sender<require_leader::Outage>,
     /// The token of the request, which identifies the user.
@@ -119,6 +122,10 @@ impl EtcdService {
             renewals: kv_service::Renewals::new(&node),
             reads: SharedReads::new(&node),
             elections: kv_service::Elections::new(watch_hub),
+            returned_items: node_server
+                .limits
+                .response_bytes_max
+                .map(returned_items::ReturnedItems::new),
             outages: require_leader::report_outages(node_server.clone()),
             token: None,
             client: Arc::default(),

@@ -38,6 +38,16 @@ pub struct Limits {
     pub history_retention: Option<Duration>,
 }
 
+impl Limits {
+    /// The memory that the node can spare for one log entry, in bytes, if its memory is limited. It is somewhat less
+    /// than for a response, because on the smallest nodes the program itself takes much of the memory.
+    #[must_use]
+    pub fn entry_bytes_max(&self) -> Option<u64> {
+        const RESERVE_BYTES: u64 = 24 << 20;
+        self.response_bytes_max.map(|bytes| bytes as u64 - RESERVE_BYTES)
+    }
+}
+
 impl Default for Limits {
     fn default() -> Self {
         Self {

@@ -156,10 +156,6 @@ impl Server {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<Arc<Self>> {
         let service = Arc::clone(&node_server.system.service);
-        service.limit_subscriber_queues(node_server.limits.responses_bytes_max as usize);
-        if let Some(bytes) = node_server.limits.response_bytes_max {
-            service.limit_excess_replies(bytes / 4);
-        }
         Ok(Arc::new(Self {
             node_server: Arc::clone(node_server),
             event_loops: framework::start_event_loops(&node_server.node, stop)?,

@@ -18,10 +18,6 @@ use store::{
 use store_service::StoreService;
 pub use store_service::Waiters;
 
-/// An entry may take as much memory as a response, less this many bytes. The difference matters on the smallest nodes,
-/// where the program itself takes much of the memory.
-const CEILING_RESERVE_BYTES: u64 = 24 << 20;
-
 /// The part of the server that is specific to the Redis-compatible store.
 #[derive(Debug)]
 pub struct ReplicatedStore {
@@ -55,8 +51,11 @@ impl SystemService for ReplicatedStore {
     }
 
     fn adopt_limits(&self, limits: &Limits) {
-        let bytes = limits.response_bytes_max.map(|bytes| bytes as u64 - CEILING_RESERVE_BYTES);
-        self.service.limit_entries(bytes);
+        self.service.limit_entries(limits.entry_bytes_max());
+        self.service.limit_subscriber_queues(limits.responses_bytes_max as usize);
+        if let Some(bytes) = limits.response_bytes_max {
+            self.service.limit_excess_replies(bytes / 4);
+        }
     }
 
     fn limit_usage(&self, _: &NodeServer, view: &ReadView) -> Result<Vec<LimitUsage>, FatalError> {

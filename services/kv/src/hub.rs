@@ -128,6 +128,8 @@ struct WatcherTable {
 pub struct WatchHub {
     pub(super) node: LocalNode,
     pub(super) memory: MemoryBudget,
+    /// The most memory for the changes of one revision with their previous pairs, in bytes.
+    pub(super) revision_bytes_max: usize,
     table: Mutex<WatcherTable>,
     /// Wakes the hub when its first watch has joined.
     joined: Notify,
@@ -143,10 +145,12 @@ pub struct WatchHub {
 
 impl WatchHub {
     /// Starts delivering changes for as long as the node runs. About `bytes_max` bytes may be buffered for clients.
-    pub fn start(node: LocalNode, bytes_max: u32) -> Arc<Self> {
+    /// A watch ends if the previous pairs of one revision take more than `response_bytes_max`.
+    pub fn start(node: LocalNode, bytes_max: u32, response_bytes_max: Option<usize>) -> Arc<Self> {
         let hub = Arc::new(Self {
             node,
             memory: MemoryBudget::new(bytes_max),
+            revision_bytes_max: response_bytes_max.unwrap_or(usize::MAX),
             table: Mutex::default(),
             joined: Notify::new(),
             streams: AtomicU64::new(0),
@@ -285,6 +289,7 @@ impl WatchHub {
             return Ok(true);
         }
         let mut changes_by_watcher: BTreeMap<WatcherId, Vec<Arc<Change>>> = BTreeMap::new();
+        let mut unreserved_bytes = 0;
         for event in page.events {
             let ids = table.matching_watchers(&event);
             if ids.is_empty() {
@@ -292,9 +297,8 @@ impl WatchHub {
             }
             let wants_previous = ids.iter().any(|id| table.watchers[id].wants_previous);
             let previous = if wants_previous { event.previous(view)? } else { None };
-            let Ok(permit) =
-                self.memory.try_reserve_change(Change::bytes(&event, previous.as_ref()))
-            else {
+            let bytes = Change::bytes(&event, previous.as_ref());
+            let Ok(permit) = self.memory.try_reserve_change(bytes, &mut unreserved_bytes) else {
                 // This change exceeds the memory budget. These watches receive all earlier changes, and their streams
                 // then read the history themselves.
                 for id in ids {

@@ -15,6 +15,7 @@
 mod change_waiter;
 mod client;
 mod election;
+mod history_page;
 mod hub;
 mod long_poll;
 mod memory_budget;

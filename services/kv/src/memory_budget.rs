@@ -1,8 +1,8 @@
 //! [`MemoryBudget`]: the memory for changes that wait for watching clients.
 //!
-//! Small changes need no permit. The hub keeps one copy of a large change for all watches that want it. If there is no
-//! memory for that, their streams read it themselves, after the changes before it, and each waits for memory. A client
-//! that reads nothing while others wait is soon disconnected by its server.
+//! Small changes need no permit, unless a page of them is large. The hub keeps one copy of a large change for all
+//! watches that want it. If there is no memory for that, their streams read it themselves, after the changes before it,
+//! and each waits for memory. A client that reads nothing while others wait is soon disconnected by its server.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// The memory for one page that an unsynced watch reads, in bytes. The last change of a page may be large, and takes
 /// space both as it was read and encoded.
-const READ_BYTES: u32 = 4 << 20;
+pub(super) const READ_BYTES: u32 = 4 << 20;
 
 /// A share of the memory budget, released on drop.
 pub type Permit = OwnedSemaphorePermit;
@@ -37,9 +37,15 @@ impl MemoryBudget {
         Self { change_memory: half(), response_memory: half(), bytes }
     }
 
-    /// Reserves memory for a change in the hub. Small ones need none.
-    pub(super) fn try_reserve_change(&self, bytes: usize) -> Result<Option<Permit>, OverBudget> {
-        if bytes <= SMALL_BYTES_MAX {
+    /// Reserves memory for a change in the hub. Small ones need none, as long as `unreserved_bytes`, which adds them up
+    /// for one page, is small too.
+    pub(super) fn try_reserve_change(
+        &self,
+        bytes: usize,
+        unreserved_bytes: &mut usize,
+    ) -> Result<Option<Permit>, OverBudget> {
+        if bytes <= SMALL_BYTES_MAX && *unreserved_bytes + bytes <= READ_BYTES as usize {
+            *unreserved_bytes += bytes;
             return Ok(None);
         }
         let permit = Arc::clone(&self.change_memory).try_acquire_many_owned(self.capped(bytes));
@@ -51,9 +57,9 @@ impl MemoryBudget {
         if bytes <= SMALL_BYTES_MAX { None } else { Some(self.wait(self.capped(bytes)).await) }
     }
 
-    /// Waits to reserve memory for a page that an unsynced watch reads.
-    pub(super) async fn reserve_page(&self) -> Permit {
-        self.wait(READ_BYTES).await
+    /// Waits to reserve memory for a page of up to `bytes` bytes that an unsynced watch reads.
+    pub(super) async fn reserve_page(&self, bytes: usize) -> Permit {
+        self.wait(self.capped(bytes)).await
     }
 
     /// Returns the unused part of a page's memory, once its size is known.
@@ -91,19 +97,22 @@ mod tests {
     async fn large_changes_wait_for_memory_and_small_ones_never_do() {
         let memory = MemoryBudget::new(0);
         let large = READ_BYTES as usize;
-        let change = memory.try_reserve_change(2 * large).ok().flatten();
+        let change = memory.try_reserve_change(2 * large, &mut 0).ok().flatten();
         assert!(
-            change.is_some() && memory.try_reserve_change(large).is_err(),
+            change.is_some() && memory.try_reserve_change(large, &mut 0).is_err(),
             "there is memory for one"
         );
         let response = memory.reserve_response(3 * large).await;
         assert!(response.is_some() && memory.is_short(), "responses have their own memory");
         let short = Duration::from_millis(10);
-        assert!(timeout(short, memory.reserve_page()).await.is_err());
-        assert!(memory.reserve_response(1).await.is_none() && memory.try_reserve_change(1).is_ok());
+        assert!(timeout(short, memory.reserve_page(large)).await.is_err());
+        assert!(
+            memory.reserve_response(1).await.is_none()
+                && memory.try_reserve_change(1, &mut 0).is_ok()
+        );
         drop((change, response));
-        assert!(memory.try_reserve_change(large).is_ok());
-        let permit = memory.reserve_page().await;
+        assert!(memory.try_reserve_change(large, &mut 0).is_ok());
+        let permit = memory.reserve_page(large).await;
         assert!(MemoryBudget::shrink_to(permit, 1).is_none() && !memory.is_short());
     }
 }

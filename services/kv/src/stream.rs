@@ -2,22 +2,26 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use kernel::{FatalError, Index, ReadView};
+use kernel::{Index, ReadView};
 use kv::{
     auth::AuthStatus,
-    events::{compact_revision, events_since, is_removed, revision},
+    events::{compact_revision, is_removed, revision},
 };
 use service::RequestError;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
     StreamEnd, WatchClient, WatchResponse, WatchSpec,
-    hub::{Change, Delivery, EVENTS_AT_ONCE, UnsyncedWatchers, WatchHub, Watcher},
-    memory_budget::{MemoryBudget, Permit},
+    history_page::HistoryPage,
+    hub::{Delivery, EVENTS_AT_ONCE, UnsyncedWatchers, WatchHub, Watcher},
+    memory_budget::{MemoryBudget, Permit, READ_BYTES},
 };
 
 /// The most deliveries of the hub that wait for a stream.
 const DELIVERIES_WAITING_MAX: usize = 256;
+
+const PREVIOUS_TOO_LARGE: &str = "etcdserver: the previous values of one revision need too much of this node's memory \
+                                  (--memory-mib): watch without prev_kv, or from a later revision";
 
 /// A watch of the stream.
 #[derive(Debug)]
@@ -193,6 +197,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
     /// Reads the changes that a watch has missed, until it can join the hub.
     async fn catch_up(&mut self, id: i64, from: u64, mut view: ReadView) -> Result<(), StreamEnd> {
         let mut next = from;
+        let mut page_bytes = READ_BYTES as usize;
         loop {
             let Some(watch) = self.watches.get(&id).filter(|watch| !watch.has_ended) else {
                 return Ok(());
@@ -214,12 +219,38 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
             hub.publish_auth_status(&view)?;
             // Backpressure: the next changes are read only when the client can take more.
             self.or_disconnected(self.client.wait_for_demand()).await?;
-            let permit = self.or_disconnected(hub.memory.reserve_page()).await?;
-            let (page, bytes) = page(&view, next, hub.node.capacity(EVENTS_AT_ONCE), &spec)?;
-            next = page.next;
-            let permit = MemoryBudget::shrink_to(permit, bytes);
-            self.send_changes(page, permit).await?;
+            let permit = self.or_disconnected(hub.memory.reserve_page(page_bytes)).await?;
+            let limit = hub.node.capacity(EVENTS_AT_ONCE);
+            match HistoryPage::read(&view, &spec, next, limit, page_bytes)? {
+                HistoryPage::Changes { delivery, bytes } => {
+                    next = delivery.next;
+                    page_bytes = READ_BYTES as usize;
+                    self.send_changes(delivery, MemoryBudget::shrink_to(permit, bytes)).await?;
+                }
+                // Without previous pairs, the memory ceiling of entries has limited the revision.
+                HistoryPage::TooLarge { bytes }
+                    if spec.wants_previous && bytes > hub.revision_bytes_max =>
+                {
+                    drop(permit);
+                    return self.end_with_reason(id, current, PREVIOUS_TOO_LARGE.to_owned()).await;
+                }
+                HistoryPage::TooLarge { bytes } => page_bytes = bytes,
+            }
         }
+    }
+
+    /// Ends a watch that the client has not cancelled.
+    async fn end_with_reason(
+        &mut self,
+        id: i64,
+        revision: u64,
+        reason: String,
+    ) -> Result<(), StreamEnd> {
+        self.hub.remove(self.id, id);
+        if let Some(watch) = self.watches.get_mut(&id) {
+            watch.has_ended = true;
+        }
+        self.send(revision, WatchResponse::Canceled(id, Some(reason))).await
     }
 
     fn watcher_for(&self, id: i64, spec: &WatchSpec, from: u64) -> Watcher {
@@ -272,12 +303,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
             let Err(reason) = self.client.check_permission(&view, &keys) else {
                 continue;
             };
-            self.hub.remove(self.id, id);
-            if let Some(watch) = self.watches.get_mut(&id) {
-                watch.has_ended = true;
-            }
-            let response = WatchResponse::Canceled(id, Some(reason));
-            self.send(current, response).await?;
+            self.end_with_reason(id, current, reason).await?;
         }
         Ok(())
     }
@@ -393,24 +419,4 @@ impl<C> Drop for WatchStream<'_, C> {
             self.hub.remove(self.id, *watch);
         }
     }
-}
-
-/// A page of matching changes, and its size in memory.
-fn page(
-    view: &ReadView,
-    from: u64,
-    limit: usize,
-    spec: &WatchSpec,
-) -> Result<(Delivery, usize), FatalError> {
-    let page = events_since(view, from, limit)?;
-    let mut changes = Vec::new();
-    let mut bytes = 0;
-    for event in page.events {
-        if spec.filter.includes(&event) {
-            let previous = if spec.wants_previous { event.previous(view)? } else { None };
-            bytes += Change::bytes(&event, previous.as_ref());
-            changes.push(Arc::new(Change::new(event, previous, None)));
-        }
-    }
-    Ok((Delivery { watch: spec.id, changes, next: page.next_revision }, bytes))
 }

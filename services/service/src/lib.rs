@@ -9,6 +9,7 @@
 //! tokio's channels, which work with any executor. So the simulator runs the code that serves real clients.
 
 mod batcher;
+mod ceiling_announcer;
 mod clock;
 mod cluster_clock;
 mod local_node;
@@ -20,6 +21,7 @@ mod shared_reads;
 mod wall_clock;
 
 pub use batcher::{BatchPolicy, Batcher};
+pub use ceiling_announcer::CeilingAnnouncer;
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
 pub use local_node::{BARRIER_TIMEOUT, LocalNode};

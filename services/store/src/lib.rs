@@ -8,7 +8,6 @@
 mod blocked_pops;
 mod blocked_reads;
 mod blocking;
-mod ceiling;
 mod chunks;
 mod disk_waits;
 mod excess_replies;
@@ -33,8 +32,8 @@ use bytes::Bytes;
 use kernel::{ClusterTime, FatalError, ReadView, Refusal, Session, Wire};
 use raft::Request;
 use service::{
-    Batcher, ClusterClock, Freshness, LocalNode, RETRY_PAUSE, RequestError, RetryBudget,
-    SharedReads, Thread, publish_wall_clock,
+    Batcher, CeilingAnnouncer, ClusterClock, Freshness, LocalNode, RETRY_PAUSE, RequestError,
+    RetryBudget, SharedReads, Thread, publish_wall_clock,
 };
 use store::{
     Batch, Command, Invalidations, PubSubMessage, RespItem, SubscriptionKind, changes::TRACKING_NS,
@@ -43,7 +42,6 @@ use store::{
 pub use blocked_pops::is_empty_reply;
 pub use blocked_reads::ReadGuard;
 pub use blocking::{ArrivedPop, BlockedClient, PopOutcome};
-use ceiling::OwnCeiling;
 use disk_waits::DiskWaits;
 pub use excess_replies::ExcessGuard;
 use excess_replies::ExcessReplies;
@@ -65,7 +63,7 @@ pub struct StoreService {
     disk_waits: Arc<DiskWaits>,
     excess_replies: ExcessReplies,
     reporter: NodeReporter,
-    ceiling: OnceLock<OwnCeiling>,
+    ceiling: OnceLock<Arc<CeilingAnnouncer>>,
     clock: Arc<ClusterClock>,
     /// The index of an entry as of which the store's wall-clock time is set. A read may still hold an earlier view.
     wall_clock_since: AtomicU64,
@@ -106,6 +104,22 @@ impl StoreService {
             publish_wall_clock(node.clone(), publish),
         );
         service
+    }
+
+    /// Sets how many bytes this node can spare for one log entry; `None` if its memory has no limit. All members then
+    /// refuse the writes and scripts that need more. Only the first call has an effect.
+    pub fn limit_entries(&self, bytes: Option<u64>) {
+        let encode = |ceiling| Command::Ceiling(ceiling).to_bytes();
+        self.ceiling.get_or_init(|| {
+            CeilingAnnouncer::start(self.node.clone(), store::CEILINGS, bytes, encode)
+        });
+    }
+
+    async fn announce_ceiling_once(&self) -> Result<(), RequestError> {
+        match self.ceiling.get() {
+            Some(announcer) => announcer.announce_before_write().await,
+            None => Ok(()),
+        }
     }
 
     /// Executes a command. A request that certainly had no effect is retried as long as `budget` lasts.

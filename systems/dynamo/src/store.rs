@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use kernel::{
     DecodeError, FatalError, Reader, TableId, Tables, Wire, Writer,
-    tables::{ReadTables, pair_hash, prefix_end},
+    tables::{PagedScan, ReadTables, pair_hash, prefix_end},
 };
 
 use crate::{
@@ -202,13 +202,16 @@ pub(crate) fn hashes_in(
     limit: usize,
 ) -> Result<Vec<(Key, u128)>, FatalError> {
     let from = [partition.0, leaf.0];
-    let rows = view.scan(OBJECTS, &from, prefix_end(&from).as_deref(), limit)?;
-    let keys = rows.into_iter().map(|(place, row)| {
-        let key = key_at(&place)?;
-        let hash = hash(&key, &Row::read(row)?.object);
-        Ok((key, hash))
-    });
-    keys.collect()
+    let mut scan = PagedScan::new(OBJECTS, &from, prefix_end(&from).as_deref(), limit);
+    let mut hashes = Vec::new();
+    while let Some(rows) = view.next_page(&mut scan)? {
+        for (place, row) in rows {
+            let key = key_at(&place)?;
+            let hash = hash(&key, &Row::read(row)?.object);
+            hashes.push((key, hash));
+        }
+    }
+    Ok(hashes)
 }
 
 /// The first tombstones in a partition, with their hashes.

@@ -15,6 +15,7 @@
 //!  23 KeepAliveMany  leases                         from format 3 on
 //!  24 Withdraw key | create revision u64            from format 14 on
 //!  25 CompactPast revision u64                      from format 15 on
+//!  26 Ceiling  node u64 | bytes u64                 from format 22 on
 //! expectation: 0 any · 1 absent · 2 value, bytes · 3 revision u64
 //! ```
 //! A kind number is never reused and a layout never changes: each addition gets a new number. A new kind of expectation
@@ -24,7 +25,7 @@ use alloc::{boxed::Box, vec::Vec};
 use core::ops::RangeInclusive;
 
 use bytes::Bytes;
-use kernel::{DecodeError, Reader, Wire, Writer};
+use kernel::{DecodeError, MemoryCeiling, Reader, Wire, Writer};
 
 use crate::{
     KEEP_ALIVE_MANY_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX,
@@ -39,7 +40,7 @@ use crate::{
 };
 
 /// The kinds that this build knows.
-const KINDS: RangeInclusive<u8> = 1..=25;
+const KINDS: RangeInclusive<u8> = 1..=26;
 
 const AS: u8 = 9;
 
@@ -125,6 +126,8 @@ pub enum Command {
     RaiseAlarm(Alarm),
     /// Disarms an alarm.
     DisarmAlarm(Alarm),
+    /// Announces the memory that a member can spare for an entry, see [`CEILINGS`](crate::CEILINGS).
+    Ceiling(MemoryCeiling),
 }
 
 /// Compare-and-set: the condition that a key must meet for a command to take effect.
@@ -215,10 +218,11 @@ impl Command {
             23 => Ok(Self::KeepAliveMany { leases: reader.take_list()? }),
             24 => Ok(Self::Withdraw { key: reader.take_bytes()?, created: reader.take_u64()? }),
             25 => Ok(Self::CompactPast { revision: reader.take_u64()? }),
+            26 => Ok(Self::Ceiling(MemoryCeiling::decode(reader)?)),
             kind if change::KINDS.contains(&kind) => {
                 Ok(Self::Auth(AuthChange::decode(kind, reader)?))
             }
-            _ => Err(DecodeError("a command of kind 1 to 25, in which 9 can only come first")),
+            _ => Err(DecodeError("a command of kind 1 to 26, in which 9 can only come first")),
         }
     }
 }
@@ -296,6 +300,10 @@ impl Wire for Command {
             Self::DisarmAlarm(alarm) => {
                 writer.put_u8(22);
                 alarm.encode(writer);
+            }
+            Self::Ceiling(ceiling) => {
+                writer.put_u8(26);
+                ceiling.encode(writer);
             }
         }
     }

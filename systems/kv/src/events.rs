@@ -6,7 +6,10 @@
 
 use alloc::vec::Vec;
 
-use kernel::{FatalError, ReadView, tables::successor};
+use kernel::{
+    FatalError, ReadView,
+    tables::{PagedScan, successor},
+};
 
 use crate::{
     item::Item,
@@ -161,8 +164,9 @@ pub fn events_since(view: &ReadView, from: u64, limit: usize) -> Result<Events, 
     let mut bytes = 0;
     let mut row_limit = limit.min(FIRST_ROWS);
     loop {
-        let rows = view.scan(CHANGES, &start, None, row_limit)?;
-        let is_last = rows.len() < row_limit;
+        let mut scan = PagedScan::new(CHANGES, &start, None, row_limit);
+        let rows = view.next_page(&mut scan)?.unwrap_or_default();
+        let is_last = scan.is_at_end_of_range();
         for row in &rows {
             let change = changes::decode(row)?;
             let last_revision = events.last().map(|event: &Event| event.item.mod_revision);

@@ -16,7 +16,8 @@ impl Command {
             | Self::KeepAliveMany { .. }
             | Self::TimeLeft { .. }
             | Self::RaiseAlarm(_)
-            | Self::DisarmAlarm(_) => Growth::None,
+            | Self::DisarmAlarm(_)
+            | Self::Ceiling(_) => Growth::None,
             // Even a deletion needs space: it adds a tombstone to the history, which stays until a compaction.
             _ => Growth::Tombstones,
         }

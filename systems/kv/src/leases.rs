@@ -43,7 +43,7 @@ pub fn all_leases(view: &ReadView) -> Result<Vec<LeaseInfo>, FatalError> {
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
 pub fn lease_seconds(view: &ReadView, lease: LeaseId) -> Result<Option<u64>, FatalError> {
-    Ok(leases::find(view, lease)?.map(|lease| lease.seconds))
+    Ok(leases::find_live(view, lease)?.map(|lease| lease.seconds))
 }
 
 /// How many whole seconds after `now` a lease is guaranteed to last even if its renewal is lost; 0 if the lease has
@@ -61,7 +61,7 @@ pub fn guaranteed_seconds(
     if authorize::check_command(view, caller, &Command::KeepAlive { lease })?.is_some() {
         return Ok(None);
     }
-    let Some(lease) = leases::find(view, lease)? else {
+    let Some(lease) = leases::find_live(view, lease)? else {
         return Ok(Some(0));
     };
     let seconds = Duration::from_nanos(lease.deadline.0.saturating_sub(now.0)).as_secs();

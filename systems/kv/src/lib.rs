@@ -20,7 +20,8 @@
 //! 4. Every earlier revision can be read, and every change can be watched, until a compaction removes it.
 //! 5. A key that is attached to a lease is deleted when the lease ends, either because it is revoked or because nobody
 //!    kept it alive. Leases are measured in cluster time, and keep their remaining time when the leader changes,
-//!    with a [grace period](kernel::lease) if little is left.
+//!    with a [grace period](kernel::lease) if little is left. If the keys of an expired lease do not fit into the
+//!    [memory ceiling](CEILINGS), they are deleted in several revisions, and the lease has ended with the first.
 //! 6. In the HTTP interface a key has 1 to [`KEY_BYTES_MAX`] bytes and a value up to [`VALUE_BYTES_MAX`]. A command
 //!    that exceeds them is refused as invalid and changes nothing.
 //! 7. A list returns the keys with a prefix in byte order, page by page. Each page is a consistent view of one moment.
@@ -41,12 +42,12 @@ pub mod export;
 mod failure;
 mod growth;
 pub mod hash;
+mod held_memory;
 pub mod import;
 mod item;
 mod key_history;
 mod keys;
 pub mod leases;
-mod metered_view;
 pub mod model;
 pub mod protobuf;
 pub mod query;
@@ -66,6 +67,7 @@ pub use command::{Command, Expect};
 pub use events::{Event, Events, WatchFilter, is_compacting};
 pub use failure::Failure;
 pub use hash::StoreHash;
+pub use held_memory::CEILINGS;
 pub use item::{Item, LeaseId};
 pub use key_history::{KeyChanges, key_changes};
 pub use keys::KeyRange;

@@ -26,14 +26,14 @@ use crate::{
     auth::{Caller, authorize, failure::AuthFailure},
     command::check_key,
     failure::Failure,
+    held_memory::HeldMemory,
     item::Item,
     keys::KeyRange,
-    metered_view::MeteredView,
     range::{self, Range},
     response::{Invalid, Response},
     state_machine::read_txn,
     store::{
-        self, ITEMS, ReadTables, alarms, guards, items, leases,
+        self, ITEMS, alarms, guards, items, leases,
         users::{self, ROLES, USERS},
     },
     transaction::Transaction,
@@ -107,7 +107,7 @@ impl Query {
         self.respond_within(view, &mut |_| true)
     }
 
-    /// As [`Query::respond`]. After each item of a range, `has_room` gets the size of the response so far, in bytes.
+    /// As [`Query::respond`]. While a range is read, `has_room` gets the memory that it needs so far, in bytes.
     ///
     /// # Errors
     /// [`FatalError::TooMuchWork`] as soon as `has_room` returns false, or another one if the tables cannot be read.
@@ -122,7 +122,7 @@ impl Query {
         };
         match authorize::check_query(view, caller, query)? {
             Some(failure) => Ok(Response::Failed(failure)),
-            None => query.respond_authorized(view, &MeteredView::new(view, has_room)),
+            None => query.respond_authorized(view, &mut HeldMemory::new(has_room)),
         }
     }
 
@@ -138,7 +138,7 @@ impl Query {
     fn respond_authorized(
         &self,
         view: &ReadView,
-        metered: &MeteredView<'_>,
+        memory: &mut HeldMemory<'_>,
     ) -> Result<Response, FatalError> {
         let revision = || store::revision(view);
         match self {
@@ -146,11 +146,11 @@ impl Query {
             Self::List { prefix, after, limit } => {
                 list(view, prefix, after.as_ref(), page_limit(*limit))
             }
-            Self::Range(range) => read(metered, range),
+            Self::Range(range) => read(view, range, memory),
             Self::ReadTxn(transaction) if transaction.writes() => {
                 Ok(Response::Invalid(Invalid::Malformed))
             }
-            Self::ReadTxn(transaction) => read_txn(metered, transaction),
+            Self::ReadTxn(transaction) => read_txn(view, transaction, memory),
             Self::Leases => {
                 Ok(Response::Leases { revision: revision()?, leases: leases::all(view)? })
             }
@@ -225,14 +225,18 @@ fn get(view: &ReadView, key: &Bytes) -> Result<Response, FatalError> {
     })
 }
 
-fn read(view: &impl ReadTables, range: &Range) -> Result<Response, FatalError> {
+fn read(
+    view: &ReadView,
+    range: &Range,
+    memory: &mut HeldMemory<'_>,
+) -> Result<Response, FatalError> {
     if range.keys.first().is_empty() {
         return Ok(Response::Failed(Failure::KeyEmpty));
     }
     if let Some(failure) = range::check_revision(view, range)? {
         return Ok(Response::Failed(failure));
     }
-    let found = range::read(view, range)?;
+    let found = range::read(view, range, memory)?;
     Ok(Response::Range { revision: store::revision(view)?, found })
 }
 

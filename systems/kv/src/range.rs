@@ -5,7 +5,7 @@
 //! modified: least u64, greatest u64 | created: least u64, greatest u64        0 is no bound
 //! ```
 
-use alloc::{collections::BTreeMap, vec::Vec};
+use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use bytes::Bytes;
@@ -13,13 +13,17 @@ use kernel::{DecodeError, FatalError, Reader, Wire, Writer};
 
 use crate::{
     failure::Failure,
+    held_memory::{HeldMemory, item_bytes},
     item::Item,
     keys::KeyRange,
-    store::{self, ITEMS, ItemMeta, ReadTables, items},
+    store::{self, ITEMS, ItemMeta, ReadTables, history, items},
 };
 
 const KEYS_ONLY: u8 = 1;
 const COUNT_ONLY: u8 = 2;
+
+/// A sorted range with a limit collects at least this many items more before it sorts them and drops the last ones.
+const UNSORTED_ITEMS_MIN: usize = 1024;
 
 /// Which items to return, and in which order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +55,17 @@ impl Range {
         matches!(self.keys, KeyRange::One(_))
     }
 
+    /// The most items that the range returns.
+    #[must_use]
+    pub const fn limit(&self) -> usize {
+        match self.limit {
+            _ if self.count_only => 0,
+            _ if self.is_single_key() => 1,
+            0 => usize::MAX,
+            limit => limit as usize,
+        }
+    }
+
     /// Reads all these keys at the current revision, in the order of the keys.
     #[must_use]
     pub const fn of(keys: KeyRange) -> Self {
@@ -78,6 +93,15 @@ pub enum Order {
     Ascending,
     /// The largest first.
     Descending,
+}
+
+impl Order {
+    const fn apply(self, ascending: Ordering) -> Ordering {
+        match self {
+            Self::Any | Self::Ascending => ascending,
+            Self::Descending => ascending.reverse(),
+        }
+    }
 }
 
 /// The field to sort by.
@@ -143,28 +167,34 @@ pub(crate) fn check_revision(
 }
 
 /// Reads the range. [`check_revision`] must have accepted its revision.
-pub(crate) fn read(view: &impl ReadTables, range: &Range) -> Result<RangeResult, FatalError> {
-    let mut collector = RangeCollector { limit: fetch_limit(range), metas: Vec::new(), count: 0 };
+pub(crate) fn read(
+    view: &impl ReadTables,
+    range: &Range,
+    memory: &mut HeldMemory<'_>,
+) -> Result<RangeResult, FatalError> {
+    let mut collector = RangeCollector { range, metas: Vec::new(), count: 0 };
+    let add = |key, meta| collector.add(key, meta, memory);
     if range.revision == 0 || range.revision == store::revision(view)? {
-        for_each_meta(view, &range.keys, |key, meta| collector.add(key, meta))?;
+        for_each_meta(view, &range.keys, add)?;
     } else {
-        read_at_revision(view, &range.keys, range.revision, &mut collector)?;
+        for_each_meta_at(view, &range.keys, range.revision, add)?;
     }
     let RangeCollector { mut metas, count, .. } = collector;
     if range.count_only {
         return Ok(RangeResult { count, ..RangeResult::default() });
     }
-    metas.retain(|(_, meta)| {
-        range.modified.contains(meta.mod_revision) && range.created.contains(meta.create_revision)
-    });
-    sort(view, &mut metas, range)?;
-    let limit = usize::try_from(range.limit).expect("a u32 fits into a usize");
-    let more = limit > 0 && metas.len() > limit;
-    if more {
-        metas.truncate(limit);
+
+    match range.sort_by {
+        SortBy::Value => sort_by_value(view, &mut metas, range.order, memory)?,
+        _ => sort_by_metadata(&mut metas, range),
     }
+    let limit = range.limit();
+    let more = metas.len() > limit;
+    drop_after(limit, &mut metas, memory);
+
     let with_value = |(key, meta): (Bytes, ItemMeta)| {
         let value = if range.keys_only { Bytes::new() } else { meta.value(view)? };
+        memory.hold(value.len())?;
         view.add_response_bytes(key.len() + value.len())?;
         Ok(meta.item(key, value))
     };
@@ -186,111 +216,152 @@ fn fetch_limit(range: &Range) -> usize {
     }
 }
 
-/// Counts all items and collects the first ones up to a limit.
-struct RangeCollector {
-    limit: usize,
+/// Counts all items, and collects those that may be returned.
+struct RangeCollector<'a> {
+    range: &'a Range,
     metas: Vec<(Bytes, ItemMeta)>,
     count: u64,
 }
 
-impl RangeCollector {
-    fn add(&mut self, key: Bytes, meta: ItemMeta) {
+impl RangeCollector<'_> {
+    fn add(
+        &mut self,
+        key: Bytes,
+        meta: ItemMeta,
+        memory: &mut HeldMemory<'_>,
+    ) -> Result<(), FatalError> {
+        let range = self.range;
         self.count += 1;
-        if self.metas.len() < self.limit {
-            self.metas.push((key, meta));
+        let is_within_bounds = range.modified.contains(meta.mod_revision)
+            && range.created.contains(meta.create_revision);
+        if !is_within_bounds || self.metas.len() >= fetch_limit(range) {
+            return Ok(());
         }
+        memory.hold(item_bytes(&key))?;
+        self.metas.push((key, meta));
+
+        // The first few of millions of keys must not need memory for all. One more shows that the limit has cut some off.
+        let needed = range.limit().saturating_add(1);
+        let is_time_to_drop = self.metas.len() / 2 >= needed.max(UNSORTED_ITEMS_MIN);
+        if is_time_to_drop && range.sort_by != SortBy::Value {
+            sort_by_metadata(&mut self.metas, range);
+            drop_after(needed, &mut self.metas, memory);
+        }
+        Ok(())
     }
 }
 
-/// Finds the items at an earlier revision: first for the keys that exist now, then for the deleted keys.
-fn read_at_revision(
+fn drop_after(count: usize, metas: &mut Vec<(Bytes, ItemMeta)>, memory: &mut HeldMemory<'_>) {
+    for (key, _) in metas.drain(count.min(metas.len())..) {
+        memory.release(item_bytes(&key));
+    }
+}
+
+/// As [`for_each_meta`], at an earlier revision. It merges the keys that exist now with the keys in the history index,
+/// which include all deleted ones.
+fn for_each_meta_at(
     view: &impl ReadTables,
     keys: &KeyRange,
     revision: u64,
-    collector: &mut RangeCollector,
+    mut visit: impl FnMut(Bytes, ItemMeta) -> Result<(), FatalError>,
 ) -> Result<(), FatalError> {
-    let mut found = BTreeMap::new();
-    let mut changed_since = Vec::new();
-    for_each_meta(view, keys, |key, meta| {
-        if meta.mod_revision <= revision {
-            found.insert(key, meta);
-        } else {
-            changed_since.push(key);
+    let mut indexed = IndexedKeys::new(view, keys)?;
+    for_each_meta(view, keys, |key, current| {
+        while let Some(earlier) = indexed.next_if(view, |indexed| *indexed < key)? {
+            if let Some(meta) = history::item_at(view, &earlier, revision)? {
+                visit(earlier, meta)?;
+            }
         }
+        let found = match current.mod_revision <= revision {
+            true => Some(current),
+            false => history::item_at(view, &key, revision)?,
+        };
+        // A key that is not found is looked up again as an indexed one, which is a part of an entry's counted work.
+        let Some(meta) = found else { return Ok(()) };
+        indexed.next_if(view, |indexed| *indexed == key)?;
+        visit(key, meta)
     })?;
-    for key in changed_since {
-        if let Some(meta) = store::history::item_at(view, &key, revision)? {
-            found.insert(key, meta);
+    while let Some(later) = indexed.next_if(view, |_| true)? {
+        if let Some(meta) = history::item_at(view, &later, revision)? {
+            visit(later, meta)?;
         }
-    }
-    let mut from = store::history::escape(keys.first());
-    let end = keys.end().map(|end| store::history::escape(&end));
-    while let Some(key) = store::history::first_key(view, &from, end.as_deref())? {
-        from = store::history::HistoryRows::of(&key).end();
-        if found.contains_key(&key) {
-            continue;
-        }
-        if let Some(meta) = store::history::item_at(view, &key, revision)? {
-            found.insert(key, meta);
-        }
-    }
-    for (key, meta) in found {
-        collector.add(key, meta);
     }
     Ok(())
+}
+
+/// The keys of a range that have rows in the history index, in order.
+struct IndexedKeys {
+    next: Option<Bytes>,
+    end: Option<Vec<u8>>,
+}
+
+impl IndexedKeys {
+    fn new(view: &impl ReadTables, keys: &KeyRange) -> Result<Self, FatalError> {
+        let end = keys.end().map(|end| history::escape(&end));
+        let next = history::first_key(view, &history::escape(keys.first()), end.as_deref())?;
+        Ok(Self { next, end })
+    }
+
+    /// Takes the next key if it meets a condition.
+    fn next_if(
+        &mut self,
+        view: &impl ReadTables,
+        is_wanted: impl FnOnce(&Bytes) -> bool,
+    ) -> Result<Option<Bytes>, FatalError> {
+        let Some(key) = self.next.take_if(|key| is_wanted(key)) else {
+            return Ok(None);
+        };
+        let from = history::HistoryRows::of(&key).end();
+        self.next = history::first_key(view, &from, self.end.as_deref())?;
+        Ok(Some(key))
+    }
 }
 
 /// Calls `visit` with the metadata of each of these keys that exists, in order.
 pub(crate) fn for_each_meta(
     view: &impl ReadTables,
     keys: &KeyRange,
-    mut visit: impl FnMut(Bytes, ItemMeta),
+    mut visit: impl FnMut(Bytes, ItemMeta) -> Result<(), FatalError>,
 ) -> Result<(), FatalError> {
     if let KeyRange::One(key) = keys {
-        if let Some(meta) = items::find(view, key)? {
-            visit(key.clone(), meta);
-        }
-        return Ok(());
+        return items::find(view, key)?.map_or(Ok(()), |meta| visit(key.clone(), meta));
     }
     let end = keys.end();
     store::each_row(view, ITEMS, keys.first(), end.as_deref(), |key, row| {
-        visit(key, items::decode(&row)?);
-        Ok(())
+        visit(key, items::decode(&row)?)
     })
 }
 
-fn sort(
-    view: &impl ReadTables,
-    metas: &mut Vec<(Bytes, ItemMeta)>,
-    range: &Range,
-) -> Result<(), FatalError> {
-    let order = |ascending: Ordering| match range.order {
-        Order::Any | Order::Ascending => ascending,
-        Order::Descending => ascending.reverse(),
-    };
-    let number: fn(&ItemMeta) -> u64 = match range.sort_by {
-        SortBy::Key => {
-            metas.sort_by(|(a, _), (b, _)| order(a.cmp(b)));
-            return Ok(());
-        }
-        SortBy::Value => return sort_by_value(view, metas, order),
-        SortBy::Version => |meta| meta.version,
-        SortBy::Created => |meta| meta.create_revision,
-        SortBy::Modified => |meta| meta.mod_revision,
-    };
-    metas.sort_by(|(_, a), (_, b)| order(number(a).cmp(&number(b))));
-    Ok(())
+/// Sorts by any field but the value. Equal items keep their order.
+fn sort_by_metadata(metas: &mut [(Bytes, ItemMeta)], range: &Range) {
+    metas.sort_by(|(key, meta), (other_key, other)| {
+        range.order.apply(match range.sort_by {
+            SortBy::Key => key.cmp(other_key),
+            SortBy::Version => meta.version.cmp(&other.version),
+            SortBy::Created => meta.create_revision.cmp(&other.create_revision),
+            SortBy::Modified => meta.mod_revision.cmp(&other.mod_revision),
+            SortBy::Value => unreachable!("a value is no metadata"),
+        })
+    });
 }
 
 fn sort_by_value(
     view: &impl ReadTables,
     metas: &mut Vec<(Bytes, ItemMeta)>,
-    order: impl Fn(Ordering) -> Ordering,
+    order: Order,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<(), FatalError> {
-    let with_value = |(key, meta): (Bytes, ItemMeta)| Ok((meta.value(view)?, (key, meta)));
-    let mut valued = metas.drain(..).map(with_value).collect::<Result<Vec<_>, FatalError>>()?;
-    valued.sort_by(|(a, _), (b, _)| order(a.cmp(b)));
-    metas.extend(valued.into_iter().map(|(_, meta)| meta));
+    let mut valued = Vec::new();
+    for (key, meta) in metas.drain(..) {
+        let value = meta.value(view)?;
+        memory.hold(value.len())?;
+        valued.push((value, (key, meta)));
+    }
+    valued.sort_by(|(value, _), (other, _)| order.apply(value.cmp(other)));
+    for (value, meta) in valued {
+        memory.release(value.len());
+        metas.push(meta);
+    }
     Ok(())
 }
 

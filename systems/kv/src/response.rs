@@ -194,6 +194,15 @@ impl fmt::Display for Invalid {
 impl core::error::Error for Invalid {}
 
 impl Wire for Response {
+    fn to_bytes(&self) -> Bytes {
+        // A growing buffer would take up to twice the memory that a transaction has counted for its items.
+        let items_bytes =
+            if let Self::Txn { result, .. } = self { result.items_bytes() } else { 0 };
+        let mut writer = Writer::with_capacity(96 + items_bytes);
+        self.encode(&mut writer);
+        writer.into_bytes()
+    }
+
     fn encode(&self, writer: &mut Writer) {
         match self {
             Self::Put { revision, version, previous_revision } => {

@@ -73,12 +73,23 @@ impl<'a> RevisionWriter<'a> {
         Ok(())
     }
 
-    /// Ends a lease and deletes the keys that are attached to it.
-    pub(crate) fn revoke(&mut self, id: LeaseId, lease: Lease) -> Result<(), FatalError> {
-        for key in leases::keys_of(self.tables, id)? {
-            let current = items::find(self.tables, &key)?;
-            self.delete(&key, current.expect("an attached key must exist"))?;
+    /// Deletes keys that are attached to a lease.
+    pub(crate) fn delete_attached(&mut self, keys: &[Bytes]) -> Result<(), FatalError> {
+        for key in keys {
+            let current = items::find(self.tables, key)?;
+            self.delete(key, current.expect("an attached key must exist"))?;
         }
+        Ok(())
+    }
+
+    /// Deletes a lease and `keys`, which are all keys that are attached to it.
+    pub(crate) fn revoke(
+        &mut self,
+        id: LeaseId,
+        lease: Lease,
+        keys: &[Bytes],
+    ) -> Result<(), FatalError> {
+        self.delete_attached(keys)?;
         let existed = self.tables.delete(LEASES, &id.to_key())?
             && self.tables.delete(LEASE_TIMERS, &leases::timer_key(lease.timer, id))?;
         assert!(existed, "a lease must have a timer");

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use kernel::{DecodeError, Reader, Wire, Writer};
 
-use crate::{item::Item, range::RangeResult, response::take_flag};
+use crate::{held_memory::item_bytes, item::Item, range::RangeResult, response::take_flag};
 
 /// The results of a transaction's operations, in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,6 +45,22 @@ pub enum OpResultKind {
     },
     /// The results of the inner transaction.
     Transaction(TxnResult),
+}
+
+impl TxnResult {
+    /// The memory of all returned items in bytes, which is a little more than their encoding takes.
+    pub(crate) fn items_bytes(&self) -> usize {
+        let of_items = |items: &[Item]| {
+            items.iter().map(|item| item_bytes(&item.key) + item.value.len()).sum()
+        };
+        let of_result = |result: &OpResult| match &result.kind {
+            OpResultKind::Range(found) => of_items(&found.items),
+            OpResultKind::Put(previous) => of_items(previous.as_slice()),
+            OpResultKind::Deleted { previous, .. } => of_items(previous),
+            OpResultKind::Transaction(inner) => inner.items_bytes(),
+        };
+        self.results.iter().map(of_result).sum()
+    }
 }
 
 impl Wire for TxnResult {

@@ -8,7 +8,7 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, ReadView, TableId};
+use kernel::{ClusterTime, FatalError, ReadView, TableId, tables::PagedScan};
 
 use crate::{
     metadata::StoreMetadata,
@@ -116,7 +116,8 @@ impl BroadcastLog {
         if sequence >= end {
             return Ok(Some((Vec::new(), end)));
         }
-        let rows = view.scan(self.table(), &sequence.to_be_bytes(), None, READ_MAX)?;
+        let mut scan = PagedScan::new(self.table(), &sequence.to_be_bytes(), None, READ_MAX);
+        let rows = view.next_page(&mut scan)?.unwrap_or_default();
         let end = sequence + rows.len() as u64;
         Ok(Some((rows.into_iter().map(|(_, row)| row).collect(), end)))
     }

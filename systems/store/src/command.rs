@@ -8,7 +8,7 @@
 //! 5                      starts recording changed keys: changes.rs
 //! 6    | batch *         batches of one or several clients, in their order; the reply is a list as well
 //! 7    | report          address and subscriptions of a node: node_reports/, since format 7
-//! 8    | ceiling         the memory that a node can spare for an entry: memory_ceilings.rs, since format 21
+//! 8    | ceiling         the memory that a node can spare for an entry: memory_meter.rs, since format 21
 //!
 //! batch    1 for RESP3 u8 | database u8 | flags u8: 1 transaction, 2 has permissions, 4 has a writer,
 //!          8 traces its scripts
@@ -25,11 +25,10 @@ use alloc::vec::Vec;
 use core::borrow::Borrow;
 
 use bytes::Bytes;
-use kernel::{DecodeError, Reader, Wire, Writer};
+use kernel::{DecodeError, MemoryCeiling, Reader, Wire, Writer};
 
 use crate::{
-    memory_ceilings::MemoryCeiling, metadata::Setting, node_reports::NodeReport,
-    permissions::Permissions, reply::ProtocolVersion,
+    metadata::Setting, node_reports::NodeReport, permissions::Permissions, reply::ProtocolVersion,
 };
 
 /// The flags of a batch.
@@ -68,7 +67,7 @@ pub enum Command {
     /// report all its subscriptions again. Allowed once the group writes [`NODES_REPORT`](crate::NODES_REPORT).
     Report(NodeReport),
     /// The memory that a node can spare for an entry. Allowed once the group writes
-    /// [`ANNOUNCES_CEILINGS`](crate::ANNOUNCES_CEILINGS).
+    /// [`CEILINGS`](crate::CEILINGS).
     Ceiling(MemoryCeiling),
 }
 

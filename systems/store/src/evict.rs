@@ -1,5 +1,8 @@
 //! Eviction: deletes keys when the memory limit (`maxmemory`) is reached, by the policy that is set.
 
+use alloc::vec::Vec;
+
+use bytes::Bytes;
 use kernel::{FatalError, Rng};
 
 use crate::{
@@ -8,11 +11,18 @@ use crate::{
     pubsub::PubSubMessage,
     slots::SCAN_POSITION_MAX,
     timers,
-    value::{Expiry, StoredValue},
+    value::Expiry,
 };
 
 /// How many keys are compared to find one to evict, as `maxmemory-samples` in Redis.
 const SAMPLE_SIZE: usize = 16;
+
+/// A sampled key, without its value, which can be large.
+struct Candidate {
+    key: Bytes,
+    expires: Option<Expiry>,
+    revision: u64,
+}
 
 /// The maximum number of keys evicted for one command. If one large value leaves the store over its limit, the next
 /// command continues evicting.
@@ -105,24 +115,25 @@ fn evict(
         if keyspace.len() == 0 {
             continue;
         }
-        let (mut sample, _) = keyspace.keys_from(rng.between(0, SCAN_POSITION_MAX), SAMPLE_SIZE)?;
+        let mut sample = Vec::new();
+        add_to_sample(keyspace, rng.between(0, SCAN_POSITION_MAX), &mut sample)?;
         if sample.len() < SAMPLE_SIZE {
-            sample.extend(keyspace.keys_from(0, SAMPLE_SIZE - sample.len())?.0);
+            add_to_sample(keyspace, 0, &mut sample)?;
         }
         let only_expiring = matches!(
             eviction,
             Eviction::ExpiringOldest | Eviction::ExpiringRandom | Eviction::ExpiringSoonest
         );
         let candidates =
-            sample.into_iter().filter(|(_, stored)| !only_expiring || stored.expires.is_some());
+            sample.into_iter().filter(|candidate| !only_expiring || candidate.expires.is_some());
         let victim = match eviction {
             Eviction::AnyRandom | Eviction::ExpiringRandom => candidates.into_iter().next(),
             Eviction::ExpiringSoonest => {
-                candidates.min_by_key(|(_, stored)| expiry_ms(keyspace, stored))
+                candidates.min_by_key(|candidate| expiry_ms(keyspace, candidate.expires))
             }
-            _ => candidates.min_by_key(|(_, stored)| stored.revision),
+            _ => candidates.min_by_key(|candidate| candidate.revision),
         };
-        if let Some((key, _)) = victim {
+        if let Some(Candidate { key, .. }) = victim {
             return evict_key(keyspace, &key).map(|()| true);
         }
     }
@@ -147,12 +158,25 @@ fn evict_key(keyspace: &mut Keyspace<'_>, key: &[u8]) -> Result<(), FatalError> 
     keyspace.notify(PubSubMessage::EVICTED, "evicted", key)
 }
 
-fn expiry_ms(keyspace: &Keyspace<'_>, stored: &StoredValue) -> u64 {
-    match stored.expires {
+fn expiry_ms(keyspace: &Keyspace<'_>, expires: Option<Expiry>) -> u64 {
+    match expires {
         None => u64::MAX,
         Some(Expiry::Cluster(cluster_time)) => cluster_time.0 / 1_000_000,
         Some(Expiry::Wall { ms }) => {
             ms.saturating_sub(keyspace.now.wall_ms) + keyspace.now.cluster_time.0 / 1_000_000
         }
     }
+}
+
+/// Fills a sample with the keys from a scan position on.
+fn add_to_sample(
+    keyspace: &mut Keyspace<'_>,
+    position: u64,
+    sample: &mut Vec<Candidate>,
+) -> Result<(), FatalError> {
+    let added = keyspace.visit_keys(position, SAMPLE_SIZE - sample.len(), 0, |_, key, stored| {
+        sample.push(Candidate { key, expires: stored.expires, revision: stored.revision });
+        Ok(())
+    });
+    added.map(drop)
 }

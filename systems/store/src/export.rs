@@ -115,9 +115,8 @@ fn each_key(
     let mut keyspace = Keyspace::read_only(view, database)?;
     let mut next = Some(0);
     while let Some(position) = next {
-        let keys;
-        (keys, next) = keyspace.keys_from(position, KEYS_PER_PAGE)?;
-        keys.iter().try_for_each(|(name, stored)| visit(name, stored))?;
+        next = keyspace
+            .visit_keys(position, KEYS_PER_PAGE, 0, |_, name, stored| visit(&name, &stored))?;
     }
     Ok(())
 }

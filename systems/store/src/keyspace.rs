@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, FormatVersion, ReadView, Wire};
+use kernel::{ClusterTime, FatalError, FormatVersion, ReadView, Wire, tables::PagedScan};
 
 use crate::{
     changes::ChangedKeys,
@@ -373,46 +373,52 @@ impl<'t> Keyspace<'t> {
         Ok(())
     }
 
-    /// A page of keys in scan order, starting at `position`, and the next position if there are more keys.
+    /// A page of keys in scan order, starting at `position`, and the next position if there are more keys. The values
+    /// can be large, so a page of many keys needs [`Keyspace::visit_keys`].
     pub(crate) fn keys_from(&mut self, position: u64, limit: usize) -> Result<KeyPage, FatalError> {
-        self.keys_from_aligned(position, limit, 0)
+        let mut keys = Vec::new();
+        let next = self.visit_keys(position, limit, 0, |_, key, stored| {
+            keys.push((key, stored));
+            Ok::<_, FatalError>(())
+        })?;
+        Ok((keys, next))
     }
 
-    /// As [`Keyspace::keys_from`]. The lowest `zero_bits` of the next position are zero, so a cursor can omit them.
-    pub(crate) fn keys_from_aligned(
+    /// Passes the keys of a page to `visit`, and returns the next position if there are more keys. The lowest
+    /// `zero_bits` of that position are zero, so a cursor can omit them.
+    pub(crate) fn visit_keys<E: From<FatalError>>(
         &mut self,
         position: u64,
         limit: usize,
         zero_bits: u32,
-    ) -> Result<KeyPage, FatalError> {
-        let omitted = (1 << zero_bits) - 1;
+        mut visit: impl FnMut(&StoreTables<'t>, Bytes, StoredValue) -> Result<(), E>,
+    ) -> Result<Option<u64>, E> {
         let namespace = self.namespace();
-        let mut keys = Vec::new();
-        let mut from = [&[namespace][..], &position.to_be_bytes()].concat();
+        let end = [namespace + 1];
+        let mut from = Bytes::from([&[namespace][..], &position.to_be_bytes()].concat());
         loop {
-            let rows = self.tables.scan(KEYS, &from, Some(&[namespace + 1]), limit.max(1))?;
-            let Some((last, _)) = rows.last() else {
-                return Ok((keys, None));
-            };
-            let next = (position_of(last) | omitted)
-                .checked_add(1)
-                .expect("scan positions are far below the limit");
-            from = kernel::tables::successor(last).to_vec();
-            let is_end = rows.len() < limit;
-            for (row_key, row) in rows {
-                let mut stored = decode_row(row)?;
-                self.hide_expired_fields(&mut stored.value)?;
-                if !self.has_expired(stored.expires)? && !stored.value.is_empty() {
-                    keys.push((row_key.slice(ROW_PREFIX_BYTES..), stored));
+            let mut scan = PagedScan::new(KEYS, &from, Some(&end), limit.max(1));
+            while let Some(rows) = self.tables.next_page(&mut scan)? {
+                for (row_key, row) in rows {
+                    let mut stored = decode_row(row)?;
+                    self.hide_expired_fields(&mut stored.value)?;
+                    if !self.has_expired(stored.expires)? && !stored.value.is_empty() {
+                        visit(&self.tables, row_key.slice(ROW_PREFIX_BYTES..), stored)?;
+                    }
                 }
             }
-            if is_end {
-                return Ok((keys, None));
+            if scan.is_at_end_of_range() {
+                return Ok(None);
             }
+
             // Keys with the same position stay on one page, since the next page begins after that position.
-            let next_row = self.tables.scan(KEYS, &from, Some(&[namespace + 1]), 1)?;
+            from = scan.position().clone();
+            let next = (position_of(&from) | ((1 << zero_bits) - 1))
+                .checked_add(1)
+                .expect("scan positions are far below the limit");
+            let next_row = self.tables.scan(KEYS, &from, Some(&end), 1)?;
             if next_row.first().is_none_or(|(row_key, _)| position_of(row_key) >= next) {
-                return Ok((keys, (!next_row.is_empty()).then_some(next)));
+                return Ok((!next_row.is_empty()).then_some(next));
             }
         }
     }
@@ -492,9 +498,14 @@ mod tests {
         let mut found = BTreeSet::new();
         let mut position = Some(0);
         while let Some(from) = position {
-            let (keys, next) = keyspace.keys_from_aligned(from, 5, ZERO_BITS).unwrap();
+            let mut keys = alloc::vec::Vec::new();
+            let keep = |_: &StoreTables<'_>, key, _| {
+                keys.push(key);
+                Ok::<_, kernel::FatalError>(())
+            };
+            let next = keyspace.visit_keys(from, 5, ZERO_BITS, keep).unwrap();
             assert!(next.is_none_or(|next| next.trailing_zeros() >= ZERO_BITS && next > from));
-            for (key, _) in keys {
+            for key in keys {
                 assert!(next.is_none_or(|next| scan_position(&key) < next));
                 assert!(found.insert(key), "each key is in one page");
             }

@@ -52,7 +52,6 @@ mod key_misses;
 mod keyspace;
 mod listener;
 mod memory;
-mod memory_ceilings;
 mod memory_meter;
 mod metadata;
 pub mod model;
@@ -100,7 +99,7 @@ pub use command::{Batch, ChunkedArg, Command, CommandArgs, WatchedKey};
 pub use evict::USED_BYTES_MIN;
 pub use keyspace::Lookups;
 pub use listener::{ChangeListener, EntryChanges, KeyHash};
-pub use memory_ceilings::{ANNOUNCES_CEILINGS, MemoryCeiling};
+pub use memory_meter::CEILINGS;
 pub use metadata::{DATABASES, Eviction, Setting, Settings};
 pub use node_reports::{
     NODES_REPORT, NodeReport, REPORT_TIMEOUT_NS, SubscriptionKind, redis_addresses,

@@ -11,9 +11,9 @@
 //! Both numbers are the same on every replica. An entry that exceeds its allowance is rolled back and refused; a read
 //! gets an error.
 //!
-//! If nodes have a memory limit, a *ceiling* applies too. An entry gets the [lowest one](crate::memory_ceilings) of all
-//! members, and a read gets its own node's. Unlike the allowance, the ceiling also counts rows that replace others of
-//! the same size, and the items that the running command has copied.
+//! If nodes have a memory limit, a *ceiling* applies too. An entry gets the [lowest one](kernel::memory_ceiling) of
+//! all members, and a read gets its own node's. Unlike the allowance, the ceiling also counts rows that replace others
+//! of the same size, and the items that the running command has copied.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{
@@ -22,16 +22,22 @@ use core::{
 };
 
 use kernel::{
-    FatalError, TableId,
+    CeilingRow, FatalError, FormatVersion, MemoryCeiling, TableId,
     tables::{MEMORY_LIMITED_SINCE, pair_hash},
 };
 
 use crate::{
     context::{CommandContext, CommandResult, refuse},
-    memory_ceilings,
     reply::Reply,
-    tables::StoreTables,
+    tables::{METADATA, StoreTables},
 };
+
+/// Where the ceilings of the members are stored.
+pub const CEILINGS: CeilingRow =
+    CeilingRow { table: METADATA, key: b"ceilings", since: FormatVersion(21) };
+
+/// From this format on, [`StoreTables::hold_list`] counts against the ceiling of an entry.
+const COUNTS_LISTS: FormatVersion = FormatVersion(22);
 
 /// The allowance of a request without any input, in bytes. A script cannot receive a longer reply.
 pub(crate) const BASE_BYTES: u64 = 256 << 20;
@@ -54,7 +60,7 @@ const LARGE_ROW_BYTES: u64 = 128 << 10;
 const ROW_OVERHEAD_BYTES: u64 = 160;
 
 /// The memory that a copied item takes besides its bytes: its allocation, and its slots in a vector and a map.
-const ITEM_OVERHEAD_BYTES: u64 = 96;
+pub(crate) const ITEM_OVERHEAD_BYTES: u64 = 96;
 
 /// A request asks the node's caches to make room each time that it has read, written or copied so many bytes.
 const ROOM_STEP_BYTES: u64 = 4 << 20;
@@ -210,10 +216,18 @@ impl MemoryMeter {
 }
 
 impl StoreTables<'_> {
+    /// Replaces the ceiling of a member.
+    pub(crate) fn store_ceiling(&mut self, ceiling: MemoryCeiling) -> Result<(), FatalError> {
+        match CEILINGS.value_after(ceiling, self.writable())? {
+            Some(value) => self.put(CEILINGS.table, CEILINGS.key, &value),
+            None => self.delete(CEILINGS.table, CEILINGS.key).map(drop),
+        }
+    }
+
     /// Limits the entry to the lowest ceiling of the members.
     pub(crate) fn apply_lowest_ceiling(&mut self) -> Result<(), FatalError> {
         // Earlier versions do not read this row, and all replicas must count the same work.
-        if let Some(bytes) = self.uncounted(|tables| memory_ceilings::lowest(tables))? {
+        if let Some(bytes) = self.uncounted(|tables| CEILINGS.lowest(tables))? {
             self.memory.set_ceiling(bytes);
         }
         Ok(())
@@ -228,6 +242,26 @@ impl StoreTables<'_> {
         }
         self.memory.copied_bytes.update(|copied| copied + bytes as u64 + ITEM_OVERHEAD_BYTES);
         self.require_room(0)
+    }
+
+    /// Counts `bytes` more of a list or a buffer that the running command keeps. As for [`StoreTables::hold_copy`],
+    /// only a ceiling limits them.
+    #[inline]
+    pub(crate) fn hold_list(&self, bytes: usize) -> Result<(), FatalError> {
+        let is_counted = self.memory.ceiling_bytes != u64::MAX
+            && (self.is_read_only() || self.writes_format(COUNTS_LISTS));
+        if !is_counted {
+            return Ok(());
+        }
+        self.memory.copied_bytes.update(|copied| copied + bytes as u64);
+        self.require_room(0)
+    }
+
+    /// Stops counting `bytes` of a list that the command has dropped again.
+    pub(crate) fn release_list(&self, bytes: usize) {
+        if self.is_read_only() || self.writes_format(COUNTS_LISTS) {
+            self.memory.copied_bytes.update(|copied| copied.saturating_sub(bytes as u64));
+        }
     }
 
     /// Fails unless `bytes` more fit below the ceiling.

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use core::array;
 
 use bytes::Bytes;
-use kernel::{DecodeError, FatalError, FormatVersion, Reader, Wire, Writer};
+use kernel::{DecodeError, FatalError, FormatVersion, Reader, Wire, Writer, tables::PagedScan};
 
 use crate::{
     keyspace::{Keyspace, ROW_PREFIX_BYTES, decode_row, position_of, row_key},
@@ -129,16 +129,18 @@ impl StoreTables<'_> {
         };
         // A scan from the beginning would have to skip all rows that were deleted since the last flush.
         let from = [&[namespace][..], &deleted_before.to_be_bytes()].concat();
-        let rows = self.scan(KEYS, &from, Some(&[namespace + 1]), limit)?;
-        let namespaces = &mut self.metadata.namespaces;
-        match rows.last() {
-            Some((last, _)) if rows.len() == limit => namespaces.deleted_before = position_of(last),
-            _ => {
-                namespaces.dropped.remove(0);
-                namespaces.deleted_before = 0;
+        let mut scan = PagedScan::new(KEYS, &from, Some(&[namespace + 1]), limit);
+        while let Some(rows) = self.next_page(&mut scan)? {
+            for (name, row) in rows {
+                self.metadata.namespaces.deleted_before = position_of(&name);
+                self.delete_dropped_row(&name, row)?;
             }
         }
-        rows.into_iter().try_for_each(|(name, row)| self.delete_dropped_row(&name, row))
+        if scan.is_at_end_of_range() {
+            self.metadata.namespaces.dropped.remove(0);
+            self.metadata.namespaces.deleted_before = 0;
+        }
+        Ok(())
     }
 
     /// Deletes a key of a dropped namespace whose timer has fired.

@@ -18,7 +18,8 @@ use crate::{
     chunks::CHUNKS_BYTES_MAX,
     import::{self, Import},
     keyspace::Keyspace,
-    memory_ceilings, node_reports,
+    memory_meter::CEILINGS,
+    node_reports,
     stored_scripts::{self, ClassUsage, ScriptClass},
     tables::{
         CHUNKS, INVALIDATIONS, METADATA, NODE_REPORTS, REMOVALS, SCRIPT_USES, SCRIPTS, StoreTables,
@@ -51,7 +52,7 @@ const ROWS: [(TableId, &[u8], OverheadKind); 9] = [
     (INVALIDATIONS, &[], OverheadKind::Invalidations),
     (REMOVALS, &[], OverheadKind::Removals),
     (NODE_REPORTS, &[], OverheadKind::Reports),
-    (METADATA, memory_ceilings::ROW, OverheadKind::Reports),
+    (METADATA, CEILINGS.key, OverheadKind::Reports),
     (METADATA, import::ROW, OverheadKind::Import),
     (CHUNKS, &[], OverheadKind::Chunks),
     (TIMERS, &[CHUNK_EXPIRY], OverheadKind::Chunks),

@@ -11,6 +11,7 @@ use rdb::Encoder;
 use crate::{
     VALUE_BYTES_MAX,
     hashes::Hash,
+    memory_meter::ITEM_OVERHEAD_BYTES,
     slots::{hash_prefix, member},
     sorted_sets::{build_order, decode_ordered},
     stream_groups::{PendingEntry, StreamGroups},
@@ -132,12 +133,17 @@ const fn continue_below_limit(length: usize) -> ControlFlow<()> {
 fn encode_stream(tables: &StoreTables<'_>, stream: &Stream) -> Result<Option<Vec<u8>>, TreeError> {
     let mut entries = Vec::new();
     let mut length = 0;
+    let mut held = Ok(());
     stream.entries.walk(tables, 0..stream.entries.len(), Direction::Forward, |item| {
-        let fields = unpack(item.value).into_iter().map(Bytes::copy_from_slice).collect();
+        let fields: Vec<Bytes> =
+            unpack(item.value).into_iter().map(Bytes::copy_from_slice).collect();
+        held =
+            tables.hold_list(item.value.len() + (1 + fields.len()) * ITEM_OVERHEAD_BYTES as usize);
         entries.push(rdb::StreamEntry { id: StreamId::of_key(item.key).into(), fields });
         length += item.value.len();
-        continue_below_limit(length)
+        if held.is_ok() { continue_below_limit(length) } else { ControlFlow::Break(()) }
     })?;
+    held?;
     if length as u64 > VALUE_BYTES_MAX {
         return Ok(None);
     }
@@ -162,6 +168,7 @@ fn encode_groups(
         for (name, consumer) in groups.consumers(tables, &group)? {
             for id in groups.pending_from(tables, &consumer, StreamId::default(), u64::MAX)? {
                 let entry = groups.pending_entry(tables, &group, id)?.ok_or(TreeError::Damaged)?;
+                tables.hold_list(2 * size_of::<rdb::Pending>())?;
                 pending.push(rdb::Pending {
                     id: id.into(),
                     consumer: consumers.len(),

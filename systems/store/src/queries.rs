@@ -153,10 +153,11 @@ pub fn list_keys(
     let mut searched = 0;
     loop {
         let page_limit = (limit - keys.len()).max(KEYS_AT_ONCE_MIN);
-        let (found, next) = keyspace.keys_from(position, page_limit)?;
+        let next = keyspace.visit_keys(position, page_limit, 0, |_, key, stored| {
+            keys.extend(Some(listed_key(now, key, &stored)).filter(&is_wanted));
+            Ok::<_, FatalError>(())
+        })?;
         searched += page_limit;
-        let found = found.into_iter().map(|(key, stored)| listed_key(now, key, &stored));
-        keys.extend(found.filter(&is_wanted));
         match next {
             Some(next) if keys.len() < limit && searched < searched_max => position = next,
             next => return Ok(KeyList { keys, next, total: keyspace.len() }),

@@ -307,7 +307,7 @@ fn execute_entry(
             )?);
         }
         Some(Command::Ceiling(ceiling)) => {
-            ceiling.store(&mut keyspace.tables)?;
+            keyspace.tables.store_ceiling(ceiling)?;
             reply.ok();
         }
         Some(Command::Track) => reply.length(start_tracking(&mut keyspace.tables, now)),

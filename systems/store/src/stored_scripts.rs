@@ -10,7 +10,10 @@
 use alloc::{format, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{DecodeError, FatalError, Reader, Tables, Wire, Writer, tables::successor};
+use kernel::{
+    DecodeError, FatalError, Reader, Tables, Wire, Writer,
+    tables::{PagedScan, successor},
+};
 
 use crate::{
     keyspace::Keyspace,
@@ -141,7 +144,7 @@ fn evict_oldest(keyspace: &mut Keyspace<'_>, class: ScriptClass) -> Result<(), F
 pub(crate) fn flush(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     keyspace.script_cache.clear();
     let tables = &mut keyspace.tables;
-    for (digest, _) in tables.scan(SCRIPTS, &[], None, usize::MAX)? {
+    for digest in tables.scan_keys(PagedScan::new(SCRIPTS, &[], None, usize::MAX))? {
         tables.delete(SCRIPTS, &digest)?;
     }
     if let Some(overhead) = &mut tables.overhead {

@@ -16,7 +16,7 @@
 use alloc::{collections::BinaryHeap, vec, vec::Vec};
 use core::{
     cmp::Reverse,
-    ops::{ControlFlow, Range},
+    ops::Range,
 };
 
 use bytes::Bytes;
@@ -24,9 +24,10 @@ use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{
     idle_clock::IdleClock,
-    streams::StreamId,
+    memory_meter::ITEM_OVERHEAD_BYTES,
+    streams::{LISTED_ID_BYTES, StreamId},
     tables::StoreTables,
-    tree::{Direction, NewItem, Tree, TreeError},
+    tree::{NewItem, Tree, TreeError},
 };
 
 /// The kinds of rows that a group or a consumer has.
@@ -189,12 +190,12 @@ impl StreamGroups {
     ) -> Result<Vec<(Bytes, T)>, TreeError> {
         let mut found = Vec::new();
         let range = self.range(tables, owner, NAMES)?;
-        self.rows.walk(tables, range, Direction::Forward, |item| {
+        self.rows.try_walk(tables, range, |item| {
             found.push((
                 Bytes::copy_from_slice(name_of(item.key)),
                 Bytes::copy_from_slice(item.value),
             ));
-            ControlFlow::Continue(())
+            tables.hold_list(item.key.len() + item.value.len() + 2 * ITEM_OVERHEAD_BYTES as usize)
         })?;
         found.into_iter().map(|(name, row)| Ok((name, decode(row)?))).collect()
     }
@@ -413,14 +414,15 @@ impl StreamGroups {
     ) -> Result<BinaryHeap<Reverse<(u64, StreamId)>>, TreeError> {
         let mut found = BinaryHeap::new();
         let range = self.range(tables, group.number, PENDING)?;
-        self.rows.walk(tables, range, Direction::Forward, |item| {
+        self.rows.try_walk(tables, range, |item| {
             let ms = u64::from_le_bytes(
                 *item.value[8..].first_chunk().expect("the time follows the consumer"),
             );
             if clock.idle_ms(ms).is_some_and(|idle_ms| idle_ms >= idle_ms_min) {
                 found.push(Reverse((ms, StreamId::of_key(name_of(item.key)))));
+                tables.hold_list(2 * size_of::<(u64, StreamId)>())?;
             }
-            ControlFlow::Continue(())
+            Ok(())
         })?;
         Ok(found)
     }
@@ -446,9 +448,9 @@ impl StreamGroups {
         range: Range<u64>,
     ) -> Result<Vec<StreamId>, TreeError> {
         let mut ids = Vec::new();
-        self.rows.walk(tables, range, Direction::Forward, |item| {
+        self.rows.try_walk(tables, range, |item| {
             ids.push(StreamId::of_key(name_of(item.key)));
-            ControlFlow::Continue(())
+            tables.hold_list(LISTED_ID_BYTES)
         })?;
         Ok(ids)
     }

@@ -4,7 +4,7 @@
 //! the list of its fields and values, each with its length in front.
 
 use alloc::{format, string::String, vec::Vec};
-use core::ops::{ControlFlow, Range};
+use core::ops::Range;
 
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
@@ -13,7 +13,7 @@ use crate::{
     idle_clock::IdleClock,
     stream_groups::{Group, PendingEntry, StreamGroups},
     tables::StoreTables,
-    tree::{Direction, Tree, TreeError},
+    tree::{Tree, TreeError},
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,6 +28,9 @@ pub(crate) struct Stream {
     /// The consumer groups. Since format 7.
     pub(crate) groups: StreamGroups,
 }
+
+/// The memory of an id in a growing list, in bytes.
+pub(crate) const LISTED_ID_BYTES: usize = 2 * size_of::<StreamId>();
 
 /// Counts the entries that a group has read, unless deletions make the count unknown.
 #[derive(Clone, Copy, Debug)]
@@ -121,9 +124,9 @@ impl Stream {
         range: Range<u64>,
     ) -> Result<Vec<StreamId>, TreeError> {
         let mut ids = Vec::new();
-        self.entries.walk(tables, range, Direction::Forward, |item| {
+        self.entries.try_walk(tables, range, |item| {
             ids.push(StreamId::of_key(item.key));
-            ControlFlow::Continue(())
+            tables.hold_list(LISTED_ID_BYTES)
         })?;
         Ok(ids)
     }

@@ -24,6 +24,7 @@ mod key;
 mod last_read;
 mod memtable;
 mod merge;
+mod paged_scan;
 mod prefetch;
 mod read_tables;
 mod read_view;
@@ -58,6 +59,7 @@ pub use hot_rows::{HOT_VALUE_BYTES_MAX, HotKey};
 pub use key::{Key, KeyRef, head_of};
 use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
+pub use paged_scan::PagedScan;
 pub use prefetch::{KeyGroup, PREFETCHED_KEYS_MAX, prefetch_rows};
 pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
@@ -348,7 +350,8 @@ impl Tables {
         })
     }
 
-    /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table.
+    /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table. Rows that can
+    /// be large need a [`PagedScan`].
     ///
     /// # Errors
     /// A [`FatalError`] if the storage cannot be read.
@@ -359,11 +362,27 @@ impl Tables {
         to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        let limit = limit.min(self.work.rows_left());
+        let limit = scan::Limit::of_rows(limit.min(self.work.rows_left()));
         let rows = scan::scan(self.layers(), table, from, to, limit, &self.budget)?;
         self.work.read(0)?;
         rows.iter().try_for_each(|(_, value)| self.work.read(value.len()))?;
         Ok(rows)
+    }
+
+    /// The next rows of a scan; `None` after the last ones.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the storage cannot be read.
+    pub fn next_page(
+        &self,
+        scan: &mut PagedScan,
+    ) -> Result<Option<Vec<(Bytes, Bytes)>>, FatalError> {
+        if !scan.has_begun() {
+            self.work.read(0)?;
+        }
+        let page = scan.read(self.layers(), self.work.rows_left(), &self.budget)?;
+        page.iter().flatten().try_for_each(|(_, value)| self.work.read(value.len()))?;
+        Ok(page)
     }
 
     /// A view of the tables as they are now.

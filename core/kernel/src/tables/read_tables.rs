@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{ReadView, TableId, Tables, coding_cost, successor};
+use super::{PagedScan, ReadView, TableId, Tables, coding_cost};
 use crate::outcome::FatalError;
 
-/// How many rows are read at a time, so that long values do not need much memory.
+/// How many rows [`each_row`] reads with one scan. The counted work of an entry depends on this number.
 const ROWS_AT_ONCE: usize = 64;
 
 /// Tables that can be read.
@@ -41,6 +41,12 @@ pub trait ReadTables {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError>;
 
+    /// The next rows of a scan; `None` after the last ones.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the storage cannot be read.
+    fn next_page(&self, scan: &mut PagedScan) -> Result<Option<Vec<(Bytes, Bytes)>>, FatalError>;
+
     /// Adds bytes of a response to the work of the current entry, see [`Tables::add_response_bytes`]. A query has no
     /// work limit, but may have a budget.
     ///
@@ -73,6 +79,10 @@ impl ReadTables for Tables {
         Self::scan(self, table, from, to, limit)
     }
 
+    fn next_page(&self, scan: &mut PagedScan) -> Result<Option<Vec<(Bytes, Bytes)>>, FatalError> {
+        Self::next_page(self, scan)
+    }
+
     fn add_response_bytes(&self, bytes: usize) -> Result<(), FatalError> {
         Self::add_response_bytes(self, bytes)
     }
@@ -102,6 +112,10 @@ impl ReadTables for ReadView {
         Self::scan(self, table, from, to, limit)
     }
 
+    fn next_page(&self, scan: &mut PagedScan) -> Result<Option<Vec<(Bytes, Bytes)>>, FatalError> {
+        Self::next_page(self, scan)
+    }
+
     fn add_response_bytes(&self, bytes: usize) -> Result<(), FatalError> {
         self.budget.spend(coding_cost(bytes))
     }
@@ -118,19 +132,15 @@ pub fn each_row<E: From<FatalError>>(
     to: Option<&[u8]>,
     mut take: impl FnMut(Bytes, Bytes) -> Result<(), E>,
 ) -> Result<(), E> {
-    let mut from = Bytes::copy_from_slice(from);
+    let mut scan = PagedScan::new(table, from, to, ROWS_AT_ONCE);
     loop {
-        let rows = view.scan(table, &from, to, ROWS_AT_ONCE)?;
-        let is_last = rows.len() < ROWS_AT_ONCE;
-        if let Some((last, _)) = rows.last() {
-            from = successor(last);
+        while let Some(rows) = view.next_page(&mut scan)? {
+            rows.into_iter().try_for_each(|(key, row)| take(key, row))?;
         }
-        for (key, row) in rows {
-            take(key, row)?;
-        }
-        if is_last {
+        if scan.is_at_end_of_range() {
             return Ok(());
         }
+        scan = PagedScan::new(table, scan.position(), to, ROWS_AT_ONCE);
     }
 }
 

@@ -117,7 +117,18 @@ impl ReadView {
         to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        scan::scan(self.layers(), table, from, to, limit, &self.budget)
+        scan::scan(self.layers(), table, from, to, scan::Limit::of_rows(limit), &self.budget)
+    }
+
+    /// The next rows of a scan; `None` after the last ones.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the storage cannot be read.
+    pub fn next_page(
+        &self,
+        scan: &mut super::PagedScan,
+    ) -> Result<Option<Vec<(Bytes, Bytes)>>, FatalError> {
+        scan.read(self.layers(), usize::MAX, &self.budget)
     }
 
     /// As [`Tables::prefetch`](super::Tables::prefetch).

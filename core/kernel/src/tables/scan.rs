@@ -15,6 +15,7 @@ use super::{
     budget::SEARCH_COST,
     copy_cost, full_key,
     merge::Layers,
+    paged_scan::PAGE_BYTES,
     successor,
     tree::{Cursor, Place},
     with_full_key,
@@ -26,14 +27,27 @@ const PAGE_ROWS_MAX: usize = 1024;
 
 type Row = (Bytes, Bytes);
 
-/// The first `limit` pairs of `table` in the range, with keys as in the table. Every visited row is charged to the
-/// budget, including deleted rows.
+/// Where a scan ends: after so many rows, or with the row that takes the keys and values beyond so many bytes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limit {
+    pub(super) rows: usize,
+    pub(super) bytes: usize,
+}
+
+impl Limit {
+    pub(super) const fn of_rows(rows: usize) -> Self {
+        Self { rows, bytes: usize::MAX }
+    }
+}
+
+/// The first pairs of `table` in the range, with keys as in the table. Every visited row is charged to the budget,
+/// including deleted rows.
 pub(super) fn scan(
     layers: Layers<'_>,
     table: TableId,
     from: &[u8],
     to: Option<&[u8]>,
-    limit: usize,
+    limit: Limit,
     budget: &Budget,
 ) -> Result<Vec<Row>, FatalError> {
     with_full_key(table, from, |first| match to {
@@ -46,7 +60,7 @@ fn scan_full(
     layers: Layers<'_>,
     first: &[u8],
     end: &[u8],
-    limit: usize,
+    limit: Limit,
     budget: &Budget,
 ) -> Result<Vec<Row>, FatalError> {
     budget.read(first.len())?;
@@ -54,15 +68,18 @@ fn scan_full(
     if first >= end {
         return Ok(rows);
     }
-    let stored = Pages::new(&**layers.storage, first, end, limit);
+    let stored = Pages::new(&**layers.storage, first, end, limit.rows);
     let older = Overlay::new(layers.frozen, first, end, stored);
     let mut all = Overlay::new(Some(layers.active), first, end, older);
-    while rows.len() < limit
+    let mut bytes = 0;
+    while rows.len() < limit.rows
+        && bytes <= limit.bytes
         && let Some((mut key, value)) = all.next(budget)?
     {
         let value = layers.active.hot_value(&key).map_or(value, Bytes::copy_from_slice);
         budget.spend(1 + copy_cost(key.len() + value.len()))?;
         key.advance(1);
+        bytes += key.len() + value.len();
         rows.push((key, value));
     }
     Ok(rows)
@@ -178,12 +195,11 @@ impl<'a> Rows<'a> for Pages<'a> {
     fn next(&mut self, budget: &Budget) -> Result<Option<Row>, FatalError> {
         if self.page.len() == 0 && !self.is_last {
             let from = self.after_page.as_deref().unwrap_or(self.first);
-            // A page that is cut short by the byte limit exhausts the budget, so it is not mistaken for the last page.
-            let bytes_max = budget.bytes_left(COPIED_BYTES_PER_UNIT);
+            let bytes_max = budget.bytes_left(COPIED_BYTES_PER_UNIT).min(PAGE_BYTES);
             let page = self.storage.scan_within(from, self.end, self.length, bytes_max)?;
             let bytes = page.iter().map(|(key, value)| key.len() + value.len()).sum();
             budget.spend(SEARCH_COST + page.len() as u64 + copy_cost(bytes))?;
-            self.is_last = page.len() < self.length;
+            self.is_last = page.len() < self.length && bytes <= bytes_max;
             self.after_page = page.last().map(|(key, _)| successor(key));
             self.page = page.into_iter();
             // A scan needs another page if it is long, or if it passes deleted rows.

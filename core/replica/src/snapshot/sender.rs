@@ -6,7 +6,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use kernel::{
     FatalError, Index, Instant, NodeId, PeerId, ReadView, SnapshotMeta, TableId,
-    tables::{full_key, successor},
+    tables::{PagedScan, full_key, successor},
 };
 
 use super::{CHUNK_BYTES_MAX, Chunk, SnapshotMessage, WINDOW};
@@ -282,11 +282,12 @@ impl PairSource {
     /// Reads the next pairs, from later tables if needed.
     fn read_more(&mut self) -> Result<(), FatalError> {
         while let Some((table, from)) = self.next.take() {
-            let pairs = self.view.scan(table, &from, None, PAIRS_READ_MAX)?;
+            let mut scan = PagedScan::new(table, &from, None, PAIRS_READ_MAX);
+            let pairs = self.view.next_page(&mut scan)?.unwrap_or_default();
             let read = pairs.len();
             assert!(read <= PAIRS_READ_MAX, "a scan returns at most the requested number of rows");
             self.next = match pairs.last() {
-                Some((key, _)) if read == PAIRS_READ_MAX => Some((table, successor(key))),
+                Some((key, _)) if !scan.is_at_end_of_range() => Some((table, successor(key))),
                 // Table 255 does not exist, because no key could mark its end.
                 _ if table.0 == u8::MAX - 1 => None,
                 _ => Some((TableId(table.0 + 1), Bytes::new())),

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use kernel::{
     FatalError, ReadView, TableId,
-    tables::{full_key, pair_hash, successor},
+    tables::{PagedScan, full_key, pair_hash, successor},
 };
 
 use super::Row;
@@ -41,7 +41,8 @@ impl TableRows {
         let mut bytes = 0;
         while bytes < PAGE_BYTES && self.table.0 < u8::MAX {
             let table = self.table;
-            let rows = self.view.scan(table, &self.from, None, ROWS_AT_ONCE)?;
+            let mut scan = PagedScan::new(table, &self.from, None, ROWS_AT_ONCE);
+            let rows = self.view.next_page(&mut scan)?.unwrap_or_default();
             match rows.last() {
                 Some((last, _)) => self.from = successor(last),
                 None => {

@@ -22,7 +22,7 @@ pub(crate) async fn unary<Req, Resp, Fut>(
 ) -> Result<Response<Body>, Status>
 where
     Req: Message + Default + DeserializeOwned,
-    Resp: UnaryResponse<Message: Serialize>,
+    Resp: UnaryResponse<Message: Message + Serialize>,
     Fut: Future<Output = Result<Resp, Status>>,
 {
     let Reserved { message, permit } = method(parse::parse_one(&body)?).await?.into_reserved();

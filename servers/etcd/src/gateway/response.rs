@@ -1,6 +1,6 @@
 //! HTTP responses with CORS headers, so that pages of other sites can read them.
 
-use std::error::Error;
+use std::{error::Error, io};
 
 use bytes::Bytes;
 use framework::memory::MemoryPermit;
@@ -12,8 +12,12 @@ use hyper::{
         CONTENT_TYPE, HeaderName, HeaderValue,
     },
 };
+use prost::Message;
 use serde::Serialize;
 use tonic::{Status, body::Body};
+
+/// The JSON of a longer message is measured before it is written, in bytes.
+const LONG_MESSAGE_BYTES: usize = 2 << 20;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -25,10 +29,11 @@ const CORS_HEADERS: [(HeaderName, &str); 3] = [
 
 /// A message as JSON. The permit is held until the client has received it.
 pub(super) fn from_message(
-    message: &impl Serialize,
+    message: &(impl Message + Serialize),
     permit: Option<MemoryPermit>,
 ) -> Result<Response<Body>, Status> {
-    let mut body = Bytes::from(to_json(message)?);
+    let is_long = message.encoded_len() > LONG_MESSAGE_BYTES;
+    let mut body = Bytes::from(if is_long { to_long_json(message)? } else { to_json(message)? });
     if let Some(permit) = permit {
         body = permit.attach_to(body);
     }
@@ -38,6 +43,28 @@ pub(super) fn from_message(
 /// Encodes a message as JSON. This fails only if an enum has a number without a name.
 pub(super) fn to_json(message: &impl Serialize) -> Result<Vec<u8>, Status> {
     serde_json::to_vec(message).map_err(|error| Status::internal(error.to_string()))
+}
+
+/// As [`to_json`], but measures the JSON first. A growing buffer would take up to three times its memory.
+fn to_long_json(message: &impl Serialize) -> Result<Vec<u8>, Status> {
+    struct Length(usize);
+    impl io::Write for Length {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0 += bytes.len();
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    let internal = |error: serde_json::Error| Status::internal(error.to_string());
+    let mut length = Length(0);
+    serde_json::to_writer(&mut length, message).map_err(internal)?;
+    let mut json = Vec::with_capacity(length.0);
+    serde_json::to_writer(&mut json, message).map_err(internal)?;
+    Ok(json)
 }
 
 /// A JSON value, such as an error.

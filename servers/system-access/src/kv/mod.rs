@@ -7,15 +7,16 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use framework::{
-    BoxFuture, LimitUsage, NodeHandle, NodeServer, SystemService,
+    BoxFuture, LimitUsage, Limits, NodeHandle, NodeServer, SystemService,
     access::{self, AuthStatus, NameAccess, UserStore},
     consistency::local_view,
     error::ApiError,
     outcome,
 };
 use kernel::{FatalError, ReadView, Wire};
-use kv::{AuthFailure, Caller, Failure, LeaseId, Query, Response, auth};
+use kv::{AuthFailure, Caller, Command, Failure, LeaseId, Query, Response, auth};
 use kv_service::WatchHub;
+use service::CeilingAnnouncer;
 
 /// How many times a command is retried because users or roles changed before it was applied.
 pub const AUTH_RETRIES_MAX: usize = 3;
@@ -41,7 +42,8 @@ impl KeyValueStore {
     /// `server`.
     pub fn watch_hub(&self, server: &NodeServer) -> &Arc<WatchHub> {
         self.watch_hub.get_or_init(|| {
-            WatchHub::start(framework::local_node(&self.node), server.limits.watches_bytes_max)
+            let node = framework::local_node(&self.node);
+            WatchHub::start(node, server.limits.watches_bytes_max, server.limits.response_bytes_max)
         })
     }
 }
@@ -52,6 +54,12 @@ impl SystemService for KeyValueStore {
             let view = local_view(&self.node).await.map_err(outcome::read_error)?;
             Ok(Box::new(KvUsers(view)) as Box<dyn UserStore>)
         })
+    }
+
+    fn adopt_limits(&self, limits: &Limits) {
+        let node = framework::local_node(&self.node);
+        let encode = |ceiling| Command::Ceiling(ceiling).to_bytes();
+        CeilingAnnouncer::start(node, kv::CEILINGS, limits.entry_bytes_max(), encode);
     }
 
     fn limit_usage(

@@ -23,6 +23,7 @@ fn describe(command: &Command) -> String {
         Command::Txn(transaction) => describe_transaction(transaction),
         Command::Compact { revision } => format!("compact({revision})"),
         Command::CompactPast { revision } => format!("compact_past({revision})"),
+        Command::Ceiling(ceiling) => format!("ceiling({})", ceiling.node.0),
         Command::Grant { lease, seconds } => format!("grant({} {seconds}s)", lease.0),
         Command::Revoke { lease } => format!("revoke({})", lease.0),
         Command::KeepAlive { lease } => format!("keep_alive({})", lease.0),

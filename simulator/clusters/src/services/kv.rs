@@ -45,7 +45,7 @@ struct AtNode {
 
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
-        let hub = WatchHub::start(client.node.clone(), 0);
+        let hub = WatchHub::start(client.node.clone(), 0, None);
         self.elections.iter().for_each(|elections| elections.start(client, &hub));
         let tracked = Arc::clone(&hub);
         client.track_position(move || tracked.synced_revision());

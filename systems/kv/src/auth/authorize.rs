@@ -152,8 +152,14 @@ impl<'a, V: ReadTables> CallerRights<'a, V> {
         if self.check_root().is_none() {
             return Ok(None);
         }
-        let keys = leases::keys_of(self.view, lease)?;
-        Ok(keys.into_iter().find_map(|key| check(self, &KeyRange::One(key))))
+        let mut failure = None;
+        leases::each_key(self.view, lease, |key| {
+            if failure.is_none() {
+                failure = check(self, &KeyRange::One(key));
+            }
+            Ok(())
+        })?;
+        Ok(failure)
     }
 
     fn check_all_lease_keys(&self) -> AuthCheck {

@@ -63,6 +63,7 @@ pub(super) fn for_command(command: &Command, has_caller: bool) -> Vec<RequiredPe
         | Command::CompactPast { .. }
         | Command::RaiseAlarm(_)
         | Command::DisarmAlarm(_)
+        | Command::Ceiling(_)
             if has_caller =>
         {
             vec![RequiredPermission::Root]
@@ -70,7 +71,8 @@ pub(super) fn for_command(command: &Command, has_caller: bool) -> Vec<RequiredPe
         Command::Compact { .. }
         | Command::CompactPast { .. }
         | Command::RaiseAlarm(_)
-        | Command::DisarmAlarm(_) => vec![],
+        | Command::DisarmAlarm(_)
+        | Command::Ceiling(_) => vec![],
         Command::AsUser { command, .. } => for_command(command, true),
     }
 }

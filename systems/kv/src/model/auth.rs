@@ -223,6 +223,7 @@ impl Model {
                 | Command::CompactPast { .. }
                 | Command::RaiseAlarm(_)
                 | Command::DisarmAlarm(_)
+                | Command::Ceiling(_)
         );
         if !self.auth.is_on || is_own && caller.is_none() {
             return None;

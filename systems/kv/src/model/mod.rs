@@ -99,6 +99,7 @@ impl Model {
             Command::Compact { revision } | Command::CompactPast { revision } => {
                 self.compact(*revision)
             }
+            Command::Ceiling(_) => Response::Revision(self.revision),
             Command::Grant { lease, seconds } => self.grant(*lease, *seconds),
             Command::Revoke { lease } => self.revoke(*lease),
             Command::KeepAlive { lease } => {

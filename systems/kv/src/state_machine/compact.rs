@@ -14,10 +14,14 @@
 //! ```
 
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::successor};
+use kernel::{
+    ClusterTime, FatalError, FormatVersion, Tables,
+    tables::{PagedScan, successor},
+};
 
 use crate::{
     failure::Failure,
+    held_memory::{HeldMemory, change_bytes},
     response::Response,
     store::{
         self, CHANGES, COMPACT_REVISION, COMPACTED_AT, COUNTERS, Change, HISTORY, REMOVED_UP_TO,
@@ -87,6 +91,7 @@ pub(crate) fn removed_up_to(view: &impl ReadTables) -> Result<Bytes, FatalError>
 pub(super) fn remove_old_rows(
     cluster_time: ClusterTime,
     tables: &mut Tables,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<(), FatalError> {
     let (Some(deadline), Some(compacted)) =
         (next_deadline(tables)?, store::compact_revision(tables)?)
@@ -111,23 +116,30 @@ pub(super) fn remove_old_rows(
     } else {
         &trimmed_up_to
     });
-    let rows = tables.scan(CHANGES, &from, Some(&end), CHANGES_PER_TICK)?;
-    let is_last = rows.len() < CHANGES_PER_TICK;
-    for row in &rows {
-        let change = changes::decode(row)?;
-        if row.0 > trimmed_up_to {
-            remove_previous_version(&change, tables)?;
-        }
-        if row.0[..] <= tombstones_end[..] {
-            remove_tombstone(&change, tables)?;
+
+    let mut scan = PagedScan::new(CHANGES, &from, Some(&end), CHANGES_PER_TICK);
+    let mut last_row_key = Bytes::new();
+    let mut has_room = true;
+    while has_room && let Some(rows) = tables.next_page(&mut scan)? {
+        for row in rows {
+            let change = changes::decode(&row)?;
+            if row.0 > trimmed_up_to {
+                remove_previous_version(&change, tables)?;
+            }
+            if row.0[..] <= tombstones_end[..] {
+                remove_tombstone(&change, tables)?;
+            }
+            // Only very long keys fill the room. The rest of the page is small, so the tick still completes it.
+            has_room &= memory.try_hold(change_bytes(&change.key));
+            last_row_key = row.0;
         }
     }
-    let reached = match rows.last() {
-        Some((key, _)) if !is_last => key.clone(),
-        _ => {
-            tables.delete(COUNTERS, COMPACTED_AT)?;
-            Bytes::copy_from_slice(&end)
-        }
+
+    let reached = if scan.is_at_end_of_range() {
+        tables.delete(COUNTERS, COMPACTED_AT)?;
+        Bytes::copy_from_slice(&end)
+    } else {
+        last_row_key
     };
     if keeps_tombstones {
         tables.put(COUNTERS, TRIMMED_UP_TO, &trimmed_up_to.max(reached.clone()))?;

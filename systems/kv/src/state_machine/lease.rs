@@ -3,15 +3,20 @@
 //! Leases are measured in cluster time, which leaders stamp on log entries. When a new term begins, a lease keeps its
 //! remaining time and may get a [grace period](kernel::lease). Before format 15, a new term restarted the lease
 //! instead. Both adjustments are made lazily, when a lease comes due, so that a new term needs no work.
+//!
+//! The keys of a lease are deleted in one revision. If they do not fit into the memory ceiling, a revocation is refused,
+//! but an expiry cannot be. Then the lease ends at once, and each tick deletes as many of its keys as fit.
 
 use alloc::vec::Vec;
 use core::{cell::Cell, time::Duration};
 
+use bytes::Bytes;
 use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::WORK_MAX};
 
 use crate::{
     LEASE_SECONDS_MAX,
     failure::Failure,
+    held_memory::{HeldMemory, change_bytes, item_bytes},
     item::LeaseId,
     response::Response,
     revision_writer::{RevisionWriter, reschedule},
@@ -57,13 +62,44 @@ pub(super) fn grant(
 }
 
 /// Ends a lease and deletes the keys that are attached to it.
-pub(super) fn revoke(id: LeaseId, tables: &mut Tables) -> Result<Response, FatalError> {
-    let Some(lease) = leases::find(tables, id)? else {
+pub(super) fn revoke(
+    id: LeaseId,
+    tables: &mut Tables,
+    memory: &mut HeldMemory<'_>,
+) -> Result<Response, FatalError> {
+    let Some(lease) = leases::find_live(tables, id)? else {
         return Ok(Response::Failed(Failure::LeaseNotFound));
     };
     let mut writer = RevisionWriter::begin(tables)?;
-    writer.revoke(id, lease)?;
+    let DeletableKeys { keys, are_all } = DeletableKeys::of(id, writer.tables, memory)?;
+    if !are_all {
+        return Err(writer.tables.refuse_entry());
+    }
+    writer.revoke(id, lease, &keys)?;
     Ok(Response::Revision(writer.end()?))
+}
+
+/// The first keys of a lease, as many as an entry has the memory to delete.
+struct DeletableKeys {
+    keys: Vec<Bytes>,
+    are_all: bool,
+}
+
+impl DeletableKeys {
+    fn of(id: LeaseId, tables: &Tables, memory: &mut HeldMemory<'_>) -> Result<Self, FatalError> {
+        let mut keys = Vec::new();
+        let mut are_all = true;
+        let listed = leases::each_key(tables, id, |key| {
+            are_all = memory.try_hold(item_bytes(&key) + change_bytes(&key));
+            // The key that exceeds the room is included, so that a tick always makes progress.
+            keys.push(key);
+            if are_all { Ok(()) } else { Err(FatalError::TooMuchWork) }
+        });
+        if are_all {
+            listed?;
+        }
+        Ok(Self { keys, are_all })
+    }
 }
 
 /// Renews a lease.
@@ -73,7 +109,7 @@ pub(super) fn keep_alive(
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {
     let revision = store::revision(tables)?;
-    let Some(lease) = leases::find(tables, id)? else {
+    let Some(lease) = leases::find_live(tables, id)? else {
         return Ok(Response::Granted { lease: id, seconds: 0, revision });
     };
     reschedule(tables, id, lease, add_seconds(cluster_time, lease.seconds))?;
@@ -88,7 +124,7 @@ pub(super) fn keep_all(
 ) -> Result<Response, FatalError> {
     let mut seconds = Vec::with_capacity(ids.len());
     for id in ids {
-        let lease = leases::find(tables, *id)?;
+        let lease = leases::find_live(tables, *id)?;
         if let Some(lease) = lease {
             leases::set_deadline(
                 tables,
@@ -107,11 +143,19 @@ pub(super) fn time_left(
     with_keys: bool,
     cluster_time: ClusterTime,
     tables: &mut Tables,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<Response, FatalError> {
     let revision = store::revision(tables)?;
-    let keys = if with_keys { leases::keys_of(tables, id)? } else { alloc::vec![] };
-    let Some(lease) = leases::find(tables, id)? else {
-        return Ok(Response::TimeLeft { seconds: -1, granted: 0, keys, revision });
+    let mut keys = Vec::new();
+    if with_keys {
+        leases::each_key(tables, id, |key| {
+            memory.hold(item_bytes(&key))?;
+            keys.push(key);
+            Ok(())
+        })?;
+    }
+    let Some(lease) = leases::find_live(tables, id)? else {
+        return Ok(Response::TimeLeft { seconds: -1, granted: 0, keys: Vec::new(), revision });
     };
     let deadline = deadline(tables, lease)?;
     let left_ns = end(tables, lease, deadline)?.0.saturating_sub(cluster_time.0);
@@ -125,27 +169,35 @@ pub(super) fn expire(
     cluster_time: ClusterTime,
     scan_start: &TimerScanStart,
     tables: &mut Tables,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<(), FatalError> {
     let timers = tables.scan(LEASE_TIMERS, &scan_start.key(), None, TIMERS_PER_TICK)?;
+    let mut has_deleted_keys = false;
     for (timer, _) in timers {
         let (fires_at, id) = leases::decode_timer(&timer)?;
         if fires_at > cluster_time {
             return Ok(());
         }
         let lease = leases::find(tables, id)?.expect("a timer must belong to a lease");
-        let deadline = deadline(tables, lease)?;
-        if deadline > cluster_time {
-            reschedule(tables, id, lease, deadline)?;
+        if !lease.has_ended() && postpone_unless_expired(id, lease, cluster_time, tables)? {
             continue;
         }
-        let end = end(tables, lease, deadline)?;
-        if end > cluster_time {
-            leases::set_grace(tables, id, lease, end)?;
-            continue;
-        }
+
         let mut writer = RevisionWriter::begin(tables)?;
-        writer.revoke(id, lease)?;
+        let DeletableKeys { keys, are_all } = DeletableKeys::of(id, writer.tables, memory)?;
+        if !are_all {
+            // A lease is split only if it does not fit into a tick of its own.
+            if !has_deleted_keys {
+                writer.delete_attached(&keys)?;
+                writer.end()?;
+                leases::set_ended(tables, id, lease)?;
+            }
+            return Ok(());
+        }
+        writer.revoke(id, lease, &keys)?;
         writer.end()?;
+        has_deleted_keys |= !keys.is_empty();
+
         // Leases with many keys are spread over several ticks, so that no tick has too much work.
         if tables.work() > EXPIRY_WORK_MAX
             && FormatVersion::of_group(tables)? >= SPREAD_EXPIRY_FORMAT
@@ -154,6 +206,26 @@ pub(super) fn expire(
         }
     }
     Ok(())
+}
+
+/// Moves the timer of a lease that was renewed or is in its grace period. False if the lease has expired.
+fn postpone_unless_expired(
+    id: LeaseId,
+    lease: Lease,
+    cluster_time: ClusterTime,
+    tables: &mut Tables,
+) -> Result<bool, FatalError> {
+    let deadline = deadline(tables, lease)?;
+    if deadline > cluster_time {
+        reschedule(tables, id, lease, deadline)?;
+        return Ok(true);
+    }
+    let end = end(tables, lease, deadline)?;
+    if end > cluster_time {
+        leases::set_grace(tables, id, lease, end)?;
+        return Ok(true);
+    }
+    Ok(false)
 }
 
 /// A lower bound on the times of the lease timers, at which scans start. Each renewal deletes a timer, so a scan from

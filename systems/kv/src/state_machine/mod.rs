@@ -32,9 +32,10 @@ use kernel::{
 use crate::{
     auth::authorize,
     command::Command,
+    held_memory::{store_ceiling, within_ceiling},
     query::Query,
     response::{Invalid, Response},
-    store::COUNTERS,
+    store::{self, COUNTERS},
 };
 
 use lease::TimerScanStart;
@@ -69,8 +70,12 @@ impl StateMachine for KvMachine {
             EntryKind::Command => {}
             EntryKind::Noop => return lease::begin_term(entry.cluster_time(), tables),
             EntryKind::Tick => {
-                lease::expire(entry.cluster_time(), &self.scan_start, tables)?;
-                return compact::remove_old_rows(entry.cluster_time(), tables);
+                within_ceiling(tables, |tables, memory| {
+                    lease::expire(entry.cluster_time(), &self.scan_start, tables, memory)
+                })?;
+                return within_ceiling(tables, |tables, memory| {
+                    compact::remove_old_rows(entry.cluster_time(), tables, memory)
+                });
             }
             EntryKind::Configuration | EntryKind::Format => return Ok(()),
         }
@@ -148,20 +153,28 @@ fn execute(
     match command {
         Command::Put { key, value, expect } => single_key::put(key, value, expect, tables),
         Command::Delete { key, expect } => single_key::delete(key, expect, tables),
-        Command::Txn(transaction) => transact::transact(transaction, tables),
+        Command::Txn(transaction) => {
+            within_ceiling(tables, |tables, memory| transact::transact(transaction, tables, memory))
+        }
         Command::Compact { revision } => compact::compact(*revision, cluster_time, tables),
         Command::CompactPast { revision } => compact::compact_past(*revision, cluster_time, tables),
         Command::Grant { lease, seconds } => lease::grant(*lease, *seconds, cluster_time, tables),
-        Command::Revoke { lease } => lease::revoke(*lease, tables),
+        Command::Revoke { lease } => {
+            within_ceiling(tables, |tables, memory| lease::revoke(*lease, tables, memory))
+        }
         Command::KeepAlive { lease } => lease::keep_alive(*lease, cluster_time, tables),
         Command::KeepAliveMany { leases } => lease::keep_all(leases, cluster_time, tables),
-        Command::TimeLeft { lease, with_keys } => {
-            lease::time_left(*lease, *with_keys, cluster_time, tables)
-        }
+        Command::TimeLeft { lease, with_keys } => within_ceiling(tables, |tables, memory| {
+            lease::time_left(*lease, *with_keys, cluster_time, tables, memory)
+        }),
         Command::Withdraw { key, created } => withdraw::withdraw(key, *created, tables),
         Command::Auth(change) => auth::change(change, tables),
         Command::RaiseAlarm(alarm) => alarm::raise(*alarm, tables),
         Command::DisarmAlarm(alarm) => alarm::disarm(*alarm, tables),
+        Command::Ceiling(ceiling) => {
+            store_ceiling(*ceiling, tables)?;
+            Ok(Response::Revision(store::revision(tables)?))
+        }
         Command::AsUser { .. } => panic!("nested callers are refused as malformed"),
     }
 }

@@ -9,6 +9,7 @@ use kernel::{FatalError, FormatVersion, Tables};
 use super::repeated_reads::RepeatedReads;
 use crate::{
     failure::Failure,
+    held_memory::{HeldMemory, change_bytes, item_bytes},
     range,
     response::Response,
     revision_writer::RevisionWriter,
@@ -21,6 +22,7 @@ use crate::{
 pub(super) fn transact(
     transaction: &Transaction,
     tables: &mut Tables,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<Response, FatalError> {
     if let Err(failure) = transaction.check() {
         return Ok(Response::Failed(failure));
@@ -31,7 +33,7 @@ pub(super) fn transact(
     }
     let mut writer = RevisionWriter::begin(tables)?;
     let result =
-        execute(&mut writer, transaction, &mut path.iter(), &mut RepeatedReads::default())?;
+        execute(&mut writer, transaction, &mut path.iter(), &mut RepeatedReads::default(), memory)?;
     let revision = writer.end()?;
     Ok(Response::Txn { revision, result })
 }
@@ -40,6 +42,7 @@ pub(super) fn transact(
 pub(crate) fn read_txn(
     view: &impl ReadTables,
     transaction: &Transaction,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<Response, FatalError> {
     if let Err(failure) = transaction.check() {
         return Ok(Response::Failed(failure));
@@ -50,7 +53,7 @@ pub(crate) fn read_txn(
     }
     let revision = crate::store::revision(view)?;
     let reads = &mut RepeatedReads::default();
-    Ok(match read_branch(view, transaction, &mut path.iter(), reads, revision)? {
+    Ok(match read_branch(view, transaction, &mut path.iter(), reads, revision, memory)? {
         Some(result) => Response::Txn { revision, result },
         None => Response::Failed(Failure::TooManyOperations),
     })
@@ -136,7 +139,7 @@ fn check_put(view: &impl ReadTables, put: &Put) -> Result<Option<Failure>, Fatal
     if (put.keep_value || put.keep_lease) && items::find(view, &put.key)?.is_none() {
         return Ok(Some(Failure::KeyNotFound));
     }
-    let lease_is_missing = put.lease.is_some() && leases::find(view, put.lease)?.is_none();
+    let lease_is_missing = put.lease.is_some() && leases::find_live(view, put.lease)?.is_none();
     Ok(lease_is_missing.then_some(Failure::LeaseNotFound))
 }
 
@@ -145,13 +148,14 @@ fn execute(
     transaction: &Transaction,
     path: &mut Path<'_>,
     reads: &mut RepeatedReads,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<TxnResult, FatalError> {
     let succeeded = next_branch(path);
     let mut results = Vec::new();
     for operation in branch(transaction, succeeded) {
         let kind = match operation {
             Operation::Range(range) => {
-                let result = range::read(writer.tables, range)?;
+                let result = range::read(writer.tables, range, memory)?;
                 if !reads.admit(&result) {
                     let format =
                         writer.tables.without_counting(|tables| FormatVersion::of_group(tables))?;
@@ -161,10 +165,10 @@ fn execute(
                 }
                 OpResultKind::Range(result)
             }
-            Operation::Put(put) => execute_put(writer, put)?,
-            Operation::Delete(delete) => execute_delete(writer, delete)?,
+            Operation::Put(put) => execute_put(writer, put, memory)?,
+            Operation::Delete(delete) => execute_delete(writer, delete, memory)?,
             Operation::Transaction(inner) => {
-                OpResultKind::Transaction(execute(writer, inner, path, reads)?)
+                OpResultKind::Transaction(execute(writer, inner, path, reads, memory)?)
             }
         };
         results.push(OpResult { revision: writer.revision(), kind });
@@ -172,7 +176,11 @@ fn execute(
     Ok(TxnResult { succeeded, results })
 }
 
-fn execute_put(writer: &mut RevisionWriter<'_>, put: &Put) -> Result<OpResultKind, FatalError> {
+fn execute_put(
+    writer: &mut RevisionWriter<'_>,
+    put: &Put,
+    memory: &mut HeldMemory<'_>,
+) -> Result<OpResultKind, FatalError> {
     let current = items::find(writer.tables, &put.key)?;
     let needs_previous = put.return_previous || put.keep_value;
     let previous = match current {
@@ -185,22 +193,34 @@ fn execute_put(writer: &mut RevisionWriter<'_>, put: &Put) -> Result<OpResultKin
         Some(meta) if put.keep_lease => meta.lease,
         _ => put.lease,
     };
+    memory.hold(change_bytes(&put.key) + value.len())?;
     writer.put(&put.key, value, lease, current)?;
+
     let returned = if put.return_previous { previous } else { None };
+    if let Some((_, value)) = &returned {
+        memory.hold(item_bytes(&put.key) + value.len())?;
+    }
     Ok(OpResultKind::Put(returned.map(|(meta, value)| meta.item(put.key.clone(), value))))
 }
 
 fn execute_delete(
     writer: &mut RevisionWriter<'_>,
     delete: &Delete,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<OpResultKind, FatalError> {
     let mut current = Vec::new();
-    range::for_each_meta(writer.tables, &delete.keys, |key, meta| current.push((key, meta)))?;
+    range::for_each_meta(writer.tables, &delete.keys, |key, meta| {
+        memory.hold(item_bytes(&key) + change_bytes(&key))?;
+        current.push((key, meta));
+        Ok(())
+    })?;
+
     let mut previous = Vec::new();
     for (key, meta) in &current {
         if delete.return_previous {
             let value = meta.value(writer.tables)?;
             writer.tables.add_response_bytes(key.len() + value.len())?;
+            memory.hold(item_bytes(key) + value.len())?;
             previous.push(meta.item(key.clone(), value));
         }
         writer.delete(key, *meta)?;
@@ -215,16 +235,18 @@ fn read_branch(
     path: &mut Path<'_>,
     reads: &mut RepeatedReads,
     revision: u64,
+    memory: &mut HeldMemory<'_>,
 ) -> Result<Option<TxnResult>, FatalError> {
     let succeeded = next_branch(path);
     let mut results = Vec::new();
     for operation in branch(transaction, succeeded) {
         let kind = match operation {
-            Operation::Range(range) => Some(range::read(view, range)?)
+            Operation::Range(range) => Some(range::read(view, range, memory)?)
                 .filter(|result| reads.admit(result))
                 .map(OpResultKind::Range),
             Operation::Transaction(inner) => {
-                read_branch(view, inner, path, reads, revision)?.map(OpResultKind::Transaction)
+                read_branch(view, inner, path, reads, revision, memory)?
+                    .map(OpResultKind::Transaction)
             }
             Operation::Put(_) | Operation::Delete(_) => {
                 panic!("a read-only transaction may not write")
@@ -241,17 +263,15 @@ fn read_branch(
 /// True if the comparison holds for every existing key in its range. If no such key exists, the comparison is evaluated
 /// against a key whose numeric fields are 0.
 fn is_met(view: &impl ReadTables, comparison: &Comparison) -> Result<bool, FatalError> {
-    let mut current = Vec::new();
-    range::for_each_meta(view, &comparison.keys, |_, meta| current.push(meta))?;
-    if current.is_empty() {
-        return is_met_by_item(view, comparison, None);
-    }
-    for meta in current {
-        if !is_met_by_item(view, comparison, Some(meta))? {
-            return Ok(false);
+    let mut is_met_so_far = None;
+    // The scan goes on after a key has failed, because the counted work of an entry must never change.
+    range::for_each_meta(view, &comparison.keys, |_, meta| {
+        if is_met_so_far != Some(false) {
+            is_met_so_far = Some(is_met_by_item(view, comparison, Some(meta))?);
         }
-    }
-    Ok(true)
+        Ok(())
+    })?;
+    is_met_so_far.map_or_else(|| is_met_by_item(view, comparison, None), Ok)
 }
 
 fn is_met_by_item(

@@ -7,6 +7,8 @@
 //! ```
 //! When several leases are renewed at once, their timers stay where they are. Such a timer fires before the deadline
 //! and is moved then.
+//!
+//! A lease of 0 seconds has ended, but still has keys: they were too many to delete with one entry.
 
 use alloc::vec::Vec;
 
@@ -39,11 +41,21 @@ impl Lease {
     pub(crate) const fn new(seconds: u64, deadline: ClusterTime) -> Self {
         Self { seconds, deadline, timer: deadline }
     }
+
+    /// True if the lease has ended, and only waits for the deletion of its remaining keys.
+    pub(crate) const fn has_ended(self) -> bool {
+        self.seconds == 0
+    }
 }
 
 /// Reads a lease.
 pub(crate) fn find(view: &impl ReadTables, id: LeaseId) -> Result<Option<Lease>, FatalError> {
     view.get(LEASES, &id.to_key())?.map(decode).transpose()
+}
+
+/// Reads a lease unless it [has ended](Lease::has_ended).
+pub(crate) fn find_live(view: &impl ReadTables, id: LeaseId) -> Result<Option<Lease>, FatalError> {
+    Ok(find(view, id)?.filter(|lease| !lease.has_ended()))
 }
 
 /// Decodes a lease's row.
@@ -87,6 +99,11 @@ pub(crate) fn set_grace(
     tables.delete(LEASE_TIMERS, &timer_key(lease.timer, id))?;
     tables.put(LEASE_TIMERS, &timer_key(end, id), &[])?;
     put_with_timer(tables, id, Lease { timer: end, ..lease })
+}
+
+/// Records that a lease has ended. Its timer stays due, so that the next tick deletes more of its keys.
+pub(crate) fn set_ended(tables: &mut Tables, id: LeaseId, lease: Lease) -> Result<(), FatalError> {
+    put_with_timer(tables, id, Lease { seconds: 0, ..lease })
 }
 
 fn put_with_timer(tables: &mut Tables, id: LeaseId, lease: Lease) -> Result<(), FatalError> {
@@ -134,16 +151,15 @@ pub(crate) fn set_withdrawals(
     tables.put(LEASE_KEYS, &attachment_key(id, key), &count.to_le_bytes())
 }
 
-/// The keys that are attached to a lease, in order.
-pub(crate) fn keys_of(view: &impl ReadTables, id: LeaseId) -> Result<Vec<Bytes>, FatalError> {
+/// Calls `visit` with each key that is attached to a lease, in order.
+pub(crate) fn each_key(
+    view: &impl ReadTables,
+    id: LeaseId,
+    mut visit: impl FnMut(Bytes) -> Result<(), FatalError>,
+) -> Result<(), FatalError> {
     let end = id.0.cast_unsigned().checked_add(1).map(u64::to_be_bytes);
     let end = end.as_ref().map(|end| &end[..]);
-    let mut keys = Vec::new();
-    each_row(view, LEASE_KEYS, &id.to_key(), end, |row_key, _| {
-        keys.push(row_key.slice(8..));
-        Ok(())
-    })?;
-    Ok(keys)
+    each_row(view, LEASE_KEYS, &id.to_key(), end, |row_key, _| visit(row_key.slice(8..)))
 }
 
 /// The ids of all leases, ascending as unsigned numbers, so that negative ones come last.

@@ -115,6 +115,22 @@ pub enum Relation {
 }
 
 impl Transaction {
+    /// The most items that the response can contain, whatever the store holds.
+    #[must_use]
+    pub fn returned_items_max(&self) -> usize {
+        let of_operation = |operation: &Operation| match operation {
+            Operation::Range(range) => range.limit(),
+            Operation::Put(put) => usize::from(put.return_previous),
+            Operation::Delete(Delete { return_previous: false, .. }) => 0,
+            Operation::Delete(Delete { keys: KeyRange::One(_), .. }) => 1,
+            Operation::Delete(_) => usize::MAX,
+            Operation::Transaction(inner) => inner.returned_items_max(),
+        };
+        let of_branch =
+            |branch: &[Operation]| branch.iter().map(of_operation).fold(0, usize::saturating_add);
+        of_branch(&self.success).max(of_branch(&self.failure))
+    }
+
     /// True if one of the branches has a put or a deletion.
     #[must_use]
     pub fn writes(&self) -> bool {

@@ -140,6 +140,8 @@ fn the_encoding_of_leases_and_compaction_is_stable() {
     let id = "feffffffffffffff";
     assert_encoding(&Command::Compact { revision: 258 }, "040201000000000000");
     assert_encoding(&Command::CompactPast { revision: 258 }, "190201000000000000");
+    let ceiling = kernel::MemoryCeiling { node: kernel::NodeId(2), bytes: Some(259) };
+    assert_encoding(&Command::Ceiling(ceiling), "1a02000000000000000301000000000000");
     assert_encoding(&Command::Grant { lease, seconds: 60 }, &format!("05{id}3c00000000000000"));
     assert_encoding(&Command::Revoke { lease }, &format!("06{id}"));
     assert_encoding(&Command::KeepAlive { lease }, &format!("07{id}"));

@@ -6,6 +6,7 @@ mod encoding;
 mod generator;
 mod key_history;
 mod leases;
+mod memory;
 mod random;
 mod render;
 mod scripts;

@@ -55,6 +55,27 @@ fn state_machine_and_model_always_agree() {
     }
 }
 
+/// Members of different versions must refuse the same entries, so a faster algorithm must still count the same work.
+#[test]
+fn the_counted_work_of_commands_never_changes() {
+    let mut checksum: u64 = 0;
+    for seed in 0..50 {
+        let mut generator = Generator::new(seed);
+        let mut store = Store::new();
+        let mut model = Model::default();
+        for _ in 0..STEPS {
+            pass_time(&mut generator, &mut store, &mut model);
+            let work_of_tick = store.tables.work();
+            let command = generator.command(&model);
+            assert_eq!(store.apply(&command), model.apply(&command), "seed {seed}: {command:?}");
+            for work in [work_of_tick, store.tables.work()] {
+                checksum = checksum.wrapping_mul(31).wrapping_add(work);
+            }
+        }
+    }
+    assert_eq!(checksum, 8_684_810_094_381_559_639);
+}
+
 /// A user's requests are limited by the permissions of the user's role, which change now and then.
 #[test]
 fn users_are_limited_by_their_roles_but_root_is_not() {

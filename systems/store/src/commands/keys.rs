@@ -3,7 +3,7 @@
 use alloc::{format, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{FatalError, FormatVersion};
+use kernel::{FatalError, FormatVersion, tables::PagedScan};
 
 use super::is_enabled;
 use crate::{
@@ -12,7 +12,8 @@ use crate::{
         parse_integer, refuse,
     },
     glob,
-    keyspace::{KeyPage, Keyspace},
+    keyspace::Keyspace,
+    memory_meter::ITEM_OVERHEAD_BYTES,
     metadata::DATABASES,
     pubsub::PubSubMessage,
     slots::SCAN_POSITION_MAX,
@@ -20,7 +21,7 @@ use crate::{
     streams::Stream,
     strings::StringValue,
     tables::{KEYS, StoreTables},
-    tree::{Direction, Tree, TreeError},
+    tree::{Tree, TreeError},
     value::{SortedSet, StoredValue, Value},
 };
 
@@ -64,14 +65,42 @@ pub(super) fn type_of(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
+/// A page of keys without their values.
+struct NamePage {
+    /// The names, each with the type of its value.
+    names: Vec<(Bytes, &'static str)>,
+    /// The next scan position, if there are more keys.
+    next: Option<u64>,
+}
+
+impl NamePage {
+    /// The arguments are those of [`Keyspace::visit_keys`]. The names count against the memory ceiling.
+    fn read(
+        keyspace: &mut Keyspace<'_>,
+        position: u64,
+        limit: usize,
+        zero_bits: u32,
+    ) -> Result<Self, FatalError> {
+        let mut names = Vec::new();
+        let next = keyspace.visit_keys(position, limit, zero_bits, |tables, key, stored| {
+            tables.hold_list(key.len() + ITEM_OVERHEAD_BYTES as usize)?;
+            names.push((key, stored.value.type_name()));
+            Ok::<_, FatalError>(())
+        })?;
+        Ok(Self { names, next })
+    }
+}
+
 pub(super) fn keys(context: &mut CommandContext<'_, '_>) -> CommandResult {
     // The names share one buffer, because millions of separate ones would take several times the size of the reply.
     let mut names = Vec::new();
     let mut lengths = Vec::new();
     let mut position = Some(0);
     while let Some(from) = position {
-        let (page, next) = context.keyspace.keys_from(from, KEYS_PER_STEP)?;
+        let NamePage { names: page, next } =
+            NamePage::read(context.keyspace, from, KEYS_PER_STEP, 0)?;
         let bytes = page.iter().map(|(key, _)| key.len()).sum();
+        context.keyspace.tables.release_list(bytes + page.len() * ITEM_OVERHEAD_BYTES as usize);
         context.keyspace.tables.add_matching(&context.args[1], bytes)?;
         let earlier_bytes = names.len() + size_of_val(&*lengths);
         for (key, _) in page.iter().filter(|(key, _)| glob::matches(&context.args[1], key)) {
@@ -152,11 +181,10 @@ impl ScanOptions {
 
 pub(super) fn scan(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let options = ScanOptions::read(context, context.args_from(1))?;
-    let (found, next) = scan_keys(context, &options)?;
+    let NamePage { names: found, next } = scan_keys(context, &options)?;
     options.count_work(context, found.iter().map(|(key, _)| key.len()).sum())?;
-    let is_wanted = |(key, stored): &(Bytes, StoredValue)| {
-        options.matches(key)
-            && options.kind.as_ref().is_none_or(|kind| is(kind, stored.value.type_name()))
+    let is_wanted = |(key, type_name): &(Bytes, &str)| {
+        options.matches(key) && options.kind.as_ref().is_none_or(|kind| is(kind, type_name))
     };
     let found: Vec<_> = found.into_iter().filter(is_wanted).collect();
     context.reply.list(2);
@@ -171,16 +199,16 @@ pub(super) fn scan(context: &mut CommandContext<'_, '_>) -> CommandResult {
 fn scan_keys(
     context: &mut CommandContext<'_, '_>,
     options: &ScanOptions,
-) -> Result<KeyPage, CommandError> {
+) -> Result<NamePage, CommandError> {
     let keyspace = &mut *context.keyspace;
     if !is_enabled(&keyspace.tables, SHORT_CURSORS)? {
-        return Ok(keyspace.keys_from(options.cursor, options.count)?);
+        return Ok(NamePage::read(keyspace, options.cursor, options.count, 0)?);
     }
     // A larger cursor was issued by a node of an earlier version, and holds the full scan position.
     let is_short = options.cursor < 1 << CURSOR_BITS;
     let position = if is_short { options.cursor << OMITTED_CURSOR_BITS } else { options.cursor };
-    let (found, next) = keyspace.keys_from_aligned(position, options.count, OMITTED_CURSOR_BITS)?;
-    Ok((found, next.map(|next| next >> OMITTED_CURSOR_BITS)))
+    let page = NamePage::read(keyspace, position, options.count, OMITTED_CURSOR_BITS)?;
+    Ok(NamePage { next: page.next.map(|next| next >> OMITTED_CURSOR_BITS), ..page })
 }
 
 pub(super) fn randomkey(context: &mut CommandContext<'_, '_>) -> CommandResult {
@@ -442,10 +470,10 @@ fn remove_each_key(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     // The scan resumes after the last key; from the beginning it would have to skip all deleted rows.
     let mut from = Bytes::copy_from_slice(&[namespace]);
     while keyspace.len() > 0 {
-        let rows = keyspace.tables.scan(KEYS, &from, Some(&[namespace + 1]), KEYS_PER_STEP)?;
-        let (last, _) = rows.last().expect("the number of keys is right");
-        from = last.clone();
-        for (name, _) in rows {
+        let scan = PagedScan::new(KEYS, &from, Some(&[namespace + 1]), KEYS_PER_STEP);
+        let names = keyspace.tables.scan_keys(scan)?;
+        from = names.last().expect("the number of keys is right").clone();
+        for name in names {
             keyspace.remove_silently(&name[9..])?;
         }
     }
@@ -473,9 +501,12 @@ impl Tree {
     ) -> Result<(), TreeError> {
         let mut items = Vec::new();
         let index = copy.len();
-        self.walk(tables, index..index + KEYS_PER_STEP as u64, Direction::Forward, |item| {
+        let mut bytes = 0;
+        self.try_walk(tables, index..index + KEYS_PER_STEP as u64, |item| {
+            // The items are about to be written, so they must fit below the ceiling anyway.
+            bytes += (item.key.len() + item.value.len()) as u64;
             items.push((item.key.to_vec(), item.value.to_vec()));
-            core::ops::ControlFlow::Continue(())
+            tables.require_below_ceiling(bytes)
         })?;
         if items.is_empty() {
             return Err(TreeError::Damaged);

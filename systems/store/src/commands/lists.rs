@@ -423,7 +423,9 @@ fn find_value(
     };
     let mut found = Vec::new();
     let mut compared = 0;
-    list.walk(&context.keyspace.tables, range, direction, |item| {
+    let mut held = Ok(());
+    let tables = &context.keyspace.tables;
+    list.walk(tables, range, direction, |item| {
         compared += 1;
         if item.value == value {
             found.push(if direction == Direction::Forward {
@@ -431,9 +433,12 @@ fn find_value(
             } else {
                 list.len() - compared
             });
+            held = tables.hold_list(2 * size_of::<u64>());
         }
-        if found.len() as u64 == count { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        let is_done = found.len() as u64 == count || held.is_err();
+        if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
+    held?;
     Ok(found)
 }
 

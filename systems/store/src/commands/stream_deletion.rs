@@ -98,7 +98,9 @@ impl DeletionPolicy {
         let mut deleted = 0;
         while deleted < count && kept + deleted < end {
             let step = ENTRIES_PER_STEP.min(count - deleted).min(end - kept - deleted);
-            for id in stream.ids(tables, kept..kept + step)? {
+            let ids = stream.ids(tables, kept..kept + step)?;
+            tables.release_list(ids.len() * crate::streams::LISTED_ID_BYTES);
+            for id in ids {
                 if self.release(tables, stream, &groups, id)? {
                     stream.entries.splice(tables, kept..kept + 1, &[])?;
                     deleted += 1;

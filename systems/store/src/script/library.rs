@@ -11,7 +11,7 @@
 use alloc::{collections::BTreeSet, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{DecodeError, FatalError, Reader, Tables, Wire, Writer};
+use kernel::{DecodeError, FatalError, Reader, Tables, Wire, Writer, tables::PagedScan};
 use lua::{Error, Host, Lua, Value};
 
 use super::{
@@ -80,8 +80,15 @@ impl Library {
 
     /// All libraries by their names.
     pub(crate) fn all(tables: &mut StoreTables<'_>) -> Result<Vec<(Bytes, Self)>, FatalError> {
-        let rows = tables.scan(tables::FUNCTIONS, b"l", Some(b"m"), usize::MAX)?;
-        rows.into_iter().map(|(name, row)| Ok((name.slice(1..), read(row)?))).collect()
+        let mut scan = PagedScan::new(tables::FUNCTIONS, b"l", Some(b"m"), usize::MAX);
+        let mut libraries = Vec::new();
+        while let Some(rows) = tables.next_page(&mut scan)? {
+            for (name, row) in rows {
+                tables.hold_list(row.len())?;
+                libraries.push((name.slice(1..), read(row)?));
+            }
+        }
+        Ok(libraries)
     }
 
     pub(crate) fn store(

@@ -6,7 +6,7 @@
 //! 52 TIMERS         kind u8 | time u64 | ...                 when keys and chunks expire: timers.rs
 //! 53 GARBAGE        object u64                               its nodes can be deleted
 //! 54 METADATA                                                single rows: metadata.rs, overhead.rs, import.rs,
-//!                                                            memory_ceilings.rs
+//!                                                            memory_meter.rs
 //! 55 SCRIPTS        SHA-1, 20 bytes                          the source of a script
 //! 56 MESSAGES       number u64                               published messages, before format 15: pubsub.rs
 //! 57 INVALIDATIONS  number u64                               changed keys: broadcast_log.rs, changes.rs
@@ -25,7 +25,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use kernel::{
     Budget, FatalError, FormatVersion, ReadView, TableId, Tables,
-    tables::{KeyGroup, Savepoint, coding_cost},
+    tables::{KeyGroup, PagedScan, Savepoint, coding_cost},
 };
 
 use crate::{
@@ -238,6 +238,31 @@ impl<'t> StoreTables<'t> {
         };
         rows.iter().for_each(|(key, row)| self.memory.count_read(table, key, row));
         Ok(rows)
+    }
+
+    /// The next rows of a scan; `None` after the last ones.
+    pub(crate) fn next_page(
+        &mut self,
+        scan: &mut PagedScan,
+    ) -> Result<Option<Vec<(Bytes, Bytes)>>, FatalError> {
+        if !scan.has_begun() {
+            self.flush_dirty_nodes()?;
+        }
+        let page = match &self.source {
+            Source::Read(view) => view.next_page(scan)?,
+            Source::Write(tables) => tables.next_page(scan)?,
+        };
+        page.iter().flatten().for_each(|(key, row)| self.memory.count_read(scan.table(), key, row));
+        Ok(page)
+    }
+
+    /// As [`StoreTables::scan`], but returns only the keys of the rows, because their values can be large.
+    pub(crate) fn scan_keys(&mut self, mut scan: PagedScan) -> Result<Vec<Bytes>, FatalError> {
+        let mut keys = Vec::new();
+        while let Some(rows) = self.next_page(&mut scan)? {
+            keys.extend(rows.into_iter().map(|(key, _)| key));
+        }
+        Ok(keys)
     }
 
     pub(crate) fn put(
@@ -494,19 +519,16 @@ impl<'t> StoreTables<'t> {
     /// The size of an object's rows.
     pub(crate) fn object_bytes(&mut self, object: u64) -> Result<usize, FatalError> {
         let mut bytes = 0;
-        let mut number = 0;
+        let end = (object + 1).to_be_bytes();
+        let mut scan = PagedScan::new(NODES, &node_key(object, 0), Some(&end), 64);
         loop {
-            let from = node_key(object, number);
-            let end = (object + 1).to_be_bytes();
-            let nodes = self.scan(NODES, &from, Some(&end), 64)?;
-            bytes += nodes.iter().map(|(name, node)| name.len() + node.len()).sum::<usize>();
-            match nodes.last() {
-                Some((name, _)) if nodes.len() == 64 => {
-                    let last = name.last_chunk().expect("a node's key ends with its number");
-                    number = u32::from_be_bytes(*last) + 1;
-                }
-                _ => return Ok(bytes),
+            while let Some(nodes) = self.next_page(&mut scan)? {
+                bytes += nodes.iter().map(|(name, node)| name.len() + node.len()).sum::<usize>();
             }
+            if scan.is_at_end_of_range() {
+                return Ok(bytes);
+            }
+            scan = PagedScan::new(NODES, scan.position(), Some(&end), 64);
         }
     }
 
@@ -555,8 +577,8 @@ impl<'t> StoreTables<'t> {
         } else {
             name
         };
-        let nodes = self.scan(NODES, &from.clone(), end.as_deref(), limit)?;
-        for (node, _) in &nodes {
+        let nodes = self.scan_keys(PagedScan::new(NODES, from, end.as_deref(), limit))?;
+        for node in &nodes {
             assert!(node.starts_with(name), "only nodes of the garbage object are deleted");
             self.delete(NODES, node)?;
             self.garbage_cursor.node = node.clone();

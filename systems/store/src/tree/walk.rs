@@ -52,6 +52,21 @@ impl Tree {
         Ok(held?)
     }
 
+    /// Visits a range of items in ascending order, until `visit` fails.
+    pub(crate) fn try_walk(
+        &self,
+        tables: &StoreTables<'_>,
+        range: Range<u64>,
+        mut visit: impl FnMut(Item<'_>) -> Result<(), kernel::FatalError>,
+    ) -> Result<(), TreeError> {
+        let mut visited = Ok(());
+        self.walk(tables, range, Direction::Forward, |item| {
+            visited = visit(item);
+            if visited.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })?;
+        Ok(visited?)
+    }
+
     /// Visits a range of items until `visit` breaks off.
     pub(crate) fn walk(
         &self,

@@ -2,9 +2,10 @@
 
 use kernel::{
     AppliedResponses, Bytes, ClusterTime, Entry, EntryHead, EntryId, EntryKind, FormatVersion,
-    Index, NodeId, Origin, PeerId, Rng, Term, Ticket, Wire, apply_with_limit, tables::WORK_MAX,
+    Index, MemoryCeiling, NodeId, Origin, PeerId, Rng, Term, Ticket, Wire, apply_with_limit,
+    tables::WORK_MAX,
 };
-use store::{Batch, Command, CommandArgs, MemoryCeiling};
+use store::{Batch, Command, CommandArgs};
 
 use crate::{
     memory_ceilings::set_members,

@@ -1,7 +1,7 @@
 //! All replicas refuse what does not fit into the memory of the smallest member.
 
-use kernel::{DiskId, FormatVersion, Member, Membership, NodeId, Wire};
-use store::{Command, MemoryCeiling, ReadConditions, Reply, ReplyLimits, run_read_only_within};
+use kernel::{DiskId, FormatVersion, Member, Membership, MemoryCeiling, NodeId, Wire};
+use store::{CEILINGS, Command, ReadConditions, Reply, ReplyLimits, run_read_only_within};
 
 use crate::{
     memory_limits::{eval, execute, run},
@@ -27,7 +27,7 @@ pub(crate) fn set_members(replica: &mut Replica, nodes: &[u64]) {
 fn announce(replica: &mut Replica, node: u64, mib: Option<u64>) {
     let ceiling = MemoryCeiling { node: NodeId(node), bytes: mib.map(|mib| mib * MIB) };
     replica.apply(&Command::Ceiling(ceiling));
-    assert_eq!(MemoryCeiling::of(&replica.tables.read_view(), ceiling.node), Ok(ceiling));
+    assert_eq!(CEILINGS.announced_by(ceiling.node, &replica.tables.read_view()), Ok(ceiling));
 }
 
 /// A replica of three members, without ceilings.
@@ -147,5 +147,42 @@ fn a_member_that_several_sets_share_counts_once() {
         [format!("sunion{}", " set".repeat(10)), format!("zunion 10{}", " sorted set".repeat(5))]
     {
         assert!(read_within(replica, &command, 3_000_000).starts_with("*5000\r\n"), "{command}");
+    }
+}
+
+#[test]
+fn a_scan_keeps_the_names_of_its_keys_but_not_their_values() {
+    let replica = &mut replica();
+    add_collections(replica);
+    for key in 0..100 {
+        replica.run(&format!("setrange key{key} 30000 x"));
+    }
+    assert!(read_within(replica, "scan 0 count 1000000", 900_000).contains("*102\r\n"));
+    for key in 0..10_000 {
+        replica.run(&format!("set short{key} x"));
+    }
+    assert!(read_within(replica, "scan 0 count 1000000 match none", 900_000).starts_with("-OOM"));
+    assert_eq!(read_within(replica, "keys none", 900_000), "*0\r\n");
+}
+
+#[test]
+fn lists_of_ids_and_positions_count_against_the_ceiling_from_format_22_on() {
+    let fill = "for i = 1, 4000 do redis.call('xadd', 'stream', '*', 'a', 1) \
+                redis.call('rpush', 'list', 1, 1) end";
+    for (format, is_refused) in [(21, false), (22, true)] {
+        let replica = &mut Replica::new(FormatVersion(format));
+        set_members(replica, &[1]);
+        assert!(eval(replica, fill).is_some());
+        replica.run("xgroup create stream group 0");
+        replica.run("xreadgroup group group reader streams stream >");
+        let ceiling = MemoryCeiling { node: NodeId(1), bytes: Some(100_000) };
+        replica.apply(&Command::Ceiling(ceiling));
+
+        for command in
+            ["lpos list 1 rank 8000", "lrem list 0 1", "xgroup delconsumer stream group reader"]
+        {
+            assert_eq!(run(replica, command).is_none(), is_refused, "{command} in format {format}");
+        }
+        assert!(run(replica, "xtrim stream maxlen 0 delref").is_some());
     }
 }

@@ -5,12 +5,17 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use client::Request;
-use etcd_messages::etcdserverpb::{RangeRequest, RangeResponse, RequestOp, TxnRequest, request_op};
+use etcd_messages::etcdserverpb::{
+    CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, RangeRequest, RangeResponse,
+    RequestOp, TxnRequest, WatchCreateRequest, WatchRequest, WatchResponse, request_op,
+    watch_request::RequestUnion,
+};
 use futures_util::future::{join, join_all};
 use harness::TIMEOUT;
+use http_body_util::BodyExt;
 use tonic::Code;
 
-use super::{Client, PUT, RANGE, decode, get, plain, put};
+use super::{Client, PUT, RANGE, WATCH, decode, get, plain, put};
 use crate::{
     etcd::servers::{Cluster, Program, block_on},
     real::memory::peak_kib,
@@ -91,6 +96,90 @@ fn concurrent_large_ranges_stay_within_the_memory_and_one_that_can_never_fit_is_
         };
         assert_eq!(join_all([30; 10].map(&count)).await, [Ok(30); 10]);
         assert_eq!(count(0).await, Err(Code::ResourceExhausted));
+    });
+    let peak_mib = peak_kib(&cluster) >> 10;
+    assert!(peak_mib <= 256, "{peak_mib} MiB at the peak");
+}
+
+/// The responses of a watch of the large values with their previous ones, until `is_last` accepts one.
+async fn watch_previous(
+    client: &Client,
+    start_revision: i64,
+    mut is_last: impl FnMut(&WatchResponse) -> bool,
+) -> WatchResponse {
+    let RangeRequest { key, range_end, .. } = list(0);
+    let create =
+        WatchCreateRequest { key, range_end, start_revision, prev_kv: true, ..Default::default() };
+    let request = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+    let mut body = client.send(WATCH, &[], plain(&request)).await.into_body();
+    let mut received = Vec::new();
+    loop {
+        let frame = body.frame().await.expect("the stream goes on").expect("the stream is intact");
+        received.extend_from_slice(frame.data_ref().expect("the stream has no status yet"));
+        while let Some([_, length @ ..]) = received.first_chunk::<5>()
+            && let end = 5 + u32::from_be_bytes(*length) as usize
+            && received.len() >= end
+        {
+            let response = decode(received.drain(..end).collect());
+            if is_last(&response) {
+                return response;
+            }
+        }
+    }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
+fn writes_and_watches_and_compactions_of_more_data_than_memory_stay_within_it() {
+    const KEYS: i64 = 150;
+    let cluster = start();
+    block_on(async {
+        let client = Client::connect(&cluster).await;
+        for number in (0..KEYS).chain(0..KEYS) {
+            let large = put(&format!("large/{number}"), VALUE_BYTES);
+            client.call(PUT, &[], plain(&large)).await.unwrap();
+        }
+        let mut previous_values = 0;
+        watch_previous(&client, 1, |response| {
+            previous_values +=
+                response.events.iter().filter(|event| event.prev_kv.is_some()).count();
+            previous_values == KEYS as usize
+        })
+        .await;
+
+        let write_and_list = async |limit| {
+            let operations = [
+                request_op::Request::RequestPut(put("a", 1)),
+                request_op::Request::RequestRange(list(limit)),
+            ];
+            let success = operations.map(|request| RequestOp { request: Some(request) }).into();
+            let txn = plain(&TxnRequest { success, ..TxnRequest::default() });
+            Client::connect(&cluster).await.call("/etcdserverpb.KV/Txn", &[], txn).await.map(drop)
+        };
+        assert_eq!(join_all([30; 10].map(&write_and_list)).await, [Ok(()); 10]);
+        assert_eq!(write_and_list(0).await, Err(Code::InvalidArgument));
+
+        let delete = async |prev_kv| {
+            let RangeRequest { key, range_end, .. } = list(0);
+            let request = plain(&DeleteRangeRequest { key, range_end, prev_kv });
+            client
+                .call("/etcdserverpb.KV/DeleteRange", &[], request)
+                .await
+                .map(decode::<DeleteRangeResponse>)
+        };
+        assert_eq!(delete(true).await, Err(Code::InvalidArgument));
+        let deleted = delete(false).await.unwrap();
+        assert_eq!(deleted.deleted, KEYS);
+        let revision = deleted.header.unwrap().revision;
+        let ended = watch_previous(&client, revision, |response| !response.created).await;
+        assert!(
+            ended.canceled && ended.cancel_reason.contains("--memory-mib"),
+            "{}",
+            ended.cancel_reason
+        );
+
+        let compaction = plain(&CompactionRequest { revision, physical: true });
+        client.call("/etcdserverpb.KV/Compact", &[], compaction).await.unwrap();
     });
     let peak_mib = peak_kib(&cluster) >> 10;
     assert!(peak_mib <= 256, "{peak_mib} MiB at the peak");

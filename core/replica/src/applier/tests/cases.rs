@@ -385,8 +385,8 @@ fn a_command_without_a_session_costs_no_row() {
 
 #[test]
 fn an_entry_that_exceeds_its_work_limit_is_rolled_back_and_refused() {
-    const TOO_MUCH: &str =
-        "the request reads or writes more rows than one request may, or takes too much memory";
+    const TOO_MUCH: &str = "the request reads or writes more rows than one request may, or takes too much \
+                            memory for the member with the lowest --memory-mib";
     let mut storage = base_of(FormatVersion::LATEST);
     let mut applier = applier(peer(1), &storage);
     applier.allow_flush(Index(9));

@@ -1,9 +1,9 @@
 //! The commands of the store, as entries and as reads.
 
-use kernel::{Bytes, EntryKind, Incarnation, NodeId, Wire};
+use kernel::{Bytes, EntryKind, Incarnation, MemoryCeiling, NodeId, Wire};
 use store::{
-    Batch, Command, CommandArgs, MemoryCeiling, NodeReport, ReadConditions, Reply, ReplyLimits,
-    Setting, StoreMachine, SubscriptionKind,
+    Batch, Command, CommandArgs, NodeReport, ReadConditions, Reply, ReplyLimits, Setting,
+    StoreMachine, SubscriptionKind,
     commands::{COMMAND_TABLE, CommandSpec, lookup_command},
     run_read_only_within,
 };

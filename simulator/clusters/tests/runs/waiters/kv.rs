@@ -10,7 +10,7 @@ use super::node::{Call, TestNode};
 
 pub(super) fn start(format: FormatVersion) -> (TestNode<KvMachine>, Arc<WatchHub>) {
     let node = TestNode::new(format);
-    let hub = WatchHub::start(node.local.clone(), 1 << 20);
+    let hub = WatchHub::start(node.local.clone(), 1 << 20, None);
     (node, hub)
 }
 
