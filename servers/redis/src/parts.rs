@@ -80,7 +80,7 @@ impl Commands {
         self.indexes.iter().map(|index| &COMMAND_TABLE[usize::from(*index)])
     }
 
-    pub(super) fn has(&self, flags: u16) -> bool {
+    pub(super) fn has(&self, flags: u32) -> bool {
         self.specs().any(|spec| spec.has(flags))
     }
 }

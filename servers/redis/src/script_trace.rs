@@ -11,7 +11,7 @@ use store::{
 
 use super::{Server, supervision, tracking::Tracking};
 
-fn has_flag(args: &[Bytes], flag: u16) -> bool {
+fn has_flag(args: &[Bytes], flag: u32) -> bool {
     lookup_command(&args[0]).is_some_and(|spec| spec.has(flag))
 }
 

@@ -8,10 +8,9 @@ use crate::{
     commands::{CommandSpec, lookup_command},
 };
 
-/// The commands that only remove data.
-const REMOVING: &str = "blmpop blpop brpop bzmpop bzpopmax bzpopmin del delex flushall flushdb getdel hdel hgetdel \
-                        lmpop lpop lrem ltrim rpop spop srem unlink xack xackdel xdel xdelex xtrim zmpop zpopmax \
-                        zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore eval_ro evalsha_ro fcall_ro";
+/// The flags of the writes that can add any amount of data.
+const ADDING: u32 =
+    CommandSpec::ADDS | CommandSpec::DENY_OOM | CommandSpec::RUNS_SCRIPT | CommandSpec::PUBSUB;
 
 /// How much an encoded [`Command`] can add to the tables.
 pub(crate) fn growth(data: &Bytes) -> Growth {
@@ -53,12 +52,11 @@ fn command_growth(CommandArgs(args): &CommandArgs) -> Growth {
     let removes = match spec.name {
         "script" | "function" => has_subcommand(b"flush") || has_subcommand(b"delete"),
         "xgroup" => has_subcommand(b"destroy") || has_subcommand(b"delconsumer"),
-        name => REMOVING.split(' ').any(|removing| removing == name),
+        _ => spec.has(CommandSpec::REMOVES),
     };
-    let adds = CommandSpec::DENY_OOM | CommandSpec::RUNS_SCRIPT | CommandSpec::PUBSUB;
     if removes || !spec.has(CommandSpec::WRITE) {
         Growth::None
-    } else if spec.has(adds) || matches!(spec.name, "script" | "function") {
+    } else if spec.has(ADDING) {
         Growth::Unbounded
     } else {
         Growth::Small
@@ -70,9 +68,9 @@ mod tests {
     use kernel::{Bytes, Growth};
 
     use super::{
-        Batch, Command, CommandArgs, REMOVING, command_growth, first_command, growth,
-        lookup_command,
+        ADDING, Batch, Command, CommandArgs, CommandSpec, command_growth, first_command, growth,
     };
+    use crate::commands::{COMMAND_DESCRIPTIONS, COMMAND_TABLE};
 
     #[test]
     fn the_growth_of_an_entry_is_the_maximum_over_its_commands() {
@@ -113,6 +111,28 @@ mod tests {
         for line in ["SET a b", "EVAL a 0", "SCRIPT LOAD a", "PUBLISH a b", "RESTORE a 0 b", "?"] {
             assert_eq!(growth(line), Growth::Unbounded, "{line}");
         }
-        assert!(REMOVING.split(' ').all(|name| lookup_command(name.as_bytes()).is_some()));
+    }
+
+    #[test]
+    fn every_write_says_what_it_does_to_a_full_disk() {
+        for (spec, description) in COMMAND_TABLE.iter().zip(COMMAND_DESCRIPTIONS) {
+            let name = spec.name;
+            let is_declared = spec.has(ADDING | CommandSpec::REMOVES | CommandSpec::ADDS_LITTLE);
+            assert!(
+                is_declared || !spec.has(CommandSpec::WRITE),
+                "the row of {name} needs one of the flags `denyoom`, `removes`, `adds_little` and `adds`"
+            );
+
+            // `XAUTOCLAIM` also deletes pending entries, but may create a consumer.
+            let only_deletes = description.key_use.is_some_and(|uses| {
+                uses.split("; ").all(|words| words.contains("delete") && !words.contains("insert"))
+            });
+            if only_deletes && spec.has(CommandSpec::WRITE) && name != "xautoclaim" {
+                assert!(
+                    spec.has(CommandSpec::REMOVES),
+                    "the row of {name} needs the flag `removes`"
+                );
+            }
+        }
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! The event belongs to the lookup, so a command that is refused before its lookup has none. A command in a log entry
 //! publishes it like any other event. A read does not go through the log, so its node publishes the event afterwards.
+//!
+//! A write with the flag `keymiss` counts as reading all its keys. Some other writes do so with certain options, and
+//! call [`Keyspace::expect_read`] themselves.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -14,20 +17,6 @@ use crate::{
 };
 
 const EVENT: &str = "keymiss";
-
-/// Write commands that count as reading all their keys. Some others do so with certain options, and call
-/// [`Keyspace::expect_read`] themselves.
-const READING_WRITES: [&str; 9] = [
-    "getdel",
-    "getex",
-    "getset",
-    "pfmerge",
-    "xack",
-    "xackdel",
-    "xautoclaim",
-    "xclaim",
-    "xreadgroup",
-];
 
 /// Before format 20, these write commands count as reading their key if the call needs read permission for it.
 const EARLIER_READING_WRITES: [&str; 5] = ["delex", "getdel", "getex", "getset", "set"];
@@ -90,7 +79,7 @@ impl Keyspace<'_> {
         }
         let is_read = |access: Access| match access {
             Access::Read => true,
-            _ if self.tables.notifies_as_redis() => READING_WRITES.contains(&spec.name),
+            _ if self.tables.notifies_as_redis() => spec.has(CommandSpec::KEY_MISS),
             Access::ReadWrite => EARLIER_READING_WRITES.contains(&spec.name),
             Access::Write => false,
         };

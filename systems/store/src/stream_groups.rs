@@ -14,10 +14,7 @@
 //! format 11, and only where it differs from `seen_ms`.
 
 use alloc::{collections::BinaryHeap, vec, vec::Vec};
-use core::{
-    cmp::Reverse,
-    ops::Range,
-};
+use core::{cmp::Reverse, ops::Range};
 
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};

@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn the_syntax_of_every_command_is_complete() {
-        for docs in DOCS {
+        for docs in DOCS.iter() {
             let brackets = |open: char, close: char| {
                 docs.syntax.matches(open).count() == docs.syntax.matches(close).count()
             };

@@ -1,36 +1,58 @@
 //! [`CommandDetails`]: what `COMMAND INFO` and `ACL CAT` say of each command and subcommand of Redis, and of those
 //! that only this store has.
 //!
-//! `details.txt` contains an entry for each command. Categories that follow from the flags are left out, and a line
-//! that begins with a space continues the previous line.
+//! The details of a command follow from its row in the command table. `subcommands.txt` has an entry for each
+//! subcommand, in which a line that begins with a space continues the previous line:
 //!
 //! ```text
-//! name arity | flags | categories | tips | first last step | how a key is used, and where; ...
-//!
-//! @3                       argument 3
-//! @1..-1/2                 every second argument from 1 to the last
-//! @STREAMS:1..-1/1/2       from the one behind a keyword, which is sought from argument 1 on: half of the rest
-//! @2#0,1,1                 behind their number, which is argument 2
-//! @?                       elsewhere
+//! command|subcommand arity | flags | categories | tips | how a key is used, and where; ...
 //! ```
+//! Categories that follow from the flags are left out.
 
 use std::{collections::BTreeMap, ops::Bound, sync::LazyLock};
 
 use bytes::Bytes;
 use store::{
     Reply,
-    commands::{COMMAND_TABLE, CommandSpec},
+    commands::{COMMAND_DESCRIPTIONS, COMMAND_TABLE, CommandDescription, CommandSpec},
 };
 
-static TEXT: &str = include_str!("details.txt");
+use super::key_specs::{KeySpec, write_flags};
+
+static SUBCOMMANDS: &str = include_str!("subcommands.txt");
 
 static DETAILS: LazyLock<BTreeMap<&'static str, CommandDetails>> = LazyLock::new(|| {
-    entries().map(CommandDetails::parse).map(|details| (details.name, details)).collect()
+    let rows = COMMAND_TABLE.iter().zip(COMMAND_DESCRIPTIONS);
+    let commands = rows.map(|(spec, description)| CommandDetails::of_command(spec, description));
+    let subcommands = subcommand_entries().map(CommandDetails::of_subcommand);
+    commands.chain(subcommands).map(|details| (details.name, details)).collect()
 });
 
-/// The entries of the text.
-fn entries() -> impl Iterator<Item = &'static str> {
-    let mut rest = TEXT;
+/// The flags in the order in which Redis shows them. Those that change how a command is executed have their bit.
+const FLAGS: [(&str, u32); 19] = [
+    ("write", CommandSpec::WRITE),
+    ("readonly", CommandSpec::READONLY),
+    ("denyoom", CommandSpec::DENY_OOM),
+    ("admin", CommandSpec::ADMIN),
+    ("pubsub", CommandSpec::PUBSUB),
+    ("noscript", CommandSpec::NOSCRIPT),
+    ("blocking", CommandSpec::BLOCKING),
+    ("loading", 0),
+    ("stale", 0),
+    ("skip_monitor", 0),
+    ("skip_slowlog", 0),
+    ("asking", 0),
+    ("fast", CommandSpec::FAST),
+    ("no_auth", CommandSpec::NO_AUTH),
+    ("no_mandatory_keys", 0),
+    ("no_async_loading", 0),
+    ("no_multi", 0),
+    ("movablekeys", 0),
+    ("allow_busy", 0),
+];
+
+fn subcommand_entries() -> impl Iterator<Item = &'static str> {
+    let mut rest = SUBCOMMANDS;
     std::iter::from_fn(move || {
         let mut line_ends = rest.match_indices('\n').map(|(index, _)| index);
         let end = line_ends.find(|end| !rest[end + 1..].starts_with(' '))?;
@@ -66,7 +88,7 @@ pub(crate) const ACL_CATEGORIES: [&str; 21] = [
 ];
 
 /// A command or a subcommand.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct CommandDetails {
     /// Its name in lower case; a subcommand is `command|subcommand`.
     pub(crate) name: &'static str,
@@ -75,186 +97,66 @@ pub(crate) struct CommandDetails {
     flags: Vec<&'static str>,
     categories: Vec<&'static str>,
     tips: Vec<String>,
-    /// The first key, the last one and the step between keys; all 0 without keys at fixed positions.
-    keys: [i32; 3],
     key_specs: Vec<KeySpec>,
 }
 
-/// A key specification, which locates a group of keys among a command's arguments.
-#[derive(Debug)]
-struct KeySpec {
-    flags: Vec<&'static str>,
-    first: FirstKey,
-    range: KeyRange,
-}
-
-/// The position of the first key, or of the argument that gives the number of keys.
-#[derive(Debug)]
-enum FirstKey {
-    Index(i32),
-    /// After a keyword, which is searched for starting at the given argument index.
-    Keyword(&'static str, i32),
-    Unknown,
-}
-
-/// Where the other keys are.
-#[derive(Debug)]
-enum KeyRange {
-    /// The offset of the last key from the first key, or from the end if negative; the step between keys; and a divisor
-    /// that limits the keys to a fraction of the remaining arguments.
-    Until([i32; 3]),
-    /// The position of the key count, the position of the first key, and the step between keys.
-    Counted([i32; 3]),
-}
-
-fn numbers<const COUNT: usize>(text: &str, separator: char, mut all: [i32; COUNT]) -> [i32; COUNT] {
-    for (number, text) in all.iter_mut().zip(text.split(separator)) {
-        *number = text.parse().expect("the table contains numbers");
-    }
-    all
-}
-
-impl KeySpec {
-    fn parse(text: &'static str) -> Self {
-        let (flags, place) = text.split_once(" @").expect("the place of a key begins with @");
-        let (first, range) = if let Some((first, counts)) = place.split_once('#') {
-            (first, KeyRange::Counted(numbers(counts, ',', [0; 3])))
-        } else {
-            let (first, last) = place.split_once("..").unwrap_or((place, "0"));
-            (first, KeyRange::Until(numbers(last, '/', [0, 1, 0])))
-        };
-        let first = match first.split_once(':') {
-            _ if first == "?" => FirstKey::Unknown,
-            Some((keyword, from)) => FirstKey::Keyword(keyword, numbers(from, ' ', [0])[0]),
-            None => FirstKey::Index(numbers(first, ' ', [0])[0]),
-        };
-        Self { flags: flags.split(' ').collect(), first, range }
-    }
-
-    fn write(&self, reply: &mut Reply) {
-        reply.map(3);
-        reply.bulk(b"flags");
-        write_flags(reply, &self.flags);
-        reply.bulk(b"begin_search");
-        let (kind, fields) = match self.first {
-            FirstKey::Index(index) => ("index", vec![("index", index)]),
-            FirstKey::Keyword(_, from) => ("keyword", vec![("startfrom", from)]),
-            FirstKey::Unknown => ("unknown", Vec::new()),
-        };
-        let keyword = match self.first {
-            FirstKey::Keyword(keyword, _) => Some(keyword),
-            _ => None,
-        };
-        write_search(reply, kind, keyword, &fields);
-        reply.bulk(b"find_keys");
-        let (kind, fields) = match (&self.first, &self.range) {
-            (FirstKey::Unknown, _) => ("unknown", Vec::new()),
-            (_, KeyRange::Until([last, step, limit])) => {
-                ("range", vec![("lastkey", *last), ("keystep", *step), ("limit", *limit)])
-            }
-            (_, KeyRange::Counted([count, first, step])) => {
-                ("keynum", vec![("keynumidx", *count), ("firstkey", *first), ("keystep", *step)])
-            }
-        };
-        write_search(reply, kind, None, &fields);
-    }
-
-    /// The indexes of the keys in a request; `None` if the arguments are invalid.
-    fn find(&self, args: &[Bytes]) -> Option<Vec<usize>> {
-        let count = i32::try_from(args.len()).ok()?;
-        let first = match self.first {
-            FirstKey::Index(index) => index,
-            FirstKey::Keyword(keyword, from) => {
-                let matches = |index: &i32| {
-                    let arg = usize::try_from(*index).ok().and_then(|index| args.get(index));
-                    arg.is_some_and(|arg| arg.eq_ignore_ascii_case(keyword.as_bytes()))
-                };
-                let found = match from {
-                    0.. => (from..count).find(matches),
-                    _ => (1..=count + from).rev().find(matches),
-                };
-                let Some(found) = found else { return Some(Vec::new()) };
-                found + 1
-            }
-            FirstKey::Unknown => return None,
-        };
-        let (first, last, step) = match self.range {
-            KeyRange::Until([last @ (0..), step, _]) => (first, first + last, step),
-            KeyRange::Until([last, step, limit @ (2..)]) => {
-                (first, first + (count - first) / limit + last, step)
-            }
-            KeyRange::Until([last, step, _]) => (first, count + last, step),
-            KeyRange::Counted([number, offset, step]) => {
-                let number = args.get(usize::try_from(first + number).ok()?)?;
-                let number: i32 = std::str::from_utf8(number).ok()?.parse().ok()?;
-                let first = first + offset;
-                (first, first.checked_add(number.checked_sub(1)?.checked_mul(step)?)?, step)
-            }
-        };
-        let is_valid = first < count && (first..count).contains(&last);
-        let step = usize::try_from(step).ok()?;
-        let range = usize::try_from(first).ok()?..=usize::try_from(last).ok()?;
-        is_valid.then(|| range.step_by(step).collect())
-    }
-}
-
-fn write_flags<Text: AsRef<str>>(reply: &mut Reply, flags: &[Text]) {
-    reply.set(flags.len() as u64);
-    flags.iter().for_each(|flag| reply.status(flag.as_ref()));
-}
-
-fn write_search(reply: &mut Reply, kind: &str, keyword: Option<&str>, fields: &[(&str, i32)]) {
-    reply.map(2);
-    reply.bulk(b"type");
-    reply.bulk(kind.as_bytes());
-    reply.bulk(b"spec");
-    reply.map(fields.len() as u64 + u64::from(keyword.is_some()));
-    if let Some(keyword) = keyword {
-        reply.bulk(b"keyword");
-        reply.bulk(keyword.as_bytes());
-    }
-    for (name, value) in fields {
-        reply.bulk(name.as_bytes());
-        reply.integer(i64::from(*value));
-    }
-}
-
 impl CommandDetails {
-    fn parse(line: &'static str) -> Self {
-        let mut fields = line.split('|').map(str::trim);
-        // The name of a subcommand contains the separator as well.
-        let mut name = fields.next().expect("each line has a name");
-        if !name.contains(' ') {
-            let subcommand = fields.next().expect("a subcommand follows its command");
-            name = &line[..name.len() + 1 + subcommand.len()];
+    fn of_command(spec: &CommandSpec, description: &CommandDescription) -> Self {
+        let mut details = Self { name: spec.name, arity: spec.arity, ..Self::default() };
+        // A command that needs a subcommand leaves all details to its subcommands.
+        let is_subcommand = |entry: &str| entry.split('|').next() == Some(spec.name);
+        if spec.arity == -2 && subcommand_entries().any(is_subcommand) {
+            details.categories = details.all_categories();
+            return details;
         }
-        let (name, arity) = name.split_once(' ').expect("the arity follows the name");
-        let mut words = || fields.next().unwrap_or_default().split_whitespace().collect::<Vec<_>>();
-        let flags = words();
-        let categories = words();
-        let tips = words();
-        let tips = tips.iter().map(|tip| match tip.split_once(':') {
-            Some((about, policy)) => format!("{about}_policy:{policy}"),
-            None if *tip == "unordered" => "nondeterministic_output_order".to_owned(),
-            None => format!("{tip}_output"),
-        });
-        let keys = fields.next().filter(|keys| !keys.is_empty());
-        let specs = fields.next().filter(|specs| !specs.is_empty());
+
+        details.key_specs =
+            KeySpec::of_command(spec.positions, description.key_use.unwrap_or("RO access"));
+        let has_movable_keys =
+            details.key_specs.iter().any(|key_spec| key_spec.fixed_range().is_none());
+        let info_flags: Vec<&str> = description.info_flags.split_whitespace().collect();
+        let is_shown = |&(name, bit): &(&str, u32)| {
+            let is_hidden = info_flags.iter().any(|flag| flag.strip_prefix('-') == Some(name));
+            spec.has(bit) && !is_hidden
+                || info_flags.contains(&name)
+                || name == "movablekeys" && has_movable_keys
+        };
+        details.flags = FLAGS.into_iter().filter(is_shown).map(|(name, _)| name).collect();
+
+        let category_of_group = match description.group {
+            "generic" => "keyspace",
+            "sorted-set" => "sortedset",
+            "transactions" => "transaction",
+            "cluster" | "pubsub" | "sentinel" | "server" => "",
+            group => group,
+        };
+        details.categories =
+            description.categories.unwrap_or(category_of_group).split_whitespace().collect();
+        details.categories = details.all_categories();
+        details.tips = parse_tips(description.tips);
+        details
+    }
+
+    fn of_subcommand(entry: &'static str) -> Self {
+        let (name, rest) = entry.split_once(' ').expect("the arity follows the name");
+        let mut fields = rest.split('|').map(str::trim);
+        let mut next = || fields.next().unwrap_or_default();
         let mut details = Self {
             name,
-            arity: numbers(arity, ' ', [0])[0],
-            flags,
-            categories,
-            tips: tips.collect(),
-            keys: keys.map_or([0; 3], |keys| numbers(keys, ' ', [0; 3])),
-            key_specs: specs
-                .into_iter()
-                .flat_map(|field| field.split("; "))
-                .map(KeySpec::parse)
-                .collect(),
+            arity: next().parse().expect("the arity is a number"),
+            flags: next().split_whitespace().collect(),
+            categories: next().split_whitespace().collect(),
+            tips: parse_tips(next()),
+            key_specs: KeySpec::parse_all(next()),
         };
         details.categories = details.all_categories();
         details
+    }
+
+    /// The first key, the last one and the step between keys; all 0 without keys at fixed positions.
+    fn fixed_keys(&self) -> [i32; 3] {
+        let ranges = self.key_specs.iter().filter_map(KeySpec::fixed_range);
+        ranges.reduce(|[first, ..], [_, last, step]| [first, last, step]).unwrap_or_default()
     }
 
     /// The categories in the order of Redis, with those that follow from the flags.
@@ -282,7 +184,7 @@ impl CommandDetails {
         reply.bulk(self.name.as_bytes());
         reply.integer(i64::from(self.arity));
         write_flags(reply, &self.flags);
-        self.keys.iter().for_each(|position| reply.integer(i64::from(*position)));
+        self.fixed_keys().iter().for_each(|position| reply.integer(i64::from(*position)));
         let categories: Vec<String> =
             self.categories.iter().map(|name| format!("@{name}")).collect();
         write_flags(reply, &categories);
@@ -314,10 +216,7 @@ impl CommandDetails {
         &self,
         args: &'a [Bytes],
     ) -> Option<Vec<(&'a Bytes, &[&'static str])>> {
-        let is_unclear = |spec: &KeySpec| {
-            matches!(spec.first, FirstKey::Unknown) || spec.flags.contains(&"variable_flags")
-        };
-        if self.key_specs.iter().any(is_unclear) {
+        if self.key_specs.iter().any(KeySpec::is_unclear) {
             return None;
         }
         let mut found = Vec::new();
@@ -329,6 +228,16 @@ impl CommandDetails {
         }
         Some(found)
     }
+}
+
+/// Expands the short forms of tips.
+fn parse_tips(tips: &str) -> Vec<String> {
+    let expand = |tip: &str| match tip.split_once(':') {
+        Some((about, policy)) => format!("{about}_policy:{policy}"),
+        None if tip == "unordered" => "nondeterministic_output_order".to_owned(),
+        None => format!("{tip}_output"),
+    };
+    tips.split_whitespace().map(expand).collect()
 }
 
 /// The details of a command, or of a subcommand by `command|subcommand`.
@@ -389,35 +298,50 @@ mod tests {
 
     use bytes::Bytes;
     use kernel::FormatVersion;
-    use store::commands::{COMMAND_TABLE, CommandSpec, lookup_command};
+    use store::commands::{COMMAND_DESCRIPTIONS, COMMAND_TABLE, CommandSpec, lookup_command};
 
-    use super::{DETAILS, details_of, entries, subcommands_of};
+    use super::{ACL_CATEGORIES, DETAILS, FLAGS, details_of, subcommand_entries, subcommands_of};
 
     #[test]
-    fn the_table_lists_exactly_the_known_commands() {
-        assert_eq!(entries().count(), DETAILS.len());
-        for spec in COMMAND_TABLE {
-            let details = details_of(spec.name).unwrap_or_else(|| panic!("{}", spec.name));
-            assert_eq!(details.arity, spec.arity, "{}", spec.name);
-        }
+    fn each_subcommand_is_listed_once_and_belongs_to_a_command() {
+        assert_eq!(COMMAND_TABLE.len() + subcommand_entries().count(), DETAILS.len());
         for name in DETAILS.keys() {
             let command = name.split('|').next().unwrap();
             assert!(lookup_command(command.as_bytes()).is_some(), "{name} does not exist");
         }
     }
 
-    /// The flags that decide how a command is executed.
-    const FLAGS: [(&str, u16); 9] = [
-        ("write", CommandSpec::WRITE),
-        ("readonly", CommandSpec::READONLY),
-        ("denyoom", CommandSpec::DENY_OOM),
-        ("admin", CommandSpec::ADMIN),
-        ("pubsub", CommandSpec::PUBSUB),
-        ("noscript", CommandSpec::NOSCRIPT),
-        ("blocking", CommandSpec::BLOCKING),
-        ("fast", CommandSpec::FAST),
-        ("no_auth", CommandSpec::NO_AUTH),
-    ];
+    #[test]
+    fn each_row_uses_known_words_and_says_how_a_write_uses_its_keys() {
+        for (spec, description) in COMMAND_TABLE.iter().zip(COMMAND_DESCRIPTIONS) {
+            let name = spec.name;
+            for flag in description.info_flags.split_whitespace() {
+                let is_known =
+                    FLAGS.iter().any(|(known, _)| *known == flag.trim_start_matches('-'));
+                assert!(is_known, "{name} has the unknown flag {flag}");
+            }
+            for category in description.categories.unwrap_or_default().split_whitespace() {
+                assert!(
+                    ACL_CATEGORIES.contains(&category),
+                    "{name} has the unknown category {category}"
+                );
+            }
+
+            let details = details_of(name).unwrap();
+            let writes_keys = spec.has(CommandSpec::WRITE)
+                && details.flags.contains(&"write")
+                && details.has_keys();
+            assert!(
+                !writes_keys || description.key_use.is_some(),
+                "the row of {name} needs `key_use`"
+            );
+            let uses = description.key_use.map(|uses| uses.split("; ").count());
+            assert!(
+                uses.is_none_or(|uses| uses == details.key_specs.len()),
+                "{name} has fewer keys than uses"
+            );
+        }
+    }
 
     /// The commands whose flag differs from that of Redis on purpose, for at least one subcommand.
     const DIFFERENCES: [(&str, &str); 11] = [
@@ -454,7 +378,7 @@ mod tests {
         {
             let args: Vec<Bytes> = details.name.split('|').map(Bytes::from).collect();
             let spec = lookup_command(&args[0]).unwrap();
-            for (flag, bit) in FLAGS {
+            for (flag, bit) in FLAGS.into_iter().filter(|(_, bit)| *bit != 0) {
                 let is_set = match flag {
                     "denyoom" => spec.needs_memory(&args, FormatVersion::LATEST),
                     // `HELP` inherits the flags of its parent command.

@@ -3,6 +3,7 @@
 mod arguments;
 mod details;
 mod docs;
+mod key_specs;
 mod subcommand_docs;
 
 use bytes::Bytes;

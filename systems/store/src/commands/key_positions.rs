@@ -8,9 +8,16 @@ use crate::context::{is, parse_integer};
 
 /// Where the keys are among the arguments of a command. The name of the command is argument 0.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum KeyPositions {
-    /// Every `step`th argument from `first` to `last`. A negative `last` counts from the end.
-    Range { first: usize, last: i32, step: usize },
+pub enum KeyPositions {
+    /// Evenly spaced arguments.
+    Range {
+        /// The first key.
+        first: usize,
+        /// The last key; a negative number counts from the end.
+        last: i32,
+        /// The distance between two keys; 0 if there are no keys.
+        step: usize,
+    },
     /// The keys follow their count, `numkeys`, which is at this position.
     Numkeys(usize),
     /// The first argument is the key count, and key/value pairs follow it.

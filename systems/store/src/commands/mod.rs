@@ -3,6 +3,7 @@
 mod access;
 mod bitmaps;
 mod conditional;
+mod description;
 mod expiry;
 mod functions;
 mod geo;
@@ -18,6 +19,7 @@ mod object;
 mod options;
 mod payloads;
 mod pending;
+mod row;
 pub(crate) mod scripts;
 mod server;
 mod sets;
@@ -35,8 +37,10 @@ mod table;
 use kernel::{FatalError, FormatVersion, format::FORMATS};
 
 use crate::tables::StoreTables;
+pub use description::CommandDescription;
+pub use key_positions::KeyPositions;
 pub use spec::{CommandSpec, TimeoutArgument};
-pub use table::COMMAND_TABLE;
+pub use table::{COMMAND_DESCRIPTIONS, COMMAND_TABLE};
 
 /// Finds a command by its name, in upper or lower case.
 #[must_use]

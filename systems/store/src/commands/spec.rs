@@ -20,11 +20,12 @@ pub struct CommandSpec {
     /// The number of arguments, including the command name. A negative arity means at least that many.
     pub arity: i32,
     /// Its flags: [`CommandSpec::WRITE`] and so on.
-    pub flags: u16,
+    pub flags: u32,
     /// The positions of the first and the last key, and the step between keys, as `COMMAND INFO` shows them: all 0 if
     /// there are no keys, or if the arguments decide where they are.
     pub keys: (i32, i32, i32),
-    positions: KeyPositions,
+    /// Which arguments are keys.
+    pub positions: KeyPositions,
     /// The permissions that a user needs for the command. All replicas check scripts against this field and `keys`, so
     /// neither may ever change.
     pub(super) access: RequiredAccess,
@@ -75,7 +76,7 @@ impl CommandSpec {
         }
     }
 
-    pub(super) const fn with_flags(mut self, flags: u16) -> Self {
+    pub(super) const fn with_flags(mut self, flags: u32) -> Self {
         self.flags |= flags;
         self
     }
@@ -110,37 +111,45 @@ impl CommandSpec {
 
 impl CommandSpec {
     /// `write`: it can change the store.
-    pub const WRITE: u16 = 1;
+    pub const WRITE: u32 = 1;
     /// `readonly`: it only reads.
-    pub const READONLY: u16 = 1 << 1;
+    pub const READONLY: u32 = 1 << 1;
     /// `denyoom`: it can need more memory.
-    pub const DENY_OOM: u16 = 1 << 2;
+    pub const DENY_OOM: u32 = 1 << 2;
     /// `fast`: it takes constant or logarithmic time.
-    pub const FAST: u16 = 1 << 3;
+    pub const FAST: u32 = 1 << 3;
     /// `blocking`: it can wait for items.
-    pub const BLOCKING: u16 = 1 << 4;
+    pub const BLOCKING: u32 = 1 << 4;
     /// `movablekeys`: its arguments decide where its keys are.
-    pub const MOVABLE_KEYS: u16 = 1 << 5;
+    pub const MOVABLE_KEYS: u32 = 1 << 5;
     /// `admin`: it is for operators.
-    pub const ADMIN: u16 = 1 << 6;
+    pub const ADMIN: u32 = 1 << 6;
     /// `pubsub`: it publishes or subscribes.
-    pub const PUBSUB: u16 = 1 << 7;
+    pub const PUBSUB: u32 = 1 << 7;
     /// `noscript`: scripts cannot use it.
-    pub const NOSCRIPT: u16 = 1 << 8;
+    pub const NOSCRIPT: u32 = 1 << 8;
     /// It can read a whole collection or database, so threads that serve other clients give it only a small budget.
-    pub const LONG_RUNNING: u16 = 1 << 9;
+    pub const LONG_RUNNING: u32 = 1 << 9;
     /// It is nondeterministic: two identical calls can have different replies.
-    pub const NONDETERMINISTIC: u16 = 1 << 10;
+    pub const NONDETERMINISTIC: u32 = 1 << 10;
     /// `no_auth`: clients can use it before they authenticate.
-    pub const NO_AUTH: u16 = 1 << 11;
+    pub const NO_AUTH: u32 = 1 << 11;
     /// The server executes it, because it is about a connection or a node.
-    pub const BY_SERVER: u16 = 1 << 12;
+    pub const BY_SERVER: u32 = 1 << 12;
     /// It runs a script, which can use keys that are not among its arguments.
-    pub const RUNS_SCRIPT: u16 = 1 << 13;
+    pub const RUNS_SCRIPT: u32 = 1 << 13;
+    /// It writes, but publishes the event `keymiss` for each missing key, as a read does.
+    pub const KEY_MISS: u32 = 1 << 14;
+    /// It only removes data, so a full disk still accepts it.
+    pub const REMOVES: u32 = 1 << 15;
+    /// It adds a few bytes to existing data, such as a time to live, so only an almost completely full disk refuses it.
+    pub const ADDS_LITTLE: u32 = 1 << 16;
+    /// It can add any amount of data, although Redis does not give it the flag `denyoom`.
+    pub const ADDS: u32 = 1 << 17;
 
     /// True if it has one of these flags.
     #[must_use]
-    pub const fn has(&self, flags: u16) -> bool {
+    pub const fn has(&self, flags: u32) -> bool {
         self.flags & flags != 0
     }
 
