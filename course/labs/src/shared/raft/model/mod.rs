@@ -81,7 +81,6 @@ pub(crate) enum Level {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct View {
     pub term: u64,
-    pub vote: Option<usize>,
     pub is_leader: bool,
     pub end: LogEnd,
 }
@@ -144,7 +143,6 @@ impl Raft {
     pub(crate) fn view(&self) -> View {
         self.states.first().map_or_else(View::default, |state| View {
             term: state.term,
-            vote: state.vote,
             is_leader: state.role == Role::Leader,
             end: state.log.shown_end(),
         })

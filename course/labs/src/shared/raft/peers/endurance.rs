@@ -15,7 +15,7 @@ use super::{
 };
 use crate::shared::raft::{
     cluster::{HEARTBEAT_MS, MANY_ENTRIES},
-    messages::{LogEnd, Op, appended, request_vote},
+    messages::{LogEnd, Op, appended},
     model::Level,
 };
 
@@ -83,11 +83,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.lead_node(play)?;
         let term = view(play).term + 1;
         let rival = self.shuffled_peers(play)[0];
-        let member = &mut self.members[rival];
-        if member.peer.term < term {
-            member.peer.term = term;
-            member.vote = (term, rival);
-            self.rival_request = Some((rival, request_vote(term, LogEnd::of(&member.peer.log))));
+        if self.members[rival].peer.term < term {
+            self.rival_request = Some((rival, self.campaign(rival, term)));
         }
         play.stage.heal();
         self.wait_until(play, CAMPAIGN_MS, |_, play| view(play).is_leader)?;

@@ -69,7 +69,7 @@ pub(crate) struct World<const POWER_CUTS: u64> {
     own: usize,
     members: Vec<Member>,
     reigns: Vec<Reign>,
-    /// A peer that has campaigned with its real log, the term, and whether the node has voted for it.
+    /// The last peer that has asked for a vote, the term, and whether the node has voted for it.
     candidate: Option<(usize, u64, bool)>,
     /// A peer that has campaigned against the node, and its `request_vote`, which arrives after a blackout.
     rival_request: Option<(usize, Value)>,
@@ -252,15 +252,14 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.open.clear();
         self.told.clear();
-        let View { term, vote, .. } = view(play);
-        let rival = self.peers().find(|peer| vote != Some(*peer)).unwrap_or_default();
-        let other = self.peers().find(|peer| *peer != rival).unwrap_or_default();
-        for (rival, term) in [(other, term.saturating_sub(1)), (rival, term)]
-            .into_iter()
-            .filter(|(_, term)| *term > 0)
-        {
-            let end = LogEnd { term: term - 1, index: if term > 1 { 1000 } else { 0 } };
-            self.deliver(play, rival, request_vote(term, end));
+        let term = view(play).term;
+        for term in [term.saturating_sub(1), term] {
+            // The node would refuse a rival whose log is behind, whether or not it remembers its vote.
+            let free = self.peers().filter(|peer| self.members[*peer].peer.term < term);
+            if let Some(rival) = free.max_by_key(|peer| LogEnd::of(&self.members[*peer].peer.log)) {
+                let request = self.campaign(rival, term);
+                self.deliver(play, rival, request);
+            }
         }
         self.campaign_term = 0;
         self.wait_until(play, moves::CAMPAIGN_MS, |world, _| world.campaign_term > 0).map(drop)
@@ -339,8 +338,17 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 }
 
-/// The peers as voters and followers of the node.
+/// The peers as candidates, and as voters and followers of the node.
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
+    /// Makes a peer a candidate in a term that it has not reached, and returns its `request_vote`.
+    fn campaign(&mut self, candidate: usize, term: u64) -> Value {
+        let Member { peer, vote, .. } = &mut self.members[candidate];
+        assert!(peer.term < term, "a correct peer campaigns only in a new term");
+        peer.term = term;
+        *vote = (term, candidate);
+        request_vote(term, LogEnd::of(&peer.log))
+    }
+
     fn may_vote(&self, voter: usize, candidate: usize, term: u64, end: LogEnd) -> bool {
         let Member { peer, vote, .. } = &self.members[voter];
         peer.term <= term

@@ -127,20 +127,9 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             return play.skip();
         }
         for candidate in free.into_iter().take(play.pick(&[1, 1, 2])) {
-            let member = &mut self.members[candidate];
-            member.peer.term = term;
-            member.vote = (term, candidate);
-            let mut end = LogEnd::of(&member.peer.log);
-            if self.level == Level::Vote || play.rng.ratio(1, 3) {
-                self.candidate = Some((candidate, term, false));
-            } else {
-                // A candidate that will not win can have any log, so it gets one that ends near the node's.
-                let own = view(play).end;
-                end.term = (own.term + play.pick(&[0, 1, 1, 2])).saturating_sub(1).min(term - 1);
-                end.index = (own.index + play.pick(&[0, 1, 2, 2, 3, 12])).saturating_sub(2);
-                end = if end.term == 0 || end.index == 0 { LogEnd::default() } else { end };
-            }
-            self.deliver(play, candidate, request_vote(term, end));
+            let request = self.campaign(candidate, term);
+            self.candidate = Some((candidate, term, false));
+            self.deliver(play, candidate, request);
         }
         Ok(())
     }
