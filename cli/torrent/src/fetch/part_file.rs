@@ -18,6 +18,10 @@ use command::{
     progress::Progress,
 };
 use dht::swarm::{Fetch, FileId, Info};
+use rustix::{
+    fs::{CWD, RenameFlags, renameat_with},
+    io::Errno,
+};
 
 use crate::hashing;
 
@@ -152,18 +156,26 @@ fn detect_origin(file: &File, length: u64, marker: &[u8]) -> io::Result<Origin> 
     Ok(if is_resumed { Origin::Resumed } else { Origin::Unknown })
 }
 
-/// Renames a file durably, and never replaces another one.
+/// Renames a file durably, and never replaces another one. No step leaves an incomplete file under the new name, because
+/// that file would block the next run.
 fn rename_durably(part: &Path, output: &Path) -> io::Result<()> {
     match fs::hard_link(part, output) {
         Ok(()) => fs::remove_file(part)?,
         Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(error),
-        // Some file systems have no hard links.
-        Err(_) => {
-            File::create_new(output)?;
-            fs::rename(part, output)?;
-        }
+        Err(_) => rename_without_hard_link(part, output)?,
     }
     File::open(folder_of(output))?.sync_all()
+}
+
+/// For file systems such as FAT, which have no hard links.
+fn rename_without_hard_link(part: &Path, output: &Path) -> io::Result<()> {
+    match renameat_with(CWD, part, CWD, output, RenameFlags::NOREPLACE) {
+        Ok(()) => Ok(()),
+        Err(Errno::EXIST) => Err(ErrorKind::AlreadyExists.into()),
+        // Without that flag either, only a file that appears between these two calls can be replaced.
+        Err(_) if output.symlink_metadata().is_ok() => Err(ErrorKind::AlreadyExists.into()),
+        Err(_) => fs::rename(part, output),
+    }
 }
 
 fn folder_of(path: &Path) -> &Path {
@@ -176,4 +188,35 @@ fn write_error(path: &Path, error: &io::Error) -> CommandError {
         "{} cannot be written: {error}. Fix the problem, and run the same command again to resume the download.",
         path.display()
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, io::ErrorKind};
+
+    use super::rename_without_hard_link;
+
+    #[test]
+    fn without_hard_links_a_rename_replaces_nothing_and_leaves_no_placeholder() {
+        let folder = tempfile::tempdir().unwrap();
+        let [part, output, other] =
+            ["part", "output", "other"].map(|name| folder.path().join(name));
+        assert_eq!(
+            rename_without_hard_link(&part, &output).unwrap_err().kind(),
+            ErrorKind::NotFound
+        );
+        assert!(!output.exists(), "a rename that does not complete leaves nothing behind");
+
+        fs::write(&part, "download").unwrap();
+        fs::write(&other, "mine").unwrap();
+        assert_eq!(
+            rename_without_hard_link(&part, &other).unwrap_err().kind(),
+            ErrorKind::AlreadyExists
+        );
+        rename_without_hard_link(&part, &output).unwrap();
+        assert_eq!(
+            [other, output].map(|file| fs::read_to_string(file).unwrap()),
+            ["mine", "download"]
+        );
+    }
 }
