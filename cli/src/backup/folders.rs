@@ -202,7 +202,7 @@ fn missing_writes(stopped: &StoppedNode) -> Option<String> {
     Some(format!(
         "The backup may lack acknowledged writes: a complete backup needs the folders of a majority of the voters, but \
          {missing} {is} missing here or {has} a damaged log. If their data folders can still be read, add each with \
-         --dir."
+         --dir, unless the members have diverged."
     ))
 }
 
