@@ -7,6 +7,8 @@ use queue::{
     WaitingState,
     protocol::{Reply, Request, list},
 };
+use queue_service::PayloadSlot;
+use service::RetryBudget;
 
 use super::{
     DEFAULT_TUBE,
@@ -21,10 +23,10 @@ impl Client {
         let view = self.read_view().await?;
         let first = |state| Query::Peek { queue: self.used_tube.clone(), state };
         match request {
-            Request::Peek(job) => peek(view, Query::Get { task: TaskId(job) }).await,
-            Request::PeekReady => peek(view, first(WaitingState::Ready)).await,
-            Request::PeekDelayed => peek(view, first(WaitingState::Delayed)).await,
-            Request::PeekBuried => peek(view, first(WaitingState::Buried)).await,
+            Request::Peek(job) => self.peek(view, Query::Get { task: TaskId(job) }).await,
+            Request::PeekReady => self.peek(view, first(WaitingState::Ready)).await,
+            Request::PeekDelayed => self.peek(view, first(WaitingState::Delayed)).await,
+            Request::PeekBuried => self.peek(view, first(WaitingState::Buried)).await,
             Request::StatsJob(job) => {
                 let now = self.server.service.cluster_time(&view);
                 let details = find(view, Query::Get { task: TaskId(job) }).await?;
@@ -44,6 +46,22 @@ impl Client {
             // All other commands are handled elsewhere.
             _ => Err(Reply::InternalError),
         }
+    }
+
+    async fn peek(&self, view: ReadView, query: Query) -> Result<Reply, Reply> {
+        let slot = self.reserve_payload().await?;
+        let details = find(view, query).await?;
+        Ok(Reply::Found(details.id.0, slot.attach_to(details.payload)))
+    }
+
+    /// Waits for room for the body of a job, until the request's time limit.
+    pub(super) async fn reserve_payload(&self) -> Result<PayloadSlot, Reply> {
+        let service = &self.server.service;
+        let budget = RetryBudget::from(self.server.node_server.limits.request_timeout);
+        budget
+            .run(service.node.clock(), || service.reserve_payload())
+            .await
+            .map_err(|_| Reply::OutOfMemory)
     }
 
     /// Makes buried or delayed jobs of the used tube ready, in batches.
@@ -125,11 +143,6 @@ impl Client {
         let submitted = self.submit_once(command);
         self.retry_until_deadline(command, submitted).await
     }
-}
-
-async fn peek(view: ReadView, query: Query) -> Result<Reply, Reply> {
-    let details = find(view, query).await?;
-    Ok(Reply::Found(details.id.0, details.payload))
 }
 
 /// Finds a job. Completed and expired tasks no longer count as jobs.

@@ -191,6 +191,7 @@ impl Client {
 
     /// Reserves the job with this id, whatever its tube.
     pub(super) async fn reserve_job(&mut self, job: u64) -> Result<Reply, Reply> {
+        let slot = self.reserve_payload().await?;
         let holder = Some(self.connection_id);
         let command = Command::TakeTask { task: TaskId(job), lease_ms: None, holder };
         // If the response is lost, the job is found later among those that the connection has reserved.
@@ -202,8 +203,9 @@ impl Client {
         }
         match result? {
             Response::Delivered { cluster_time, tasks } => {
-                let delivery =
+                let mut delivery =
                     timed_deliveries(cluster_time, tasks).pop().ok_or(Reply::NotFound)?;
+                delivery.task.payload = slot.attach_to(delivery.task.payload);
                 Ok(self.reserved_reply(delivery))
             }
             Response::Failed(_) => Err(Reply::NotFound),

@@ -11,7 +11,7 @@ use system_access::queue::QueueServer;
 use tokio::time::timeout;
 
 use super::{Action, DEFAULT_QUEUE, invalid_error, json, lease, permissions, service, write_error};
-use framework::{access, api_request::ApiRequest, error::ApiError, response};
+use framework::{access, api_request::ApiRequest, body, error::ApiError, response};
 
 /// Takes a task, and waits for one up to `?wait=` seconds. The response is 204 if there is none. With `?count=` it is a
 /// list of up to that many tasks.
@@ -42,11 +42,25 @@ pub(super) async fn dequeue(
     if deliveries.is_empty() {
         return Ok(response::ApiResponse::empty(StatusCode::NO_CONTENT));
     }
+
+    // With a memory limit, the deliveries keep their payload slot until the response has its memory.
+    let mut permit = server.response_memory_permit(body::SMALL_BYTES_MAX);
+    let has_limit = server.limits.response_bytes_max.is_some();
+    if has_limit {
+        permit
+            .wait_to_grow(deliveries.iter().map(|delivery| delivery.task.payload.len()).sum())
+            .await;
+    }
     let mut tasks = deliveries_json(server, &deliveries).await;
-    Ok(response::ApiResponse::ok(&match count {
+    let response = response::ApiResponse::ok(&match count {
         Some(_) => Dequeued::Several(TakenTasks { tasks }),
         None => Dequeued::One(tasks.pop().expect("a task was taken").into()),
-    }))
+    });
+    if !has_limit {
+        return Ok(response);
+    }
+    permit.wait_to_grow(response.length()).await;
+    Ok(response.holding(permit))
 }
 
 /// Waits in the queue for the first task, and takes others that are ready by then.

@@ -6,6 +6,7 @@
 //! meanwhile, its task is returned to the queue.
 
 mod filters;
+mod payload_slots;
 mod unreported;
 mod wait_queues;
 
@@ -29,9 +30,11 @@ use service::{
 };
 use tokio::sync::{Notify, oneshot, watch};
 
+use payload_slots::PayloadSlots;
 use wait_queues::{BatchedTake, WaitQueues};
 
 pub use filters::TakeFilter;
+pub use payload_slots::PayloadSlot;
 pub use unreported::UnreportedTasks;
 pub use wait_queues::{LeaseOptions, TimedDelivery};
 
@@ -49,6 +52,7 @@ pub struct QueueService {
     pub node: LocalNode,
     clock: Arc<ClusterClock>,
     wait_queues: Mutex<WaitQueues>,
+    payload_slots: PayloadSlots,
     /// Triggers a check for ready tasks even though no entry was applied.
     recheck: Notify,
     is_retry_planned: AtomicBool,
@@ -66,6 +70,7 @@ impl QueueService {
             node: node.clone(),
             clock: ClusterClock::start(&node),
             wait_queues: Mutex::default(),
+            payload_slots: PayloadSlots::default(),
             recheck: Notify::new(),
             is_retry_planned: AtomicBool::new(false),
             connections: AtomicU64::new(0),
@@ -89,6 +94,16 @@ impl QueueService {
     /// time of `view`.
     pub fn cluster_time(&self, view: &ReadView) -> ClusterTime {
         self.clock.now(view)
+    }
+
+    /// Limits the memory of the payloads that are on their way to clients. Only the first call has an effect.
+    pub fn limit_payloads(&self, bytes_max: usize) {
+        self.payload_slots.limit(bytes_max);
+    }
+
+    /// Waits briefly for room for a payload. Takes do that by themselves, apart from those of a given task.
+    pub async fn reserve_payload(&self) -> Result<PayloadSlot, RequestFailure> {
+        self.payload_slots.reserve(&self.node).await
     }
 
     /// Returns a connection id that is unique in the cluster and never reused.
@@ -217,7 +232,7 @@ impl QueueService {
         self.wait_queues().count()
     }
 
-    /// Submits a take at the time of the call.
+    /// Submits a take at the time of the call, unless it must wait for room for its payloads.
     fn take(
         self: &Arc<Self>,
         filter: &TakeFilter,
@@ -231,11 +246,19 @@ impl QueueService {
             lease_ms: lease_options.lease_ms,
             holder: lease_options.holder,
         });
-        let response = self.submit(&command, None);
+        let submitted =
+            self.payload_slots.try_reserve().map(|slot| (slot, self.submit(&command, None)));
         let service = Arc::clone(self);
         async move {
+            let (slot, response) = match submitted {
+                Some(submitted) => submitted,
+                None => (service.reserve_payload().await?, service.submit(&command, None)),
+            };
             match response.await? {
-                Response::Delivered { cluster_time, tasks } => {
+                Response::Delivered { cluster_time, mut tasks } => {
+                    for task in &mut tasks {
+                        task.payload = slot.attach_to(std::mem::take(&mut task.payload));
+                    }
                     let mut wait_queues = service.wait_queues();
                     tasks.iter().for_each(|task| wait_queues.count_taken(&task.queue));
                     Ok(timed_deliveries(cluster_time, tasks))

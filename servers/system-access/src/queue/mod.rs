@@ -5,7 +5,7 @@ mod consumers;
 use std::sync::Arc;
 
 use framework::{
-    BoxFuture, SystemService,
+    BoxFuture, Limits, SystemService,
     access::{UserStore, Users, user_store_of},
     error::ApiError,
 };
@@ -39,6 +39,12 @@ pub type QueueServer = framework::SystemServer<WorkQueue>;
 impl SystemService for WorkQueue {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })
+    }
+
+    fn adopt_limits(&self, limits: &Limits) {
+        if let Some(bytes) = limits.response_bytes_max {
+            self.service.limit_payloads(bytes / 2);
+        }
     }
 
     fn waiting_clients(&self) -> Option<usize> {
