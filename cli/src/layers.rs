@@ -68,7 +68,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "test of its seeds",
-        place: "tests/tests/seeds.rs",
+        place: "tests/tests/simulator/seeds.rs",
         has_row: |system, text| {
             let kind = system.parse::<SystemKind>();
             kind.is_ok_and(|kind| text.contains(&format!("check_promises(SystemKind::{kind:?},")))
@@ -83,7 +83,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "row in the access table",
-        place: "cli/tests/real/rights/table.rs",
+        place: "tests/tests/operations/access/rights/table.rs",
         has_row: |system, text| text.contains(&format!("(\"{system}\", &[")),
         exceptions: WITHOUT_HTTP,
     },

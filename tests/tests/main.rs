@@ -1,22 +1,27 @@
-//! Tests with whole clusters. They form one program, so that simulations can use the CPU while real clusters wait.
+//! The end-to-end tests. `tests/README.md` is the map of these folders, and says where a new test goes.
 //!
-//! ```text
-//!   simulated   seeds  bugs  images
-//!   real        real  promises  deploy  chaos   etcd  redis  beanstalkd  dht: beside the originals and their clients
-//! ```
+//! They form one program, which is built once, and in which simulations can use the CPU while real clusters wait.
 
 mod beanstalkd;
-mod bugs;
+mod browser;
 mod chaos;
+mod chat;
+mod commands;
+mod course;
 mod deploy;
 mod dht;
+mod dynamo;
 mod etcd;
-mod images;
+mod kv;
+mod operations;
 mod promises;
-mod real;
+mod queue;
 mod redis;
-mod seeds;
-mod shrink;
+mod reference;
+mod shop;
+mod simulator;
+mod store;
+mod support;
 
 /// The simulator makes many small allocations, for which this allocator is faster than the system's.
 #[global_allocator]

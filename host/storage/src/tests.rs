@@ -248,7 +248,7 @@ fn overwrite_page(bytes: &mut [u8], rng: &mut Rng) {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn an_overwritten_page_is_reported_as_corrupt_or_has_no_effect() {
     let intact = Memory::default();
     // With so small a cache, the file gets runs.

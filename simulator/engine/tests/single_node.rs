@@ -361,7 +361,7 @@ fn applying_before_the_disk_has_finished_is_found() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn executing_a_retry_again_is_found() {
     assert_found(NodeBug::IgnoresSessions);
 }

@@ -431,7 +431,7 @@ mod tests {
 
     /// The runs contain faults of all kinds.
     #[test]
-    #[ignore = "long: `cargo xtask ci --only models` runs it"]
+    #[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
     fn the_reasons_shown_to_readers_match_the_decisions_of_the_nodes() {
         let mut decisions = 0;
         for seed in 0..60 {

@@ -18,7 +18,7 @@ fn run_script(name: &str) {
 }
 
 #[test]
-#[ignore = "needs greenstalk: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs greenstalk: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn the_python_package_greenstalk_works() {
     run_script("greenstalk_calls.py");
 }

@@ -41,7 +41,7 @@ fn a_partition_outlasts_a_slow_failover_and_so_reveals_two_primaries() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only faults` runs it"]
 fn the_last_line_reports_a_missing_failover_unless_the_file_expects_none() {
     let result = cluster("failover = '1s'").run(&CUT);
     let last = result.stdout.lines().last().unwrap();
@@ -129,7 +129,7 @@ fn a_replica_whose_reads_all_fail_has_not_converged() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only faults` runs it"]
 fn a_node_that_never_serves_is_not_healthy() {
     let failing = "failover = '1s'\nenv.REFUSAL = 500";
     assert_says(&cluster(failing).run(&CUT), 4, "n2 has served no request and has not taken over");
@@ -163,7 +163,7 @@ fn a_peer_port_used_only_in_the_node_list_prompts_a_hint_to_declare_a_second_por
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only faults` runs it"]
 fn the_leader_query_selects_the_leader_and_a_wrong_query_is_reported() {
     let question = |text: &str| {
         format!("failover = false\nleader = {{ request = 'GET /role', match = '{text}' }}")

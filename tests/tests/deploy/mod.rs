@@ -5,14 +5,18 @@
 //! hosts         runs a block with bash on a simulated host; every command must succeed
 //! typed_pages   one test each for the README, the pages about the systems, and the course
 //! typed         runs the commands of such a page on one machine, and compares their output with the page
+//! files         checks the units, manifests and compose files in `deploy/`
 //! ```
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod class;
 mod disaster;
+mod files;
 pub(crate) mod hosts;
 mod load;
+mod lost_volume;
 pub(crate) mod page;
+mod repairs;
 mod typed;
 mod typed_pages;
 

@@ -29,7 +29,7 @@ fn aria2(folder: &Folder, node: u16, port: u16) -> Process {
 }
 
 #[test]
-#[ignore = "needs aria2c: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs aria2c: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn aria2_contacts_the_announced_peer_and_its_announcement_is_found() {
     let network = Network::up(10);
     let folder = Folder::new("aria2");

@@ -1,4 +1,4 @@
-//! Our hash table nodes on one network with other implementations, and files shared between their peers.
+//! The distributed hash table: its commands and shared files, and one network with other implementations.
 //!
 //! ```text
 //!   network   nodes and sharers of ours, and commands that ask them      libtorrent   aria2   mainline
@@ -7,6 +7,8 @@
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod aria2;
+mod commands;
+mod files;
 mod libtorrent;
 mod mainline;
 mod network;

@@ -24,13 +24,13 @@ fn run_script(libraries: &str, script: &str) {
 }
 
 #[test]
-#[ignore = "needs redis-py: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs redis-py: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn the_python_package_redis_works() {
     run_script("python-redis", "redis_calls.py");
 }
 
 #[test]
-#[ignore = "needs Celery: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs Celery: `cargo xtask ci --only foreign` or `--only faults` runs it"]
 fn celery_does_all_tasks_while_the_leader_is_killed() {
     run_script("python-redis", "celery_calls.py");
 }

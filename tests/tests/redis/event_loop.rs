@@ -142,7 +142,7 @@ fn slow_readers_and_large_requests_do_not_block_others() {
 }
 
 #[test]
-#[ignore = "needs 1,000 open files: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only foreign` or `--only faults` runs it"]
 fn long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn() {
     harness::require_open_files(1000);
     let mut server = Server::archipel(1);

@@ -5,7 +5,7 @@ use std::{thread, time::Duration};
 use harness::holds_for;
 
 use crate::{
-    real::memory::peak_kib,
+    operations::limits::memory::peak_kib,
     redis::{
         resp::{Connection, Reply, encode, ok},
         servers::Server,

@@ -223,7 +223,7 @@ fn a_long_read_between_writes_stays_within_the_budget_of_a_turn() {
 }
 
 #[test]
-#[ignore = "needs 1,000 open files: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only foreign` or `--only faults` runs it"]
 fn a_subscriber_gets_all_messages_of_many_pipelines() {
     harness::require_open_files(1000);
     let server = Server::archipel(1);

@@ -2,7 +2,7 @@
 //!
 //! A slip is recognized by a phrase, either in an error from the interpreter or the library (`errors`), or in a warning
 //! that the library or the shim has logged (`warnings`). `code` inspects the source lines that led to the slip.
-//! `cli/tests/real/slips` contains an example program for each slip.
+//! `tests/tests/course/slips` contains an example program for each slip.
 
 mod code;
 mod errors;

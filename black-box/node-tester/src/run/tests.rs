@@ -350,7 +350,7 @@ fn calling_a_service_that_the_lab_does_not_offer_fails_the_run() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_node_that_breaks_the_protocol_is_named() {
     for (style, kind, text) in [
         (Style::Mute, "no-init", "n0 has not answered `init`"),

@@ -82,7 +82,7 @@ fn an_exit_is_reported_with_its_code() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn an_endless_loop_is_a_hang_and_python_shows_where() {
     let limits = Limits { stall: Duration::from_secs(1), ..LIMITS };
     let [in_virtual_time, _] =

@@ -58,7 +58,7 @@ fn check_styles(interpreter: &Path, file: &str, styles: &str) {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn every_way_of_waiting_in_python_uses_virtual_time() {
     pythons().iter().for_each(|python| check_styles(python, "styles.py", PYTHON_STYLES));
 }

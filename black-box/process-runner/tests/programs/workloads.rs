@@ -70,7 +70,7 @@ fn assert_solution_passes(workload: WorkloadKind, seed_count: u64) {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn each_solution_passes_under_all_faults() {
     for workload in WorkloadKind::OF_MAELSTROM {
         assert_solution_passes(*workload, 1);
@@ -236,7 +236,7 @@ fn wrong_stores_are_caught() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn wrong_logs_are_caught() {
     let options = options(WorkloadKind::Kafka, &[]);
     let no_retry = (r#"reply["body"]["type"] == "cas_ok""#, "True");
@@ -253,7 +253,7 @@ fn wrong_logs_are_caught() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn wrong_register_transactions_are_caught() {
     let mut options = options(WorkloadKind::TxnRwRegister, &[]);
     let first_write = (
@@ -271,7 +271,7 @@ fn wrong_register_transactions_are_caught() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn wrong_list_transactions_are_caught() {
     let options = options(WorkloadKind::TxnListAppend, &[]);
     let local_reads = (

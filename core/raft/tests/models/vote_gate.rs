@@ -456,7 +456,7 @@ fn run(
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_vote_request_that_does_not_wait_for_the_disk_loses_an_acknowledged_entry() {
     for environment in [Environment::Mild, Environment::Harsh] {
         let outcome =

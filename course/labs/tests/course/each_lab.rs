@@ -12,13 +12,13 @@ macro_rules! lab_tests {
             use archipel_labs::CodeLanguage;
 
             #[test]
-            #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+            #[ignore = "takes long: `cargo xtask ci --only real` or `--only labs` runs it"]
             fn only_the_solution_passes_in_python() {
                 super::assert_only_the_solution_passes($name, CodeLanguage::Python);
             }
 
             #[test]
-            #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+            #[ignore = "needs Node: `cargo xtask ci --only real` or `--only labs` runs it"]
             fn only_the_solution_passes_in_typescript() {
                 super::assert_only_the_solution_passes($name, CodeLanguage::TypeScript);
             }

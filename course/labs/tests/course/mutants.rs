@@ -195,7 +195,7 @@ fn assert_mistakes_are_rejected(lab: &'static Lab, folder: &Path) {
 }
 
 #[test]
-#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+#[ignore = "takes long: `cargo xtask ci --only real` or `--only labs` runs it"]
 fn a_sample_of_mutants_is_rejected() {
     for name in ["pay-once", "durable-queue", "quorums", "raft-vote"] {
         let lab = Lab::named(name).unwrap();

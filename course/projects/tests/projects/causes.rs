@@ -28,7 +28,7 @@ fn story(name: &str, code: CodeLanguage, stage: &str, old: &str, new: &str) -> S
 }
 
 #[test]
-#[ignore = "needs Node, and waits for timeouts: the full level runs it"]
+#[ignore = "needs Node, and waits for timeouts: `cargo xtask ci --only projects` runs it"]
 fn a_silent_server_is_reported_with_the_line_and_the_likely_cause_of_its_hang() {
     for (code, statement, cause) in [
         (Python, "lock.acquire()", "waiting for a lock"),
@@ -45,7 +45,7 @@ fn a_silent_server_is_reported_with_the_line_and_the_likely_cause_of_its_hang() 
 }
 
 #[test]
-#[ignore = "runs servers in real time: the full level runs it"]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
 fn a_node_that_leaks_connections_fails_and_the_story_counts_the_connections() {
     let leak = "    import socket\n    leaked = []\n    while NAME == 'n2':\n        \
                 try: leaked.append(socket.create_connection(PEERS['n1'].split(':')))\n        \
@@ -56,7 +56,7 @@ fn a_node_that_leaks_connections_fails_and_the_story_counts_the_connections() {
 }
 
 #[test]
-#[ignore = "needs Node: the full level runs it"]
+#[ignore = "needs Node: `cargo xtask ci --only projects` runs it"]
 fn a_library_that_fires_a_canceled_timer_fails() {
     let queued = "setTimeout(() => setImmediate(action),";
     let story = story("raft-database", TypeScript, "operations", "setTimeout(action,", queued);
@@ -65,7 +65,7 @@ fn a_library_that_fires_a_canceled_timer_fails() {
 
 /// This store refuses every write and reports a new epoch each time. The check must not blame a busy machine for that.
 #[test]
-#[ignore = "runs servers in real time: the full level runs it"]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
 fn a_store_that_never_stops_electing_fails() {
     let start = "    key = path.removeprefix";
     let electing = "    if method == 'PUT': return 503, ''\n    \

@@ -90,7 +90,7 @@ impl User {
 }
 
 #[test]
-#[ignore = "needs Node and packages: the full level runs it"]
+#[ignore = "needs Node and packages: `cargo xtask ci --only projects` runs it"]
 fn a_client_begins_again_after_the_data_is_deleted_and_resumes_after_a_restart() {
     const NEW: [&str; 3] = ["new 1", "new 2", "new 3"];
     for code in CodeLanguage::IN_BOOK {
@@ -124,7 +124,7 @@ fn a_client_begins_again_after_the_data_is_deleted_and_resumes_after_a_restart()
 }
 
 #[test]
-#[ignore = "needs Node and packages: the full level runs it"]
+#[ignore = "needs Node and packages: `cargo xtask ci --only projects` runs it"]
 fn a_history_that_was_saved_without_epochs_continues() {
     for code in CodeLanguage::IN_BOOK {
         let servers = Servers::new(code);

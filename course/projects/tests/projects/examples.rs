@@ -126,7 +126,7 @@ fn the_examples_are_the_solutions_of_the_projects() {
 
 /// The tests of the project do not cover the edits, which concern the timers and the disk.
 #[test]
-#[ignore = "runs servers in real time, with Node: the full level runs it"]
+#[ignore = "runs servers in real time, with Node: `cargo xtask ci --only projects` runs it"]
 fn the_raft_example_keeps_its_pace_and_its_data_without_the_scaffolding() {
     let project = Project::named("raft-database").expect("the build has found the project");
     for code in CodeLanguage::IN_BOOK {

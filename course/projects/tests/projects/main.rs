@@ -63,7 +63,7 @@ fn verify(name: &str, kind: &str) {
     });
 
     let mut cases = project.cases().unwrap_or_else(|error| panic!("{error}"));
-    // The Go programs are tested in `cli/tests/real/lab_go.rs`, which puts the compiler on the path.
+    // The Go programs are tested in `tests/tests/course/go.rs`, which puts the compiler on the path.
     cases.retain(|case| !Toolchain::of(case.code).is_compiled);
     cases.retain(|case| case.name.contains(&env::var("ARCHIPEL_CASE").unwrap_or_default()));
     assert!(!cases.is_empty(), "ARCHIPEL_CASE matches no case");
@@ -152,7 +152,7 @@ macro_rules! project_tests {
     };
     ($name:literal, $test:ident, $kind:literal) => {
         #[test]
-        #[ignore = "runs servers in real time, with Node and packages: the full level runs it"]
+        #[ignore = "runs servers in real time, with Node and packages: `cargo xtask ci --only projects` runs it"]
         fn $test() {
             super::verify($name, $kind);
         }

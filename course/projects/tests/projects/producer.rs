@@ -20,7 +20,7 @@ fn next_request(queue: &TcpListener) -> (TcpStream, String) {
 }
 
 #[test]
-#[ignore = "needs Node, and waits for retries: the full level runs it"]
+#[ignore = "needs Node, and waits for retries: `cargo xtask ci --only projects` runs it"]
 fn the_producer_repeats_an_order_until_the_queue_acknowledges_it() {
     for code in CodeLanguage::IN_BOOK {
         let queue = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -111,14 +111,14 @@ fn a_server_killed_by_an_external_signal_leaves_the_stage_undecided() {
 }
 
 #[test]
-#[ignore = "waits for a timeout: the full level runs it"]
+#[ignore = "waits for a timeout: `cargo xtask ci --only projects` runs it"]
 fn a_server_that_never_answers_fails() {
     let server = edited(Python, "return \"PONG\"", "time.sleep(3600)");
     assert_fails(&check(&server, "listen", English), &["n1 has not answered", "Ada → n1  PING\\n"]);
 }
 
 #[test]
-#[ignore = "waits for a timeout, and needs the address ::1: the full level runs it"]
+#[ignore = "waits for a timeout, and needs the address ::1: `cargo xtask ci --only projects` runs it"]
 fn listening_only_on_ipv6_is_explained() {
     let server = edited(Python, "(HOST, PORT)", "('::1', PORT), family=socket.AF_INET6");
     assert_fails(&check(&server, "listen", English), &["only on the IPv6 address"]);
@@ -126,7 +126,7 @@ fn listening_only_on_ipv6_is_explained() {
 
 #[test]
 #[cfg(target_os = "linux")]
-#[ignore = "waits for a port: the full level runs it"]
+#[ignore = "waits for a port: `cargo xtask ci --only projects` runs it"]
 fn a_port_that_is_in_use_after_a_restart_is_explained() {
     let server = edited(
         Python,
@@ -137,7 +137,7 @@ fn a_port_that_is_in_use_after_a_restart_is_explained() {
 }
 
 #[test]
-#[ignore = "needs Node: the full level runs it"]
+#[ignore = "needs Node: `cargo xtask ci --only projects` runs it"]
 fn an_error_event_without_a_listener_is_explained() {
     let server = edited(TypeScript, "on(\"error\"", "on(\"close\"");
     assert_fails(
@@ -148,7 +148,7 @@ fn an_error_event_without_a_listener_is_explained() {
 
 /// The injected bugs trigger only during the trial, because only its tasks begin with `task-`.
 #[test]
-#[ignore = "runs trials in real time: the full level runs it"]
+#[ignore = "runs trials in real time: `cargo xtask ci --only projects` runs it"]
 fn a_failure_under_load_is_explained_in_french() {
     for (after_restart, told) in [
         ("apply('PUT task-0'); break", "prendre une tâche : a obtenu task-0"),
@@ -164,7 +164,7 @@ fn a_failure_under_load_is_explained_in_french() {
 
 #[test]
 #[cfg(target_os = "linux")]
-#[ignore = "runs trials with power cuts in real time: the full level runs it"]
+#[ignore = "runs trials with power cuts in real time: `cargo xtask ci --only projects` runs it"]
 fn advice_on_power_cuts_is_given_only_if_fsync_is_missing() {
     for (name, stage) in
         [("queue-server", "restart"), ("chat-server", "resume"), ("raft-database", "restart")]
@@ -179,14 +179,14 @@ fn advice_on_power_cuts_is_given_only_if_fsync_is_missing() {
 /// Without `flush`, each message is still in Python's buffer when `fsync` is called.
 #[test]
 #[cfg(target_os = "linux")]
-#[ignore = "runs a stage with a power cut in real time: the full level runs it"]
+#[ignore = "runs a stage with a power cut in real time: `cargo xtask ci --only projects` runs it"]
 fn advice_on_power_cuts_names_the_lost_file_and_its_last_flush() {
     let advice = advice_after_edit("chat-server", "resume", "file.flush()", "pass");
     assert!(advice.contains("messages.jsonl\", last flushed at "), "{advice}");
 }
 
 #[test]
-#[ignore = "runs elections in real time: the full level runs it"]
+#[ignore = "runs elections in real time: `cargo xtask ci --only projects` runs it"]
 fn a_store_gets_advice_only_if_it_can_begin_an_epoch_twice_without_noticing() {
     for (since, is_advised) in [("since=time.time()", false), ("since=0", true)] {
         let advice = advice_after_edit("store-server", "partition", "since=time.time()", since);
@@ -213,7 +213,7 @@ fn advice_after_edit(name: &str, stage: &str, old: &str, new: &str) -> String {
 }
 
 #[test]
-#[ignore = "runs many clients in real time: the full level runs it"]
+#[ignore = "runs many clients in real time: `cargo xtask ci --only projects` runs it"]
 fn a_server_that_executes_an_unterminated_request_passes_with_advice() {
     let server =
         edited(Python, "    except Conn", "        answer(buffer.decode())\n    except Conn");
@@ -223,7 +223,7 @@ fn a_server_that_executes_an_unterminated_request_passes_with_advice() {
 }
 
 #[test]
-#[ignore = "runs many clients in real time: the full level runs it"]
+#[ignore = "runs many clients in real time: `cargo xtask ci --only projects` runs it"]
 fn a_server_that_sends_while_holding_its_lock_passes_with_advice() {
     let server = edited(Python, "connection.sendall(", "    connection.sendall(");
     let result = check(&server, "clients", English);

@@ -2,7 +2,7 @@
 //!
 //! A page can give most headers any value, even an empty one, and in Firefox that includes `User-Agent`. But it cannot
 //! remove a header that the browser adds, and it cannot add a header that begins with `Sec-` (forbidden request-headers
-//! of the Fetch standard). `cli/tests/play/rebinding.rs` tests all of this in Chromium and Firefox.
+//! of the Fetch standard). `tests/tests/browser/dns_rebinding.rs` tests all of this in Chromium and Firefox.
 
 use hyper::{
     HeaderMap,

@@ -20,7 +20,7 @@ fn check(options: &str, seeds: u64) {
 
 /// These runs need `--services`, because only the services pass the wall clock to the queue and the store.
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn services_tolerate_absurd_clocks() {
     check("--system queue --services", 3);
     check("--system store --services", 2);

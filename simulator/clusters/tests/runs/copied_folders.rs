@@ -15,7 +15,7 @@ fn check(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn copies_of_folders_have_no_effect_or_end_with_a_diagnosis() {
     check(0..40);
 }

@@ -108,7 +108,7 @@ impl Cluster {
 
 /// One purge at a time would remove under six of these tombstones a second.
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn tombstones_are_removed_as_fast_as_a_steady_load_makes_them() {
     const PER_SECOND: u64 = 20;
     let mut cluster = Cluster::start(3, 1);

@@ -15,7 +15,7 @@ fn check(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn erased_disks_never_mix_two_histories_or_stop_a_healthy_cluster() {
     check(0..40);
 }

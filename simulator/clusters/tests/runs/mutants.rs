@@ -145,7 +145,7 @@ fn correct_code_keeps_the_guarantees_with_the_seeds_of_the_mutants() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_run_without_a_mutant_is_not_affected_by_one_with_a_mutant() {
     let correct = "--system queue --seed 3 --time-limit 2s";
     let mutated = " --mutant q22";

@@ -48,7 +48,7 @@ fn a_page_contains_the_operations_of_workers() {
 
 /// No client gets a response within a millisecond, so each run finds a cluster without progress.
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_finding_can_be_shrunk_and_has_its_history() {
     let scenario = queue_scenario("--time-limit 500ms --recovery-timeout 1ms");
     let outcome = scenario.run(None);

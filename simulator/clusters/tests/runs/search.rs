@@ -55,7 +55,7 @@ fn the_callback_can_end_a_search() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_measured_cluster_does_fifty_operations_a_second() {
     // A few runs are not enough: in some of them the leader is cut off for a long time.
     let mut counters = Counters::default();
@@ -70,7 +70,7 @@ fn a_measured_cluster_does_fifty_operations_a_second() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_finding_that_occurs_in_every_run_shrinks_to_a_minimal_scenario() {
     // No client gets a response within a millisecond, so each run finds a cluster without progress.
     let scenario: Scenario =
@@ -103,7 +103,7 @@ fn measured(seed: u64, hostile_percent: u64, paths: u64) -> ExperimentResult {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn stored_values_are_found_and_equal_seeds_give_equal_measurements() {
     let first = measured(1, 0, 2);
     assert!(

@@ -43,7 +43,7 @@ fn watches_have_no_gaps_and_a_lock_has_one_holder() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn consumers_are_woken_and_no_task_is_held_for_a_consumer_that_has_left() {
     check(
         "queue",
@@ -59,7 +59,7 @@ fn consumers_are_woken_and_no_task_is_held_for_a_consumer_that_has_left() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn blocked_clients_subscribers_and_caches_miss_nothing() {
     check(
         "store",

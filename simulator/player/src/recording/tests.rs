@@ -110,7 +110,7 @@ fn sendings_by_content(
 
 /// Nodes crash, restart and join, and messages are lost, copied and reordered.
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_message_is_received_after_it_was_sent() {
     let mut checked = 0;
     let mut lost = 0;

@@ -90,7 +90,7 @@ fn clients_of_the_stores_write_and_read_keys() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn clients_of_the_queue_put_and_take_tasks() {
     let expected = [
         [
@@ -110,7 +110,7 @@ fn clients_of_the_queue_put_and_take_tasks() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn clients_of_the_chat_post_and_read_messages() {
     let expected = [
         ["posts “t7” in room r1: done, message 2", "envoie « t7 » au salon r1: fait, message 2"],
@@ -124,7 +124,7 @@ fn clients_of_the_chat_post_and_read_messages() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn clients_of_the_shop_fill_baskets_and_pay() {
     let expected = [
         ["opens an account: done", "ouvre un compte: fait"],

@@ -50,7 +50,7 @@ fn ten_million_keys_can_be_deleted_at_once() {
 
 /// A transaction can read the same keys many times, so the size of its response counts as work.
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_response_is_bounded() {
     let mut store = filled_store(LeaseId::NONE);
     store.upgrade(FormatVersion(13));

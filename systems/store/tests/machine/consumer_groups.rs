@@ -182,7 +182,7 @@ impl Run {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn pending_entries_match_the_model() {
     let mut most = 0;
     for seed in 0..SEEDS {

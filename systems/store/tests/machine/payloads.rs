@@ -82,7 +82,7 @@ fn restore(replica: &mut Replica, key: &str, payload: &Bytes, options: &str) -> 
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_restored_value_equals_the_dumped_value() {
     let source = filled();
     let mut target = Replica::new(FormatVersion::LATEST);
@@ -108,7 +108,7 @@ fn a_restored_value_equals_the_dumped_value() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn a_damaged_payload_changes_nothing() {
     let source = filled();
     let mut target = Replica::new(FormatVersion::LATEST);

@@ -8,7 +8,7 @@ use super::{
     scenarios::scenarios,
     send,
 };
-use crate::{beanstalkd::servers::Server, shrink::shrink};
+use crate::{beanstalkd::servers::Server, support::shrink::shrink};
 
 /// The number of steps in a script.
 const STEPS: usize = 400;

@@ -18,7 +18,7 @@ async fn put(channel: &Channel, key: &'static str) -> i64 {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "long: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn watches_that_are_canceled_and_half_closed_do_not_use_up_the_connection() {
     let cluster = Cluster::start(Program::Archipel, 1);
     // On a busy machine, thousands of round trips can take longer than the timeout for a hang, so each gets its own.

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     etcd::servers::{Cluster, Program},
-    shrink::shrink,
+    support::shrink::shrink,
 };
 
 /// The number of server pairs that run in parallel.

@@ -13,7 +13,7 @@ use tonic::Code;
 use super::{Client, PUT, RANGE, decode, get, plain, put};
 use crate::{
     etcd::servers::{Cluster, Program, block_on},
-    real::memory::peak_kib,
+    operations::limits::memory::peak_kib,
 };
 
 const VALUE_BYTES: usize = 1_000_000;

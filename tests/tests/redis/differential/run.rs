@@ -13,7 +13,7 @@ use crate::{
         resp::{Connection, Reply},
         side_effects::{Observer, SideEffects},
     },
-    shrink::shrink,
+    support::shrink::shrink,
 };
 
 /// The ports of two servers.

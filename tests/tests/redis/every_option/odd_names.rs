@@ -2,7 +2,7 @@
 
 use super::{VALUES, calls, requests};
 use crate::{
-    real::odd_names::{assert_unharmed, names},
+    operations::limits::odd_names::{assert_unharmed, names},
     redis::{
         differential::Request,
         resp::{Reply, encode},

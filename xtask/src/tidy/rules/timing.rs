@@ -8,7 +8,7 @@ const HARNESS: &str = "tests/harness/";
 /// an input of the test, such as the pace of a load or the delay of a link. So a slow machine cannot make the test
 /// fail. These numbers may only decrease.
 const SLEEPS: &[(&str, usize)] = &[
-    ("cli/tests/play/cluster.rs", 1),
+    ("tests/tests/browser/cluster_page/failing_nodes.rs", 1),
     ("client/src/attempts.rs", 1),
     ("servers/etcd/src/http2/tests/mod.rs", 1),
     ("servers/framework/src/head_timeout.rs", 2),
@@ -24,16 +24,16 @@ const SLEEPS: &[(&str, usize)] = &[
     ("tests/tests/etcd/clients/workers.rs", 1),
     ("tests/tests/etcd/differential/endpoint.rs", 1),
     ("tests/tests/promises/library.rs", 1),
-    ("tests/tests/real/chat/under_kills.rs", 2),
-    ("tests/tests/real/dynamo.rs", 1),
-    ("tests/tests/real/file_systems.rs", 1),
-    ("tests/tests/real/kills.rs", 2),
-    ("tests/tests/real/load.rs", 1),
-    ("tests/tests/real/queue/crashes.rs", 1),
-    ("tests/tests/real/queue/library.rs", 3),
-    ("tests/tests/real/queue/under_kills.rs", 1),
-    ("tests/tests/real/shop/checkouts.rs", 1),
-    ("tests/tests/real/store/library.rs", 1),
+    ("tests/tests/chat/under_kills.rs", 2),
+    ("tests/tests/dynamo/carts.rs", 1),
+    ("tests/tests/operations/disks/file_systems.rs", 1),
+    ("tests/tests/operations/cluster/kills.rs", 2),
+    ("tests/tests/support/load.rs", 1),
+    ("tests/tests/queue/crashes.rs", 1),
+    ("tests/tests/queue/library.rs", 3),
+    ("tests/tests/queue/under_kills.rs", 1),
+    ("tests/tests/shop/checkouts.rs", 1),
+    ("tests/tests/store/library.rs", 1),
     ("tests/tests/redis/import.rs", 1),
 ];
 

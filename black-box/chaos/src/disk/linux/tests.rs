@@ -73,7 +73,7 @@ impl Machine {
 }
 
 #[test]
-#[ignore = "needs seccomp: `cargo xtask ci` runs it"]
+#[ignore = "needs seccomp: `cargo xtask ci --only models` or `--only faults` runs it"]
 fn a_power_cut_keeps_whatever_may_be_durable() {
     for (script, note) in [
         ("write(f, b'new'); fsync(f)", ""),
@@ -107,7 +107,7 @@ fn a_power_cut_keeps_whatever_may_be_durable() {
 }
 
 #[test]
-#[ignore = "needs seccomp: `cargo xtask ci` runs it"]
+#[ignore = "needs seccomp: `cargo xtask ci --only models` or `--only faults` runs it"]
 fn a_power_cut_undoes_each_kind_of_unflushed_write() {
     for (script, left, bytes) in [
         ("write(f, b'newer')", "old", 5),
@@ -142,7 +142,7 @@ fn a_power_cut_undoes_each_kind_of_unflushed_write() {
 }
 
 #[test]
-#[ignore = "needs seccomp: `cargo xtask ci` runs it"]
+#[ignore = "needs seccomp: `cargo xtask ci --only models` or `--only faults` runs it"]
 fn a_power_cut_changes_nothing_outside_the_folder() {
     let machine = Machine::new();
     machine.run(

@@ -131,7 +131,7 @@ fn read(replica: &mut Replica<StoreMachine>, what: &str, calls: &[CommandArgs]) 
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn every_command_of_the_store_stays_within_a_turn() {
     let mut replica = filled(DATA);
     replica.flush();

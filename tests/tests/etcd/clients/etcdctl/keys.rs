@@ -3,7 +3,7 @@
 use super::Etcdctl;
 
 #[test]
-#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn keys_can_be_put_read_and_deleted() {
     let etcdctl = Etcdctl::start();
     assert_eq!(etcdctl.ok(&["put", "a", "1"]), "OK\n");

@@ -3,7 +3,7 @@
 use super::{Etcdctl, background::BackgroundCommand};
 
 #[test]
-#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn a_lock_has_one_holder_and_passes_to_the_next_waiter() {
     let etcdctl = Etcdctl::start();
     let first = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "3600"]);

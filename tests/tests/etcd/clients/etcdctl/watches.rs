@@ -3,7 +3,7 @@
 use super::{Etcdctl, background::BackgroundCommand};
 
 #[test]
-#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` or `--only interop` runs it"]
 fn a_watch_delivers_history_before_new_events() {
     let etcdctl = Etcdctl::start();
     etcdctl.ok(&["put", "a", "1"]);

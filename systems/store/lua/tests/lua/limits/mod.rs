@@ -70,7 +70,7 @@ fn assert_all_end(expected: &str, steps: u64, scripts: &[&str]) {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn endless_scripts_run_out_of_steps() {
     assert_all_end(
         "TooManySteps",
@@ -109,7 +109,7 @@ fn endless_scripts_run_out_of_steps() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only models` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` or `--only simulations` runs it"]
 fn growing_scripts_run_out_of_memory() {
     assert_all_end(
         "TooMuchMemory",

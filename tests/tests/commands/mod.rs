@@ -1,0 +1,11 @@
+//! The command line as a whole, and the commands that start clusters and break them.
+#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
+
+mod clients;
+mod fault_names;
+pub(crate) mod faults;
+mod names;
+mod node;
+mod shell;
+mod up;
+mod written_files;

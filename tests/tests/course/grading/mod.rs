@@ -1,0 +1,7 @@
+//! `archipel lab grade`.
+
+#[cfg(target_os = "linux")]
+mod confinement;
+mod gradebook;
+mod hand_ins;
+mod term;

@@ -1,0 +1,201 @@
+//! Copies of data folders that are started beside their originals, that go unnoticed, or that replace all folders.
+
+use std::{collections::BTreeSet, fs, path::PathBuf};
+
+use harness::{
+    Cluster, Node,
+    http::{get, put_key, retry},
+    wait_until,
+};
+
+use super::{
+    data_folder::copy,
+    rollback::{replace_folder, take_snapshot, wait_until_fenced},
+};
+use crate::support::steady::run;
+
+/// Copies the folder of a running node, which is paused meanwhile.
+fn copy_running(node: &Node, extension: &str) -> PathBuf {
+    let snapshot = node.folder.with_extension(extension);
+    node.pause();
+    copy(&node.folder, &snapshot);
+    node.resume();
+    snapshot
+}
+
+/// A node on a copy of the folder of `original`, with other ports.
+fn stray_copy(cluster: &Cluster, original: &Node) -> Node {
+    let mut node = Node::new(&cluster.folder, &format!("{}-copy", original.name));
+    node.name.clone_from(&original.name);
+    node.folder = copy_running(original, "stray");
+    node.options.clone_from(&original.options);
+    node
+}
+
+/// Starts copies of all nodes twice. If they are `cloned`, they advertise the addresses of their originals.
+fn start_stray_copies(cluster: &Cluster, cloned: bool) -> Vec<Node> {
+    let start = |original: &Node| {
+        let mut node = stray_copy(cluster, original);
+        if cloned {
+            node.add_options(&["--peer-advertised", &format!("127.0.0.1:{}", original.peer_port)]);
+        }
+        for _ in 0..2 {
+            node.kill();
+            node.start();
+            wait_until("the copy runs", || node.status().is_some());
+        }
+        node
+    };
+    cluster.nodes.iter().map(start).collect()
+}
+
+fn wait_for_finding(addresses: &str, text: &str) {
+    wait_until(&format!("the finding {text:?}"), || {
+        let words = run(&["doctor", "--cluster", addresses]).stdout;
+        words.split_whitespace().collect::<Vec<_>>().join(" ").contains(text)
+    });
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn copies_that_start_at_other_addresses_change_nothing_in_the_cluster() {
+    for (cloned, finding) in
+        [(false, "stray-copy: node1"), (true, "does not answer at the member's address")]
+    {
+        let mut cluster = Cluster::start("stray-copies", 3, &[]);
+        put_key(cluster.nodes[0].client_port, "booking", "Ada");
+        let copies = start_stray_copies(&cluster, cloned);
+        wait_for_finding(&copies[0].address(), finding);
+        assert_eq!(get(copies[0].client_port, "/ready").status, 503);
+        put_key(cluster.nodes[1].client_port, "booking", "Ben");
+
+        // The originals now get the start counts that the copies have had.
+        cluster.kill_all();
+        cluster.start_all();
+        put_key(cluster.nodes[2].client_port, "booking", "Cy");
+        drop(copies);
+        cluster.wait_until_replicated("booking", "Cy");
+        assert!(cluster.nodes.iter().all(|node| !node.folder.join("old-copy").exists()));
+    }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn copies_of_the_leaderless_store_at_other_addresses_exclude_no_member() {
+    let mut cluster = Cluster::start("stray-dynamo", 3, &["--system", "dynamo"]);
+    let copies = start_stray_copies(&cluster, true);
+    for original in &cluster.nodes {
+        wait_until("the copies are refused", || original.lines().contains("does not answer at"));
+    }
+    cluster.kill_all();
+    cluster.start_all();
+    for node in &cluster.nodes {
+        let response = retry(node.client_port, "POST", "/counter/visits?w=3", "", r#"{"add": 1}"#);
+        assert_eq!(response.status, 200, "{response:?}");
+        assert_eq!(node.status().unwrap()["role"], "replica");
+    }
+    assert!(copies.iter().all(|copy| copy.status().unwrap()["role"] != "replica"));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn after_an_unnoticed_rollback_each_task_is_stored_and_gets_its_own_id() {
+    let mut cluster = Cluster::start_steady("unnoticed-rollback", 3, &["--system", "queue"]);
+    let leader = cluster.wait_for_leader();
+    let follower = (leader + 1) % 3;
+    let port = cluster.nodes[follower].client_port;
+    let put_tasks = |name: &str| -> BTreeSet<String> {
+        let put = |number| {
+            let kind = format!("{name}{number}");
+            let body = format!(r#"{{"type": "{kind}", "payload": 0}}"#);
+            let task = retry(port, "POST", "/task", "", &body).json();
+            let id = task["taskId"].as_str().unwrap().to_owned();
+            assert_eq!(retry(port, "GET", &format!("/task/{id}"), "", "").json()["type"], kind);
+            id
+        };
+        (0..8).map(put).collect()
+    };
+    let snapshot = take_snapshot(&mut cluster.nodes[follower]);
+    let old_ids = put_tasks("old");
+    replace_folder(&mut cluster.nodes[follower], &snapshot);
+    // In its new term, the leader no longer knows what the follower has acknowledged.
+    cluster.transfer_leadership((leader + 2) % 3);
+    cluster.transfer_leadership(leader);
+
+    cluster.nodes[follower].start();
+    wait_until("the node runs", || cluster.status(follower).is_some());
+    assert!(put_tasks("new").is_disjoint(&old_ids));
+}
+
+/// A stopped cluster whose first two nodes were restored from older snapshots than the third, and have gone on without
+/// it. Returns the current folders of those two.
+fn diverge(cluster: &mut Cluster) -> Vec<PathBuf> {
+    let port = cluster.nodes[2].client_port;
+    put_key(port, "booking", "Ada");
+    cluster.wait_until_replicated("booking", "Ada");
+    let snapshots =
+        Vec::from_iter(cluster.nodes[..2].iter().map(|node| copy_running(node, "snapshot")));
+    for number in 0..15 {
+        put_key(port, "booking", &format!("Ben{number}"));
+    }
+    cluster.wait_until_replicated("booking", "Ben14");
+    cluster.kill_all();
+    let mut current = Vec::new();
+    for (node, snapshot) in cluster.nodes.iter_mut().zip(&snapshots) {
+        current.push(node.folder.with_extension("current"));
+        copy(&node.folder, &node.folder.with_extension("current"));
+        replace_folder(node, snapshot);
+        node.start();
+    }
+    cluster.wait_until_nodes_are_ready(&[0, 1]);
+
+    let newest = &mut cluster.nodes[2];
+    newest.start();
+    assert_eq!(newest.wait_for_end().code(), Some(6), "{}", newest.last_lines());
+    assert!(newest.lines().contains("archipel docs copies"), "{}", newest.last_lines());
+    newest.start();
+    wait_until_fenced(newest, "diverged");
+    wait_for_finding(
+        &cluster.addresses(),
+        "diverged: node3 has writes that the other members have forgotten",
+    );
+    put_key(cluster.nodes[0].client_port, "booking", "Cy");
+    cluster.kill_all();
+    current
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn snapshots_of_different_moments_end_with_a_diagnosis_and_the_newest_data_can_be_saved() {
+    let mut cluster = Cluster::start("diverged", 3, &[]);
+    diverge(&mut cluster);
+    let folders = Vec::from_iter(cluster.nodes.iter().map(|node| node.folder.to_str().unwrap()));
+    let doctor = run(&["doctor", "--dir", folders[2]]);
+    assert!(doctor.stdout.contains("diverged: ") && !doctor.stdout.contains("a bug"), "{doctor:?}");
+
+    let file = cluster.folder.join("all.backup");
+    let file = file.to_str().unwrap();
+    let all = run(&["backup", "--dir", folders[0], "--dir", folders[1], "--dir", folders[2], file]);
+    assert_eq!(all.code, Some(6), "{all:?}");
+    assert!(all.stderr.contains("No backup can keep all writes"), "{all:?}");
+    assert_eq!(run(&["backup", "--dir", folders[2], file]).code, Some(0));
+    let mut restored = Cluster::new("diverged-restored", 1);
+    restored.add_options(&["--restore", file]);
+    restored.start_all();
+    restored.wait_until_replicated("booking", "Ben14");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_diverged_member_returns_once_the_others_run_on_their_current_folders() {
+    let mut cluster = Cluster::start("diverged-undone", 3, &[]);
+    let current = diverge(&mut cluster);
+    for (node, folder) in cluster.nodes.iter_mut().zip(&current) {
+        replace_folder(node, folder);
+    }
+    for file in ["diverged", "incarnations"] {
+        fs::remove_file(cluster.nodes[2].folder.join(file)).unwrap();
+    }
+    cluster.start_all();
+    cluster.wait_until_replicated("booking", "Ben14");
+}

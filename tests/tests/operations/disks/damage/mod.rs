@@ -1,0 +1,10 @@
+//! Disks that lose, corrupt or mix up data. Each kind of damage has its own message and exit code, and a cluster
+//! restores what one disk has lost.
+
+mod copies;
+pub(crate) mod data_folder;
+mod pages;
+mod repair;
+mod rollback;
+mod startup_checks;
+mod torn_write;

@@ -1,0 +1,9 @@
+//! What several folders share. Processes, ports and waiting are in `tests/harness`.
+#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
+
+pub(crate) mod load;
+pub(crate) mod recorder;
+pub(crate) mod report;
+pub(crate) mod scripts;
+pub(crate) mod shrink;
+pub(crate) mod steady;
