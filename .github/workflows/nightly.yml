@@ -69,3 +69,5 @@ jobs:
       - run: cargo install --locked --path cli
       - run: archipel lab verify course/labs/echo
       - run: ${{ matrix.tests }}
+      - run: rustup component add clippy rustfmt
+      - run: cargo xtask check systems/queue/src

@@ -8,12 +8,21 @@ use std::{
 
 use crate::output_of;
 
-/// The paths of all files that git tracks, and of new ones that it does not ignore.
+/// The paths of all files that git tracks, and of new ones that it does not ignore. In an unpacked archive, all
+/// files count as new.
 ///
 /// # Errors
 /// If git fails.
 pub(crate) fn source_files(root: &Path) -> Result<Vec<String>, String> {
     let mut git = Command::new("git");
+    if !root.join(".git").exists() {
+        // Only git can read `.gitignore`, and it needs a repository for that, even if an empty one.
+        let empty = crate::target_folder(root).join("empty.git");
+        if !empty.join("HEAD").exists() {
+            output_of(Command::new("git").args(["init", "--bare"]).arg(&empty))?;
+        }
+        git.arg("--git-dir").arg(empty).arg("--work-tree=.");
+    }
     git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]).current_dir(root);
     let listed = output_of(&mut git)?;
     // A deleted file may still be in the index.

@@ -1,28 +1,9 @@
-//! Long tests, which plain `cargo test` ignores. The filters here divide them among the steps of the full level, and
-//! each function returns the command of one step. The step `real` runs the tests that no other step names, so a new
-//! test cannot be forgotten.
+//! The steps that run long tests, which plain `cargo test` ignores: what each step needs, and its command. Each test
+//! [names its own steps](crate::ignored).
 
 use std::{path::Path, process::Command};
 
-use crate::{
-    cores, debian, foreign, next_version,
-    nextest::{self, NOT_IN_CI, Tests},
-    release, scripts,
-};
-
-pub(crate) const FOREIGN: &str =
-    "(test(/^(etcd|redis|beanstalkd|dht)::/) & package(archipel-tests) | package(archipel-bbolt))";
-pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
-pub(crate) const UPGRADE: &str = "test(a_new_version)";
-pub(crate) const PROJECTS: &str = "(package(archipel-projects) | test(/::lab_projects::/))";
-/// Tests that start no process.
-const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
-                      | not package(/^archipel(-tests|-host-io|-bbolt|-book|-process-runner|-labs|-projects)?$/))";
-const PAGES: &str = "test(/^deploy::/)";
-/// Tests of `archipel lab` that run whole checks, and so mostly compute.
-const COURSE: &str = "(test(lab_check_accepts_every_solution) \
-                      | test(/::lab_(confinement|go|grading|hand_ins|maelstrom|term)::/))";
-const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
+use crate::{cores, debian, foreign, next_version, nextest, release, scripts, selection};
 
 /// Installs the programs that the tests use.
 ///
@@ -39,17 +20,38 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
     debian::install(&["btrfs-progs", "curl", "iproute2", "zsh"])
 }
 
+fn needs_node(root: &Path) -> Result<(), String> {
+    nextest::needs(root)?;
+    foreign::install_environments(root, &["node"])
+}
+
+/// Installs the languages of the labs.
+pub(crate) fn needs_languages(root: &Path) -> Result<(), String> {
+    needs_node(root)?;
+    scripts::go::install(root)
+}
+
+/// Installs the third-party clients of the quick level.
+pub(crate) fn needs_clients(root: &Path) -> Result<(), String> {
+    needs_node(root)?;
+    debian::install(&["aria2", "etcd-client", "ii"])?;
+    foreign::install_environments(root, &["python-beanstalkd", "python-redis"])
+}
+
+/// Installs the browser of the quick level. That level builds no modules for browsers, so the program runs the
+/// simulated cluster itself, as after `cargo install`.
+pub(crate) fn needs_browser(root: &Path) -> Result<(), String> {
+    needs_node(root)?;
+    debian::install(&["chromium"])
+}
+
 /// Clusters of real processes with kills, partitions, full and damaged disks and memory limits; the examples in all
 /// languages.
 ///
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn real(root: &Path) -> Result<Command, String> {
-    let filter = format!(
-        "not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {COURSE} | {LAB_MUTANTS} | {PROJECTS} | {MODELS} \
-         | {NOT_IN_CI})"
-    );
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())?;
+    let mut tests = selection::command(root, "real", cores::waiting_tests())?;
     tests.env("ARCHIPEL_IRC_SEEDS", "3").env("ARCHIPEL_DISK_SEEDS", "1");
     Ok(tests)
 }
@@ -68,8 +70,7 @@ pub(crate) fn needs_models(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn models(root: &Path) -> Result<Command, String> {
-    let mut tests =
-        nextest::command(root, Tests::Ignored, &format!("{MODELS} - {NOT_IN_CI}"), cores::count())?;
+    let mut tests = selection::command(root, "models", cores::count())?;
     // This profile has longer timeouts, because at the lowest priority a test may get no processor for a long time.
     tests.args(["--profile", "unhurried"]);
     Ok(tests)
@@ -81,8 +82,7 @@ pub(crate) fn models(root: &Path) -> Result<Command, String> {
 /// # Errors
 /// If a build fails.
 pub(crate) fn course(root: &Path) -> Result<Command, String> {
-    let filter = format!("{COURSE} - {NOT_IN_CI}");
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::count())?;
+    let mut tests = selection::command(root, "course", cores::count())?;
     tests.env("ARCHIPEL_PROGRAM", release::program(root)?);
     Ok(tests)
 }
@@ -92,7 +92,7 @@ pub(crate) fn course(root: &Path) -> Result<Command, String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
-    let mut tests = nextest::command(root, Tests::Ignored, LAB_MUTANTS, cores::count())?;
+    let mut tests = selection::command(root, "lab-mutants", cores::count())?;
     tests.args(["--profile", "unhurried", "--success-output", "final"]);
     Ok(tests)
 }
@@ -102,8 +102,7 @@ pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn pages(root: &Path) -> Result<Command, String> {
-    let filter = format!("{PAGES} - {UPGRADE} - {NOT_IN_CI}");
-    nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())
+    selection::command(root, "pages", cores::waiting_tests())
 }
 
 /// Tests the page about upgrades, and Redis commands of a new version.
@@ -112,5 +111,5 @@ pub(crate) fn pages(root: &Path) -> Result<Command, String> {
 /// If the tests or the next version cannot be built.
 pub(crate) fn upgrade(root: &Path) -> Result<Command, String> {
     next_version::build(root)?;
-    nextest::command(root, Tests::Ignored, UPGRADE, cores::waiting_tests())
+    selection::command(root, "upgrade", cores::waiting_tests())
 }

@@ -1,46 +1,95 @@
 //! `cargo xtask`: the project's development tasks. [`Task`] lists them.
+#![cfg_attr(
+    not(unix),
+    allow(dead_code, unused_imports, reason = "only the portable tasks are built")
+)]
 
-mod bom;
-mod book;
-mod ci;
-mod compose;
-mod conda;
-mod cores;
-mod cross;
-mod debian;
-mod earlier_build;
+mod check;
 mod files;
-mod foreign;
-mod fuzz;
-mod kubernetes;
-mod lab_modules;
-mod lab_times;
-mod long;
-mod next_version;
-mod nextest;
-mod once;
-mod package;
-mod packages;
-mod picture;
-mod play;
-mod projects;
-mod protocol;
-mod python;
-mod release;
+mod formatting;
+mod ignored;
+mod portable;
 mod repository_url;
-mod runtimes;
-mod rustup;
-mod scripts;
-mod simulate;
-mod site;
-mod soak;
 mod succeed;
-mod task;
 mod tidy;
+
+#[cfg(unix)]
+mod bom;
+#[cfg(unix)]
+mod book;
+#[cfg(unix)]
+mod ci;
+#[cfg(unix)]
+mod compose;
+#[cfg(unix)]
+mod conda;
+#[cfg(unix)]
+mod cores;
+#[cfg(unix)]
+mod cross;
+#[cfg(unix)]
+mod debian;
+#[cfg(unix)]
+mod earlier_build;
+#[cfg(unix)]
+mod foreign;
+#[cfg(unix)]
+mod fuzz;
+#[cfg(unix)]
+mod kubernetes;
+#[cfg(unix)]
+mod lab_modules;
+#[cfg(unix)]
+mod lab_times;
+#[cfg(unix)]
+mod long;
+#[cfg(unix)]
+mod next_version;
+#[cfg(unix)]
+mod nextest;
+#[cfg(unix)]
+mod once;
+#[cfg(unix)]
+mod package;
+#[cfg(unix)]
+mod packages;
+#[cfg(unix)]
+mod picture;
+#[cfg(unix)]
+mod play;
+#[cfg(unix)]
+mod projects;
+#[cfg(unix)]
+mod protocol;
+#[cfg(unix)]
+mod python;
+#[cfg(unix)]
+mod release;
+#[cfg(unix)]
+mod runtimes;
+#[cfg(unix)]
+mod rustup;
+#[cfg(unix)]
+mod scripts;
+#[cfg(unix)]
+mod selection;
+#[cfg(unix)]
+mod simulate;
+#[cfg(unix)]
+mod site;
+#[cfg(unix)]
+mod soak;
+#[cfg(unix)]
+mod task;
+#[cfg(unix)]
 mod upgrade;
+#[cfg(unix)]
 mod versus;
+#[cfg(unix)]
 mod windows;
+#[cfg(unix)]
 mod workflows;
+#[cfg(unix)]
 mod zoo;
 
 use std::{
@@ -50,6 +99,9 @@ use std::{
 };
 
 use clap::Parser;
+#[cfg(not(unix))]
+use portable::PortableTask as Task;
+#[cfg(unix)]
 use task::Task;
 
 fn main() -> ExitCode {

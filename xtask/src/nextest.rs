@@ -12,9 +12,6 @@ use crate::{conda, files, once, output_of, python};
 /// A prebuilt program from conda-forge, so that a new machine need not compile it.
 const PACKAGE: &str = "cargo-nextest=0.9.132";
 
-/// Ignored tests that CI leaves out: too long, dependent on the machine's speed, or a part of another test.
-pub(crate) const NOT_IN_CI: &str = "test(/(^|::)(soak|benchmark|child)_/)";
-
 /// Installs cargo-nextest if it is missing.
 ///
 /// # Errors

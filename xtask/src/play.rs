@@ -9,10 +9,7 @@ use std::{
 };
 
 use crate::{
-    conda, cores, debian, files, lab_modules,
-    long::BROWSER,
-    nextest::{self, NOT_IN_CI, Tests},
-    once, python, release, rustup,
+    conda, cores, debian, files, lab_modules, nextest, once, python, release, rustup, selection,
     succeed::succeed,
 };
 
@@ -126,8 +123,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If a build fails.
 pub(crate) fn tests(root: &Path) -> Result<Command, String> {
-    let filter = format!("{BROWSER} - {NOT_IN_CI}");
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::browsers())?;
+    let mut tests = selection::command(root, "play", cores::browsers())?;
     tests.env("ARCHIPEL_PROGRAM", release::program(root)?);
     Ok(tests)
 }

@@ -6,11 +6,7 @@ use std::{
     process::Command,
 };
 
-use crate::{
-    cores, debian, foreign, long,
-    nextest::{self, NOT_IN_CI, Tests},
-    python,
-};
+use crate::{cores, debian, foreign, nextest, python, selection};
 
 /// The WebSocket package for Python. It ships its own type annotations.
 pub(crate) const WEBSOCKETS: &str = "websockets==17.4";
@@ -50,8 +46,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn tests(root: &Path) -> Result<Command, String> {
-    let filter = format!("{} - {NOT_IN_CI}", long::PROJECTS);
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::count())?;
+    let mut tests = selection::command(root, "projects", cores::count())?;
     let [python, node] = ["projects/bin", "node/bin"].map(|name| python::folder(root, name));
     let path =
         format!("{}:{}:{}", python.display(), node.display(), env::var("PATH").unwrap_or_default());

@@ -15,7 +15,7 @@ const PYTHONS: [&str; 3] = ["python=3.7", "python=3.9", "python=3.15"];
 const NODES: [&str; 3] = ["nodejs=14.18", "nodejs=22.6", "nodejs=26"];
 
 const TESTS: &str = "(package(archipel-process-runner) & test(/^(runtimes|virtual_time)::|node_programs_misbehave/)) \
-                     | test(/::lab_(slips|debug)::/) \
+                     | test(/^course::(slips|debugger)::/) \
                      | (package(archipel-book) & test(/^programs::programs_in_(python|typescript)/))";
 
 fn environment(package: &str) -> String {

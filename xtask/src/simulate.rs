@@ -17,7 +17,7 @@ pub(crate) struct SimulatedSystem {
     pub(crate) mutant_letter: char,
     /// The number of seeds that must give the same run in every build.
     same_bytes_seeds: &'static str,
-    /// A sweep of seeds in addition to those of `tests/tests/simulator/seeds.rs`: the first seed and the number of seeds.
+    /// A sweep of seeds beyond those of `tests/tests/simulator/seeds.rs`: the first seed and the number of seeds.
     fixed_seeds: (&'static str, usize),
 }
 

@@ -31,6 +31,9 @@ const FUZZ_SHARE: u32 = 10;
 /// The tests that try the labs' correct programs. They need Go and Node on the path, and may run side by side.
 const CORRECT_PROGRAMS: &str = "(test(/^(first_seeds|habits)::soak_/) & package(archipel-labs))";
 
+/// The tests that read the number of kills from `ARCHIPEL_KILLS`.
+const KILLS: &str = "test(/::(under_)?kills::|^dynamo::.*_kills$/) & package(archipel-tests)";
+
 /// Milliseconds in a year of 365.25 days.
 const YEAR_MS: u64 = 31_557_600_000;
 
@@ -213,13 +216,13 @@ impl fmt::Display for Summary {
 
 /// Kills and restarts real processes.
 fn kill(root: &Path, kills: u32) -> Result<(), String> {
-    let mut tests = tests_of_release(root, "test(/^real::.*kills/) & package(archipel-tests)")?;
+    let mut tests = tests_of_release(root, KILLS)?;
     succeed(tests.env("ARCHIPEL_KILLS", kills.to_string()))
 }
 
 /// Runs the tests that CI leaves out.
 fn trials(root: &Path) -> Result<(), String> {
-    let filter = "(test(/(^|::)(soak|benchmark)_/) | test(::disk_recovery::))";
+    let filter = "(test(/(^|::)(soak|benchmark)_/) | test(/^operations::disks::recovery::/))";
     let mut tests =
         tests_of_release(root, &format!("{filter} - {CORRECT_PROGRAMS} - {}", upgrade::TESTS))?;
     succeed(tests.env("ARCHIPEL_LONG", "1"))

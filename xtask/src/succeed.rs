@@ -33,9 +33,11 @@ pub(crate) fn succeed_with_output(mut command: Command, output: &mut String) -> 
     require_success(&text, status)
 }
 
+/// The command line. A very long argument, such as a filter with hundreds of tests, is left out.
 fn describe(command: &Command) -> String {
     let args = std::iter::once(command.get_program()).chain(command.get_args());
-    args.map(|arg| arg.to_string_lossy()).collect::<Vec<_>>().join(" ")
+    let args = args.map(|arg| if arg.len() > 1000 { "...".into() } else { arg.to_string_lossy() });
+    args.collect::<Vec<_>>().join(" ")
 }
 
 fn require_success(command: &str, status: io::Result<ExitStatus>) -> Result<(), String> {

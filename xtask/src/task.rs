@@ -9,27 +9,24 @@ use crate::{
     bom, book, ci,
     compose::{self, ProgramSource},
     cross::Target,
-    foreign, fuzz, lab_times, package, picture, play, protocol, release, repository_url, site,
-    soak, tidy, versus, windows, zoo,
+    foreign, fuzz, lab_times, package, picture, play,
+    portable::PortableTask,
+    protocol, release, repository_url, site, soak, versus, windows, zoo,
 };
 
 /// Development tasks of this project
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask", args_override_self = true)]
 #[command(after_help = "Examples:
-  cargo xtask tidy
+  cargo xtask check
   cargo xtask ci
   cargo xtask ci --only real,pages
   cargo xtask zoo b08 --seeds 100
   cargo xtask help versus")]
 pub(crate) enum Task {
-    /// Check the house rules
-    Tidy {
-        /// Print the lengths of files and functions, and the assertions, for each crate
-        #[arg(long)]
-        stats: bool,
-    },
-    /// Run the checks before a merge (lints, `cargo test`, samples of the long tests) or before a release
+    #[command(flatten)]
+    Portable(PortableTask),
+    /// Run the checks of CI, which need Debian and root: those for a merge, or those for a release
     Ci(ci::Plan),
     /// Run what is too long for every change, or gives other results each time
     ///
@@ -128,8 +125,7 @@ impl Task {
     /// What has failed.
     pub(crate) fn run(self, root: &Path) -> Result<(), String> {
         match self {
-            Self::Tidy { stats: false } => tidy::check(root),
-            Self::Tidy { stats: true } => tidy::print_statistics(root),
+            Self::Portable(task) => task.run(root),
             Self::Ci(plan) => ci::run(root, &plan),
             Self::Soak(plan) => soak::run(root, &plan),
             Self::Fuzz(plan) => fuzz::run(root, &plan),

@@ -47,7 +47,7 @@ const ORIGINS: [Origin; 3] = [
         commit: "b5d31906",
         profile: "unoptimized",
         variable: "ARCHIPEL_OLD_0_4",
-        tests: "test(/^real::upgrade::soak_/)",
+        tests: "test(/^operations::upgrade::soak_/)",
         needs: nextest::needs,
     },
     // Release 0.5.0.
@@ -55,7 +55,7 @@ const ORIGINS: [Origin; 3] = [
         commit: "17c2c080",
         profile: "unoptimized",
         variable: "ARCHIPEL_OLD_0_5",
-        tests: "test(/^play::upgrade::soak_/)",
+        tests: "test(/^browser::upgrade::soak_/)",
         needs: play::needs,
     },
 ];

@@ -119,7 +119,7 @@ async fn talk(ports: Vec<u16>, number: usize, progress: Arc<Progress>) -> Messag
     let mut sent = 0;
     for port in ports.iter().cycle().skip(number) {
         let Some(mut client) = WebSocketClient::connect(*port).await else {
-            // This sleep is the polling interval.
+            // Sleep: this is the polling interval.
             sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -169,7 +169,7 @@ async fn talk(ports: Vec<u16>, number: usize, progress: Arc<Progress>) -> Messag
 /// Sends the user's next message; `sent` is the number of earlier messages.
 async fn send(client: &mut WebSocketClient, name: &str, sent: u64, progress: &Progress) {
     if progress.admit_message(sent + 1) {
-        // The pause sets the pace of the load.
+        // Sleep: it sets the pace of the load.
         sleep(PAUSE).await;
         let content = format!("{name} says {}", sent + 1);
         client

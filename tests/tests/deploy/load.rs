@@ -85,7 +85,7 @@ impl Client {
             let written = serde_json::from_str::<serde_json::Value>(&pair).expect("it is JSON");
             assert_eq!(output, written, "a client reads what it has written");
             rounds.fetch_add(1, Ordering::Relaxed);
-            // The sleep paces the load.
+            // Sleep: it paces the load.
             sleep(PAUSE);
         }
     }

@@ -248,7 +248,7 @@ impl Faults {
             2 => drop(cluster.nodes[victims[0]].stop()),
             _ => victims.iter().for_each(|victim| cluster.nodes[*victim].kill()),
         }
-        // The duration of the fault is a test input.
+        // Sleep: the duration of the fault is a test input.
         thread::sleep(duration);
         paused.iter().for_each(|victim| cluster.nodes[*victim].resume());
         self.pauses += u64::from(fault == 0);

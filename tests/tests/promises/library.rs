@@ -112,7 +112,7 @@ async fn work(queue: &Queue) -> Result<(), Error> {
         queue.worker().from_queue("work").of_type("sum").lease(WAIT).concurrency(2);
     let done = async {
         while queue.left("work").await != Ok(0) {
-            // This sleep is the polling interval.
+            // Sleep: this is the polling interval.
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };

@@ -118,7 +118,7 @@ fn downtime_of_all_nodes_counts_towards_delays_but_not_towards_leases() {
     take(&mut client, &format!("?leaseMs={}", lease.as_millis()));
     let late = put(&mut client, &task(outage));
     cluster.kill_all();
-    // The duration of the outage is a test input.
+    // Sleep: the duration of the outage is a test input.
     thread::sleep(outage);
     cluster.start_all();
     // This task would be due first if the other task's delay had stood still during the outage. The leader publishes

@@ -59,6 +59,7 @@ fn a_lease_is_renewed_while_a_worker_runs() {
             let later = quick("probe").delay(Duration::from_secs(3600));
             while start.elapsed() < 2 * STEADY_LEASE {
                 queue.put(&later).await.unwrap();
+                // Sleep: it paces the load.
                 sleep(STALL / 10).await;
                 probe();
             }
@@ -130,7 +131,7 @@ fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
                     _ => {}
                 }
                 work_started.notify_one();
-                // The duration of the work is a test input.
+                // Sleep: the duration of the work is a test input.
                 sleep(SHORT).await;
                 Ok(json!("done"))
             }
@@ -162,7 +163,7 @@ async fn wait_until_none_is_left(queue: &Queue) {
     let start = Instant::now();
     while queue.left("default").await != Ok(0) {
         assert!(start.elapsed() < TIMEOUT, "some tasks are never done");
-        // This sleep is the polling interval.
+        // Sleep: this is the polling interval.
         sleep(Duration::from_millis(20)).await;
     }
 }

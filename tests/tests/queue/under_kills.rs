@@ -28,7 +28,7 @@ fn nothing_is_lost_or_held_twice_while_leaders_die() {
             wait_for_tasks(recorder, 20 + random.below(40));
             let leader = cluster.wait_for_leader();
             cluster.nodes[leader].kill();
-            // The duration of the fault is a test input.
+            // Sleep: the duration of the fault is a test input.
             thread::sleep(Duration::from_millis(random.below(600)));
             cluster.nodes[leader].start();
         }

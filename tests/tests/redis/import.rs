@@ -194,7 +194,7 @@ impl Writer {
                     let reply = client.execute(command).unwrap();
                     assert!(!matches!(reply, Reply::Error(_)), "{command:?}: {reply:?}");
                 }
-                // The sleep paces the load, which leaves CPU time for the import.
+                // Sleep: it paces the load, which leaves CPU time for the import.
                 thread::sleep(Duration::from_millis(2));
             }
             round

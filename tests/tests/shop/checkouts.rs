@@ -73,7 +73,7 @@ fn stock(node: &Service, is_empty: &AtomicBool) -> Vec<u64> {
             let animal = node.request_ok("POST", "/animals", "", &body);
             animals.push(animal["id"].as_u64().unwrap());
         }
-        // The pause sets the pace of the load.
+        // Sleep: it sets the pace of the load.
         thread::sleep(Duration::from_millis(20));
     }
     animals

@@ -55,7 +55,7 @@ async fn wait_for_value(reader: &Store, key: &[u8], value: &[u8]) {
     let start = Instant::now();
     while reader.get(key).await.unwrap().as_deref() != Some(value) {
         assert!(start.elapsed() < TIMEOUT, "the cache is never invalidated");
-        // This sleep is the polling interval.
+        // Sleep: this is the polling interval.
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }

@@ -89,7 +89,7 @@ impl Load {
             thread::spawn(move || {
                 while !stop.load(Ordering::Relaxed) {
                     step();
-                    // The pause sets the pace of the load.
+                    // Sleep: it sets the pace of the load.
                     thread::sleep(pause);
                 }
             })

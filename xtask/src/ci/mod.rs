@@ -4,7 +4,6 @@
 //!
 //! ```text
 //!   steps         what is checked, at which level, and what must end before
-//!   samples       the long tests of the quick level
 //!   shards        the parts of the full level, for separate machines
 //!   workspace     the steps that are one call of Cargo
 //!   schedule      runs steps side by side, so that the compiler uses the time in which tests wait
@@ -15,7 +14,6 @@
 
 mod passed_steps;
 mod results;
-mod samples;
 mod schedule;
 mod shards;
 mod steps;
@@ -29,10 +27,10 @@ use std::{
 };
 
 use passed_steps::PassedSteps;
-pub(crate) use steps::sampled_tests;
 use steps::{ADVISORIES, Level, STEPS, Step, TOOLS, Work};
 
 use crate::{
+    cores, selection,
     succeed::{succeed, succeed_with_output},
     task::as_strs,
 };
@@ -133,7 +131,7 @@ fn run_one(root: &Path, step: &Step, tests: &[&str]) -> Result<(), String> {
     match step.work {
         Work::Check(check) => check(root),
         Work::Tests(command) => run_tests(command(root)?, tests),
-        Work::Sample(names) => run_tests(samples::command(root, names)?, tests),
+        Work::Sample => run_tests(selection::command(root, name, cores::waiting_tests())?, tests),
     }
 }
 

@@ -52,9 +52,9 @@ mod tests {
     #[test]
     fn an_unknown_or_ignored_test_counts_as_not_run() {
         let output = "test a::one ... ok\ntest b - should panic ... ok\ntest c ... ignored, long\n\
-                      \x20       PASS [   1.000s] (1/4) archipel::program real::passes\n";
-        let names = ["a::one", "one", "b", "c", "real::passes", "real::pass"];
-        assert_eq!(tests_not_run(output, &names), ["one", "c", "real::pass"]);
+                      \x20       PASS [   1.000s] (1/4) archipel-tests::end-to-end kv::passes\n";
+        let names = ["a::one", "one", "b", "c", "kv::passes", "kv::pass"];
+        assert_eq!(tests_not_run(output, &names), ["one", "c", "kv::pass"]);
     }
 
     #[test]
@@ -66,14 +66,14 @@ mod tests {
 
     #[test]
     fn each_nextest_failure_is_found_once_even_in_coloured_output() {
-        let failed = "\x1b[31;1m        FAIL\x1b[0m [   0.012s] (2/4) \x1b[35;1marchipel::program\x1b[0m \
-                      \x1b[36mreal::up\x1b[0m\x1b[36m::\x1b[0m\x1b[34;1mstarts\x1b[0m\n";
-        let others = "        PASS [   1.000s] (1/4) archipel::program real::passes\n\
-                      \x20       SLOW [>120.000s] (───) archipel::program real::is_slow\n\
-                      \x20    TIMEOUT [1440.002s] (3/4) archipel::program real::hangs\n\
+        let failed = "\x1b[31;1m        FAIL\x1b[0m [   0.012s] (2/4) \x1b[35;1marchipel-tests::end-to-end\x1b[0m \
+                      \x1b[36mkv::up\x1b[0m\x1b[36m::\x1b[0m\x1b[34;1mstarts\x1b[0m\n";
+        let others = "        PASS [   1.000s] (1/4) archipel-tests::end-to-end kv::passes\n\
+                      \x20       SLOW [>120.000s] (───) archipel-tests::end-to-end kv::is_slow\n\
+                      \x20    TIMEOUT [1440.002s] (3/4) archipel-tests::end-to-end kv::hangs\n\
                       \x20    SIGABRT [   0.300s] (4/4) archipel-kv aborts\n\
                       \x20   test printed_by_a_child ... FAILED\n";
         let output = [failed, others, failed].concat();
-        assert_eq!(names(&output), ["aborts", "real::hangs", "real::up::starts"]);
+        assert_eq!(names(&output), ["aborts", "commands::up::starts", "kv::hangs"]);
     }
 }

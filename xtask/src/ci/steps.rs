@@ -2,10 +2,11 @@
 
 use std::{path::Path, process::Command};
 
-use super::{samples, workspace};
+use super::workspace;
 use crate::{
-    bom, book, compose, cross, foreign, kubernetes, long, next_version, nextest, package, packages,
-    play, projects, protocol, release, runtimes, scripts, simulate, tidy, windows, workflows,
+    bom, book, compose, cross, foreign, formatting, kubernetes, long, next_version, nextest,
+    package, packages, play, projects, protocol, release, runtimes, scripts, simulate, tidy,
+    windows, workflows,
 };
 
 /// The step that runs the README's test command.
@@ -55,8 +56,8 @@ pub(super) enum Work {
     Check(Action),
     /// Runs the command that a function returns: `cargo test` or cargo-nextest, so that one test can be selected.
     Tests(fn(&Path) -> Result<Command, String>),
-    /// Runs the ignored tests with these names.
-    Sample(&'static [&'static str]),
+    /// Runs the ignored tests whose reason names this step, with the program that `cargo test` has built.
+    Sample,
 }
 
 /// How a step shares the processors.
@@ -96,7 +97,7 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "lints", holds: "clippy reports nothing, also in tests",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::lints) },
     Step { name: "format", holds: "the code is formatted",
-        levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::format) },
+        levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(formatting::check) },
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
     // This step is not in the first lane, because it waits for an installation, during which the tests can be built.
@@ -111,19 +112,15 @@ pub(super) const STEPS: &[Step] = &[
         work: Tests(workspace::chores) },
 
     Step { name: "labs", holds: "the solution of every lab passes and its starter fails, in both languages",
-        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_languages,
-        work: Sample(samples::LABS) },
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs_languages, work: Sample },
     Step { name: "faults", holds: "no system loses anything when nodes are killed under load, cut off or damaged",
-        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_clients,
-        work: Sample(samples::FAULTS) },
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs_clients, work: Sample },
     Step { name: "interop", holds: "a third-party client of each protocol works",
-        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_clients,
-        work: Sample(samples::INTEROP) },
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs_clients, work: Sample },
     Step { name: "browser", holds: "a page of each kind works in a browser",
-        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_browser,
-        work: Sample(samples::BROWSER) },
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs_browser, work: Sample },
     Step { name: "simulations", holds: "the bugs that the simulator has found stay fixed, and some long models hold",
-        levels: QUICK, lane: Idle, after: &[TEST, TOOLS], needs: nextest::needs, work: Sample(samples::SIMULATIONS) },
+        levels: QUICK, lane: Idle, after: &[TEST, TOOLS], needs: nextest::needs, work: Sample },
 
     Step { name: "wasm", holds: "the simulated cluster is built for browsers, and is small enough",
         levels: FULL, lane: Builds, after: &[TOOLS], needs: play::needs_target,
@@ -155,7 +152,7 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: play::needs,
         work: Tests(play::tests) },
     Step { name: "course", holds: "the released program accepts solutions of the labs, and grades a class",
-        levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: samples::needs_languages,
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: long::needs_languages,
         work: Tests(long::course) },
     // This step runs after the browser tests, because Chromium aborts its requests when a network interface appears or
     // disappears, as container interfaces do.
@@ -211,11 +208,6 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Idle, after: &[TOOLS, "clients"], needs: nothing, work: Check(protocol::check) },
 ];
 
-/// The names of the test functions that the samples select.
-pub(crate) fn sampled_tests() -> impl Iterator<Item = &'static str> {
-    STEPS.iter().flat_map(|step| if let Sample(names) = step.work { names } else { &[] }).copied()
-}
-
 fn nothing(_: &Path) -> Result<(), String> {
     Ok(())
 }
@@ -226,7 +218,20 @@ fn install_all(root: &Path) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Level, STEPS, Sample};
+    use super::{Level, STEPS, Sample, Tests};
+    use crate::ignored::{FULL_STEPS, QUICK_STEPS};
+
+    #[test]
+    fn an_ignored_test_can_name_only_steps_that_run_tests() {
+        for name in FULL_STEPS {
+            let step = STEPS.iter().find(|step| step.name == name).unwrap();
+            assert!(matches!(step.work, Tests(_)), "{name}");
+        }
+        let samples = STEPS.iter().filter(|step| matches!(step.work, Sample));
+        let mut names: Vec<&str> = samples.map(|step| step.name).collect();
+        names.sort_unstable();
+        assert_eq!(names, QUICK_STEPS);
+    }
 
     #[test]
     fn steps_wait_only_for_steps_that_exist() {
@@ -238,7 +243,7 @@ mod tests {
     #[test]
     fn the_full_level_leaves_out_only_samples() {
         for step in STEPS {
-            let is_sample = matches!(step.work, Sample(_));
+            let is_sample = matches!(step.work, Sample);
             assert_ne!(step.levels.contains(&Level::Full), is_sample, "{}", step.name);
         }
     }

@@ -131,7 +131,7 @@ mod tests {
     fn a_failure_names_the_test_and_the_command_that_repeats_it() {
         let reports = [
             report("tidy", failed(&[])),
-            report("real", failed(&["real::up::starts"])),
+            report("real", failed(&["commands::up::starts"])),
             report("test", failed(&["client/src/lib.rs - (line 5)"])),
         ];
         let error = verdict(&reports, false).expect_err("it fails");
@@ -139,7 +139,7 @@ mod tests {
             error.lines().filter_map(|line| line.strip_prefix("    ")).collect();
         let expected = [
             "cargo xtask ci --only tidy",
-            "cargo xtask ci --only real real::up::starts",
+            "cargo xtask ci --only real commands::up::starts",
             "cargo test --doc",
         ];
         assert_eq!(commands, expected);

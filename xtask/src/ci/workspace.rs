@@ -13,19 +13,6 @@ pub(super) fn test(root: &Path) -> Result<Command, String> {
     Ok(command)
 }
 
-pub(super) fn format(root: &Path) -> Result<(), String> {
-    succeed(cargo(root).args(["fmt", "--all", "--check"]))?;
-    // Build scripts declare the modules of the labs and the projects, so `cargo fmt` does not find them.
-    for (parent, name) in [("course/labs", "rulebook.rs"), ("course/projects", "stages.rs")] {
-        let folders = folder_listing::read_dir(root.join(parent))
-            .map_err(|error| format!("{parent}: {error}"))?;
-        let modules = folders.flatten().map(|folder| folder.path().join(name));
-        succeed(Command::new("rustfmt").arg("--check").args(modules.filter(|file| file.exists())))
-            .map_err(|error| format!("{error}\nRun `rustfmt {parent}/*/{name}`."))?;
-    }
-    Ok(())
-}
-
 pub(super) fn lints(root: &Path) -> Result<(), String> {
     succeed(cargo(root).args([
         "clippy",

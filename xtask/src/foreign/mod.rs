@@ -13,14 +13,19 @@ pub(crate) use libraries::{DATABASES, build_clients, cargo_outside, install_envi
 
 use crate::{
     conda, cores, debian,
-    long::{FOREIGN, UPGRADE},
-    nextest::{self, NOT_IN_CI, Tests},
+    nextest::{self, Tests},
+    selection,
     succeed::succeed,
     task,
 };
 
 /// The tests of the step `real` that use third-party programs: Prometheus, IRC clients, ngircd and schemathesis.
-const AMONG_REAL: &str = "test(/dashboard|the_program_|beside_ngircd|openapi/) & test(/^real::/)";
+const AMONG_REAL: &str =
+    "test(/^(operations::dashboard|chat::(irc_programs|beside_ngircd)|reference::openapi)::/)";
+
+/// The tests of the protocols. Those that `cargo test` runs are repeated here, with this task's seeds and servers.
+const PROTOCOLS: &str =
+    "(test(/^(etcd|redis|beanstalkd)::/) & package(archipel-tests) | package(archipel-bbolt))";
 
 /// What to run.
 #[derive(Debug, clap::Args)]
@@ -93,12 +98,14 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
 fn tests(root: &Path, plan: &Plan) -> Result<Command, String> {
     build_clients(root)?;
     println!("foreign: {} seeds and third-party clients, against {}", plan.seeds, plan.against);
-    let chosen = match (plan.against.as_str(), plan.is_long) {
-        ("etcd", _) => format!("{FOREIGN} & test(/^etcd::/)"),
-        (_, true) => format!("{FOREIGN} | {AMONG_REAL}"),
-        (_, false) => FOREIGN.to_owned(),
+    let ignored = selection::of_step(root, "foreign")?;
+    let of_other_steps = selection::outside_step(root, "foreign")?;
+    let chosen = format!("({ignored} | ({PROTOCOLS} - {of_other_steps}))");
+    let filter = match (plan.against.as_str(), plan.is_long) {
+        ("etcd", _) => format!("{chosen} & test(/^etcd::/)"),
+        (_, true) => format!("{chosen} | {AMONG_REAL}"),
+        (_, false) => chosen,
     };
-    let filter = format!("({chosen}) - {UPGRADE} - {NOT_IN_CI}");
     let mut tests = nextest::command(root, Tests::All, &filter, cores::waiting_tests())?;
     tests
         .env("ARCHIPEL_UNDER_TEST", &plan.against)

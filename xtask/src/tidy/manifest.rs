@@ -4,8 +4,6 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::Repository;
-
 /// The crates of the workspace.
 #[derive(Debug, Default)]
 pub(crate) struct Workspace {
@@ -46,15 +44,16 @@ impl Workspace {
         Self::read_in(root, root)
     }
 
-    /// Also reads the packages that the workspace excludes. Each is a workspace of its own.
+    /// Also reads the packages among `files` that the workspace excludes. Each is a workspace of its own.
     ///
     /// # Errors
     /// As for [`Self::read`].
-    pub(crate) fn read_with_excluded(repository: &Repository) -> Result<Self, String> {
-        let root = Path::new(&repository.root);
+    pub(crate) fn read_with_excluded<'a>(
+        root: &Path,
+        files: impl Iterator<Item = &'a str>,
+    ) -> Result<Self, String> {
         let mut workspace = Self::read(root)?;
-        let manifests = repository.files.iter().map(|file| &file.path);
-        for folder in manifests.filter_map(|path| path.strip_suffix("/Cargo.toml")) {
+        for folder in files.filter_map(|path| path.strip_suffix("/Cargo.toml")) {
             if workspace.crates.iter().all(|member| member.folder != folder) {
                 let excluded = Self::read_in(&root.join(folder), root)?.crates.into_iter();
                 workspace
@@ -86,8 +85,8 @@ impl Workspace {
 
 fn read_crate(package: &Value, root: &str) -> Option<Crate> {
     let name = package["name"].as_str()?.to_owned();
-    let manifest = package["manifest_path"].as_str()?;
-    let folder = relative(manifest.strip_suffix("/Cargo.toml")?, root);
+    let manifest = relative(package["manifest_path"].as_str()?, root);
+    let folder = manifest.strip_suffix("/Cargo.toml")?.to_owned();
     let dependencies = package["dependencies"].as_array()?;
     let dependencies =
         dependencies.iter().map(|line| read_dependency(line, root)).collect::<Option<_>>()?;
@@ -104,13 +103,19 @@ fn read_dependency(line: &Value, root: &str) -> Option<Dependency> {
     Some(Dependency { name, is_ours: path.is_some(), is_for_tests })
 }
 
+/// The path from the root, with `/` also on Windows.
 fn relative(path: &str, root: &str) -> String {
-    path.strip_prefix(root).unwrap_or(path).trim_start_matches('/').to_owned()
+    path.strip_prefix(root).unwrap_or(path).replace('\\', "/").trim_start_matches('/').to_owned()
 }
 
 #[cfg(test)]
 mod tests {
     use super::{Dependency, Workspace};
+
+    #[test]
+    fn paths_of_windows_get_slashes() {
+        assert_eq!(super::relative(r"C:\here\core\raft", r"C:\here"), "core/raft");
+    }
 
     #[test]
     fn folders_and_kinds_are_read_from_cargo_metadata() {

@@ -10,12 +10,11 @@ mod regions;
 mod repository;
 mod rules;
 mod source;
-mod statistics;
 
 use std::path::Path;
 
 pub(crate) use finding::Finding;
-pub(crate) use manifest::Workspace;
+pub(crate) use manifest::{Crate, Workspace};
 pub(crate) use repository::Repository;
 pub(crate) use source::{has_word, is_word};
 
@@ -25,8 +24,10 @@ pub(crate) use source::{has_word, is_word};
 /// The number of violations, or why the repository could not be read.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let repository = Repository::read(root)?;
-    let workspace = Workspace::read_with_excluded(&repository)?;
+    let paths = repository.files.iter().map(|file| file.path.as_str());
+    let workspace = Workspace::read_with_excluded(root, paths)?;
     let mut findings = rules::all(&repository, &workspace);
+    #[cfg(unix)]
     findings
         .extend(crate::zoo::check(root, repository.text("simulator/mutants/patches/README.md")));
     findings.extend(crate::repository_url::check(&repository));
@@ -40,16 +41,6 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
         1 => Err("tidy: one finding".to_owned()),
         count => Err(format!("tidy: {count} findings")),
     }
-}
-
-/// Prints the lengths of files and functions and the number of assertions, with a line for each crate.
-///
-/// # Errors
-/// Why the repository could not be read.
-pub(crate) fn print_statistics(root: &Path) -> Result<(), String> {
-    let repository = Repository::read(root)?;
-    print!("{}", statistics::table(&repository));
-    Ok(())
 }
 
 /// The packages of the core crates, which build without an operating system.

@@ -1,39 +1,8 @@
-//! Finds functions in a source file, and code that is compiled only for tests.
+//! Finds the code that is compiled only for tests.
 
 use std::ops::Range;
 
-use super::source::{Source, is_word};
-
-/// A function with a body.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Function {
-    /// The offset of the keyword `fn`.
-    pub(crate) start: usize,
-    /// The number of code lines from the one with `fn` to the one that closes the body.
-    pub(crate) code_lines: usize,
-}
-
-/// The functions with a body, in order. A nested function also counts as part of the outer one.
-pub(crate) fn functions(source: &Source) -> Vec<Function> {
-    let lines = source.code_lines();
-    let mut found = Vec::new();
-    for start in source.offsets_of("fn") {
-        let rest = &source.code()[start + 2..];
-        // The type of a function pointer, `fn(u8)`, has no name.
-        let has_name = rest.iter().find(|c| **c != ' ').is_some_and(|c| is_word(*c));
-        if !has_name {
-            continue;
-        }
-        let Some(open) = body_of(source, start) else {
-            continue;
-        };
-        let first = source.line_of(start);
-        let last = source.line_of(source.past_closing(open) - 1);
-        let code_lines = lines[first - 1..last].iter().filter(|is_code| **is_code).count();
-        found.push(Function { start, code_lines });
-    }
-    found
-}
+use super::source::Source;
 
 /// The offset of the `{` that opens the item at `start`; nothing if a `;` ends it first.
 fn body_of(source: &Source, start: usize) -> Option<usize> {
@@ -94,21 +63,7 @@ fn item_end(source: &Source, start: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::{Source, functions, test_modules, test_regions};
-
-    #[test]
-    fn the_length_of_a_function_counts_only_lines_of_code() {
-        let text = "fn one() {}\n\nfn two(\n    a: [u8; 3],\n) {\n    // why\n\n    a();\n}\n";
-        let found = functions(&Source::new(text));
-        let lengths: Vec<usize> = found.iter().map(|function| function.code_lines).collect();
-        assert_eq!(lengths, [1, 5]);
-    }
-
-    #[test]
-    fn a_declaration_or_a_type_has_no_body() {
-        let text = "trait T { fn one(&self); } struct S { call: fn(u8) -> u8 }";
-        assert_eq!(functions(&Source::new(text)), []);
-    }
+    use super::{Source, test_modules, test_regions};
 
     #[test]
     fn test_items_end_where_their_brackets_close() {

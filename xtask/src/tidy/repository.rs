@@ -53,19 +53,6 @@ impl Rust {
     pub(crate) fn is_test(&self, offset: usize) -> bool {
         self.is_test_file || self.test_regions.iter().any(|region| region.contains(&offset))
     }
-
-    /// For each line, whether it is shipped code; in a test file, whether it is code.
-    pub(crate) fn counted_lines(&self) -> Vec<bool> {
-        let mut lines = self.source.code_lines();
-        if !self.is_test_file {
-            for region in &self.test_regions {
-                let first = self.source.line_of(region.start);
-                let last = self.source.line_of(region.end.max(region.start + 1) - 1);
-                lines[first - 1..last].fill(false);
-            }
-        }
-        lines
-    }
 }
 
 impl File {
@@ -197,7 +184,7 @@ mod tests {
             ("core/raft/src/node.rs", Some("core/raft")),
             ("core/raft/Cargo.toml", Some("core/raft")),
             ("servers/etcd/bbolt/tests/files/main.rs", Some("servers/etcd/bbolt")),
-            ("tests/tests/real/main.rs", Some("tests")),
+            ("tests/tests/queue/mod.rs", Some("tests")),
             ("Cargo.toml", None),
         ] {
             assert_eq!(file(path, "").crate_folder(), folder, "{path}");
@@ -220,13 +207,5 @@ mod tests {
             .map(|file| file.path.as_str())
             .collect();
         assert_eq!(tests, ["core/raft/src/script.rs", "core/raft/src/script/runner.rs"]);
-    }
-
-    #[test]
-    fn test_modules_are_not_counted_in_a_shipped_file() {
-        let shipped =
-            file("core/log/src/lib.rs", "a();\n\n// why\n#[cfg(test)]\nmod tests {\n}\nb();\n");
-        let lines = shipped.rust.expect("the path ends in .rs").counted_lines();
-        assert_eq!(lines.iter().filter(|counted| **counted).count(), 2);
     }
 }

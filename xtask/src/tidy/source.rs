@@ -38,12 +38,6 @@ impl Source {
         1 + self.text[..offset].iter().filter(|character| **character == '\n').count()
     }
 
-    /// For each line, whether it contains code.
-    pub(crate) fn code_lines(&self) -> Vec<bool> {
-        let lines = self.code.split(|character| *character == '\n');
-        lines.map(|line| line.iter().any(|character| !character.is_whitespace())).collect()
-    }
-
     /// The offsets of `word` in the code, except within longer words.
     pub(crate) fn offsets_of(&self, word: &str) -> Vec<usize> {
         let word: Vec<char> = word.chars().collect();

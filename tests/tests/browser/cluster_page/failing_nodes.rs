@@ -63,7 +63,7 @@ impl Nodes {
 /// Lets the charts fill, if the pictures for `docs/servers/cluster-page.md` are taken.
 fn fill_charts(seconds: u64) {
     if env::var_os("ARCHIPEL_PICTURES").is_some() {
-        // The charts plot real time, so the test has to let it pass.
+        // Sleep: the charts plot real time, so the test has to let it pass.
         thread::sleep(Duration::from_secs(seconds));
     }
 }

@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 
 use crate::{
     browser::{click, drivers::chromium::Browser},
-    course::learn::machine_access::{Learn, add_node},
+    course::learn::{
+        machine_access::{Learn, add_node},
+        second_start::canonical,
+    },
 };
 
 /// Functions that use a lab's page as a learner does.
@@ -170,4 +173,32 @@ fn the_page_and_another_editor_share_one_file() {
     browser.wait_for("document.querySelector('.program [data-language=Python] .run') !== null");
     let printed = browser.evaluate(&format!("{LEARNER}; learner.runPrograms('Python')"));
     assert_eq!(printed["replies"], book::file("programs/replies.txt").unwrap());
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn after_a_start_in_another_folder_the_page_offers_to_use_the_earlier_labs_folder() {
+    let mut learn = Learn::start(|_| {});
+    let browser = &mut Browser::start();
+    browser.resize(1366, 680);
+    let solution = code(Lab::named("echo").unwrap(), CodeLanguage::Python, Version::Solution);
+    open_lab(browser, &address(&learn, "queue-labs/echo"), CodeLanguage::Python);
+    assert!(check(browser, &solution).starts_with("You have solved"));
+    assert_eq!(text_of(browser, ".lab .notice"), "");
+    browser.open("about:blank");
+
+    learn.restart_in("a-week-later");
+    open_lab(browser, &address(&learn, "queue-labs/echo"), CodeLanguage::Python);
+    browser.wait_for("learner.sees('.use-earlier')");
+    assert_eq!(text_of(browser, ".lab .notice code"), canonical(&learn, "labs"));
+    browser.save_screenshot("earlier-folder");
+    click(browser, ".use-earlier");
+    browser.wait_for(&format!(
+        "document.querySelector('.lab textarea').value === {}",
+        json!(solution)
+    ));
+    browser.wait_for(
+        "document.querySelector('.lab .place').textContent === 'Saved in labs/echo/main.py'",
+    );
+    assert_eq!(fs::read_dir(learn.folder.join("a-week-later")).unwrap().count(), 0);
 }

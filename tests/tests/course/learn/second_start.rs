@@ -11,15 +11,10 @@ use std::{
 };
 
 use harness::{Folder, Process, command, run, wait_until};
-use labs::{CodeLanguage::Python, Lab, Version};
 use serde_json::{Value, json};
 
 use crate::{
-    browser::{
-        click,
-        drivers::chromium::Browser,
-        editor::labs_on_disk::{address, check, code, open_lab, text_of},
-    },
+    browser::editor::labs_on_disk::address,
     course::learn::machine_access::{ANNOUNCEMENT, Learn, command_in, program, send},
 };
 
@@ -34,7 +29,7 @@ fn file_of_server(learn: &Learn) -> PathBuf {
     learn.folder.join(format!("state/archipel/learn-{}.json", learn.port()))
 }
 
-fn canonical(learn: &Learn, name: &str) -> String {
+pub(crate) fn canonical(learn: &Learn, name: &str) -> String {
     fs::canonicalize(learn.folder.join(name)).unwrap().display().to_string()
 }
 
@@ -159,32 +154,4 @@ fn work_from_the_page_and_from_the_terminal_is_found_from_another_folder() {
     fs::remove_dir_all(class).unwrap();
     assert_eq!(learn.ask("find-earlier", &lab("echo")), json!({ "isMissing": true }));
     assert_eq!(learn.post("use-earlier", &lab("echo")).0, 400);
-}
-
-#[test]
-#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn after_a_start_in_another_folder_the_page_offers_to_use_the_earlier_labs_folder() {
-    let mut learn = Learn::start(|_| {});
-    let browser = &mut Browser::start();
-    browser.resize(1366, 680);
-    let solution = code(Lab::named("echo").unwrap(), Python, Version::Solution);
-    open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
-    assert!(check(browser, &solution).starts_with("You have solved"));
-    assert_eq!(text_of(browser, ".lab .notice"), "");
-    browser.open("about:blank");
-
-    learn.restart_in("a-week-later");
-    open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
-    browser.wait_for("learner.sees('.use-earlier')");
-    assert_eq!(text_of(browser, ".lab .notice code"), canonical(&learn, "labs"));
-    browser.save_screenshot("earlier-folder");
-    click(browser, ".use-earlier");
-    browser.wait_for(&format!(
-        "document.querySelector('.lab textarea').value === {}",
-        json!(solution)
-    ));
-    browser.wait_for(
-        "document.querySelector('.lab .place').textContent === 'Saved in labs/echo/main.py'",
-    );
-    assert_eq!(fs::read_dir(learn.folder.join("a-week-later")).unwrap().count(), 0);
 }

@@ -155,7 +155,7 @@ impl Writer {
             while sender.send(()).is_ok() {
                 sql(port, &format!("insert into written values ({written})"));
                 written += 1;
-                // The sleep paces the load.
+                // Sleep: it paces the load.
                 thread::sleep(PAUSE);
             }
             written

@@ -54,7 +54,7 @@ fn work_for(duration: Duration) {
         keys.matches("work/").count() == WORKERS
     });
     for index in 0..cluster.nodes.len() {
-        // The sleep spreads the faults over the time for which the workers run.
+        // Sleep: it spreads the faults over the time for which the workers run.
         thread::sleep(duration / 8);
         cluster.kill_member(index);
         // A write that is forwarded to a dead leader fails, so a read first waits for the next leader.

@@ -130,7 +130,7 @@ impl Endpoint {
             if listed.get_ref().leases.iter().all(|listed| listed.id != lease) {
                 return ComparableResponse::of_text(String::from("the lease has expired"));
             }
-            // This sleep is the polling interval.
+            // Sleep: this is the polling interval.
             sleep(Duration::from_millis(100)).await;
         }
         ComparableResponse::of_text(String::from("the leases are not listed"))

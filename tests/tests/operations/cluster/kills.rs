@@ -34,7 +34,7 @@ fn no_acknowledged_write_is_lost_and_no_read_is_stale_after_kills() {
             cluster.nodes[*victim].kill();
             killed += 1;
         }
-        // The length of the fault is part of the input.
+        // Sleep: the length of the fault is part of the input.
         thread::sleep(Duration::from_millis(random.below(500)));
         for victim in victims {
             cluster.nodes[victim].start();
@@ -77,7 +77,7 @@ fn choose_victims(random: &mut Rng) -> Vec<usize> {
 fn pause_node(cluster: &Cluster, random: &mut Rng) {
     let node = &cluster.nodes[usize::try_from(random.below(3)).expect("below 3")];
     node.pause();
-    // The length of the fault is part of the input.
+    // Sleep: the length of the fault is part of the input.
     thread::sleep(Duration::from_millis(random.below(800)));
     node.resume();
 }

@@ -121,7 +121,7 @@ impl Writer {
             _ => drop(self.acknowledged.remove(&key)),
         }
         if status != 200 {
-            // The pause sets the pace of refused writes, between which the node tries to find room.
+            // Sleep: it sets the pace of refused writes, between which the node tries to find room.
             thread::sleep(Duration::from_millis(20));
         }
         status == 200

@@ -1,4 +1,4 @@
-//! Banned Rust code, and what to write instead.
+//! Banned Rust code that clippy has no lint for, and what to write instead.
 
 use crate::tidy::{
     finding::Finding,
@@ -8,8 +8,6 @@ use crate::tidy::{
 /// The code to which a ban applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scope {
-    /// All Rust code, including tests.
-    Everywhere,
     /// All shipped Rust code.
     Shipped,
     /// The shipped code of the core crates.
@@ -32,16 +30,6 @@ struct Ban {
 }
 
 const BANS: &[Ban] = &[
-    Ban {
-        scope: Scope::Everywhere,
-        pieces: &["todo!", "unimplemented!", "dbg!"],
-        instead: "finish it, or remove it and mention that in ARCHITECTURE.md",
-    },
-    Ban {
-        scope: Scope::Shipped,
-        pieces: &[".unwrap()"],
-        instead: "use `?`, or `expect` with the invariant that makes it safe",
-    },
     Ban {
         scope: Scope::Shipped,
         pieces: &[
@@ -118,7 +106,6 @@ pub(super) fn check(file: &File) -> Vec<Finding> {
 
 fn applies(scope: Scope, file: &File, rust: &Rust, offset: usize) -> bool {
     match scope {
-        Scope::Everywhere => true,
         Scope::Shipped => !rust.is_test(offset),
         Scope::Core => file.is_core() && !rust.is_test(offset),
         Scope::Services => file.path.starts_with("services/") && !rust.is_test(offset),
@@ -186,22 +173,6 @@ mod tests {
 
     const CORE: &str = "core/raft/src/node.rs";
     const EDGE: &str = "host/io/src/disk.rs";
-
-    #[test]
-    fn unfinished_code_is_found_in_tests_too() {
-        assert_eq!(
-            lines(EDGE, "todo!();\nunimplemented!();\n#[test]\nfn f() { dbg!(1); }"),
-            [1, 2, 4]
-        );
-        assert_eq!(lines(EDGE, "// todo!()\nlet text = \"dbg!\";\nmy_todo!();"), NOWHERE);
-    }
-
-    #[test]
-    fn unwrap_is_for_tests() {
-        assert_eq!(lines(EDGE, "a.unwrap();\na.unwrap_or(1);"), [1]);
-        assert_eq!(lines(EDGE, "#[cfg(test)]\nmod tests { fn f() { a.unwrap(); } }"), NOWHERE);
-        assert_eq!(lines("tests/tests/real.rs", "a.unwrap();"), NOWHERE);
-    }
 
     #[test]
     fn an_expect_states_its_invariant() {

@@ -7,7 +7,6 @@ mod disabled_tests;
 mod excerpts;
 mod links;
 mod references;
-mod samples;
 mod scripts;
 mod shape;
 mod text;
@@ -26,7 +25,6 @@ pub(crate) fn all(repository: &Repository, workspace: &Workspace) -> Vec<Finding
     findings.extend(links::check(repository));
     findings.extend(excerpts::check(repository));
     findings.extend(disabled_tests::check(repository));
-    findings.extend(samples::check(repository, crate::ci::sampled_tests()));
     for file in &repository.files {
         findings.extend(one_file(file, &repository.root));
     }
