@@ -74,6 +74,6 @@ mod tests {
                       \x20    SIGABRT [   0.300s] (4/4) archipel-kv aborts\n\
                       \x20   test printed_by_a_child ... FAILED\n";
         let output = [failed, others, failed].concat();
-        assert_eq!(names(&output), ["aborts", "commands::up::starts", "kv::hangs"]);
+        assert_eq!(names(&output), ["aborts", "kv::hangs", "kv::up::starts"]);
     }
 }
