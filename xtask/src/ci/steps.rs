@@ -185,6 +185,8 @@ pub(super) const STEPS: &[Step] = &[
         work: Check(simulate::seeds) },
     Step { name: "docs", holds: "every link in the API documentation works",
         levels: FULL, lane: Idle, after: &["upgrade"], needs: nothing, work: Check(workspace::docs) },
+    Step { name: "wasm-lints", holds: "clippy reports nothing in the package for browsers",
+        levels: FULL, lane: Idle, after: &[], needs: nothing, work: Check(workspace::module_lints) },
     Step { name: "bare-metal", holds: "the core builds without an operating system",
         levels: FULL, lane: Idle, after: &[TOOLS, "upgrade"], needs: workspace::needs_bare_metal,
         work: Check(workspace::bare_metal) },

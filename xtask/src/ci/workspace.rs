@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::Command};
 
-use crate::{rustup, succeed::succeed, tidy};
+use crate::{play, rustup, succeed::succeed, tidy};
 
 /// A target without an operating system.
 const BARE_METAL: &str = "x86_64-unknown-none";
@@ -23,6 +23,16 @@ pub(super) fn lints(root: &Path) -> Result<(), String> {
         "-D",
         "warnings",
     ]))
+}
+
+/// Runs clippy on the package for browsers, which is outside the workspace, and whose features exclude each other.
+pub(super) fn module_lints(root: &Path) -> Result<(), String> {
+    ["cluster", "course", "problems"].into_iter().try_for_each(|feature| {
+        let mut command = cargo(&root.join(play::PACKAGE));
+        command.env("CARGO_TARGET_DIR", crate::target_folder(root).join("module-lints"));
+        command.args(["clippy", "--no-default-features", "--features", feature]);
+        succeed(command.args(["--", "-D", "warnings"]))
+    })
 }
 
 /// Tests the two programs that are not default members of the workspace. With `--workspace`, their dependencies get the
