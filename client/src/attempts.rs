@@ -347,6 +347,7 @@ mod tests {
                     let _ = stream.read(&mut [0; 4096]).await;
                     match response {
                         Some((delay, response)) => {
+                            // Sleep: the delay of the response is an input of the test.
                             sleep(delay).await;
                             let _ = stream.write_all(response.as_bytes()).await;
                         }

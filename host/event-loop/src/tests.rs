@@ -93,7 +93,9 @@ async fn the_earliest_deadline_wakes_a_task() {
     let (_client, is_on_loop) = connect(&event_loop, async |_| {
         let deadline = Instant::now() + Duration::from_millis(20);
         tokio::select! {
+            // Sleep: the timer itself is under test.
             () = sleep_until(deadline) => assert!(Instant::now() >= deadline),
+            // Sleep: the timer itself is under test.
             () = sleep_until(deadline + Duration::from_secs(3600)) => unreachable!(),
         }
         context::yield_now().await;
@@ -122,6 +124,7 @@ async fn all_tasks_continue_after_their_loop_has_stopped() {
         let spawned = Box::pin(async move {
             drop(running);
             while is_current() {
+                // Sleep: this is the polling interval.
                 sleep_until(Instant::now() + Duration::from_millis(1)).await;
             }
             sender.send(()).unwrap();

@@ -144,9 +144,11 @@ mod tests {
         let (mut client, server) = duplex(64);
         let mut server = CountingStream::new(server);
         let timer = HeadTimer(server.bytes_read());
+        // Sleep: the timer itself is under test.
         assert!(timeout(LONG, timer.sleep(SHORT)).await.is_ok(), "it has not sent anything");
         client.write_all(b"GET").await.unwrap();
         assert_eq!(server.read_buf(&mut Vec::new()).await.unwrap(), 3);
+        // Sleep: the timer itself is under test.
         let mut next = timer.sleep(SHORT);
         assert!(timeout(5 * SHORT, &mut next).await.is_err(), "the connection is idle");
         client.write_all(b"G").await.unwrap();

@@ -226,6 +226,7 @@ mod tests {
             *self.0.lock().unwrap()
         }
 
+        // Sleep: this clock is virtual.
         fn sleep_until(&self, deadline: Instant) -> BoxFuture<'static, ()> {
             let now = Arc::clone(&self.0);
             Box::pin(async move { *now.lock().unwrap() = deadline })

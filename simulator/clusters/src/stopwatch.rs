@@ -46,6 +46,7 @@ mod tests {
     fn sleeping_takes_no_cpu_time() {
         let stopwatch = Stopwatch::start();
         let nap = Duration::from_millis(200);
+        // Sleep: the stopwatch must not count it.
         thread::sleep(nap);
         assert_eq!(stopwatch.elapsed() >= nap, stopwatch.thread.is_none());
     }

@@ -163,6 +163,7 @@ mod tests {
         for outcome in [Outcome::Done, refused(), refused()] {
             experience.send("write");
             experience.complete(outcome);
+            // Sleep: the time between the requests is an input of the test.
             sleep(Duration::from_millis(5));
         }
         let state = experience.report();

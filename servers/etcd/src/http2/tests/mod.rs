@@ -234,6 +234,7 @@ async fn a_request_whose_body_is_late_goes_to_hyper() {
         let mut frames = call_frames(stream, ["host", "/direct", "2", "a"]);
         let body = frames.split_off(frames.len() - HEAD_BYTES - 1);
         client.socket.write_all(&frames).await.unwrap();
+        // Sleep: the delay of the body is an input of the test.
         tokio::time::sleep(delay).await;
         client.socket.write_all(&body).await.unwrap();
         assert_eq!(client.next(DATA).await.unwrap().payload, "aa");

@@ -178,6 +178,7 @@ impl<M: StateMachine> Clock for TestRuntime<M> {
         self.now
     }
 
+    // Sleep: this clock is virtual.
     fn sleep_until(&self, _: Instant) -> BoxFuture<'static, ()> {
         Box::pin(std::future::pending())
     }
