@@ -24,23 +24,28 @@ pub(crate) fn command(root: &Path, step: &str, threads: usize) -> Result<Command
 /// # Errors
 /// If the tests cannot be built, a reason names a wrong step, or no test belongs to this step.
 pub(crate) fn of_step(root: &Path, step: &str) -> Result<String, String> {
-    ignored_tests(root, |steps| steps.contains(&step))?
+    ignored_tests(root, |_, steps| steps.contains(&step))?
         .ok_or_else(|| format!("no #[ignore] names the step `{step}`, so it would test nothing"))
 }
 
-/// The filter for the ignored tests that do not belong to a step.
+/// The filter for the ignored tests that do not belong to a step. A filter must fit into one argument, so it lists only
+/// tests whose program or name begins with one of `prefixes`.
 ///
 /// # Errors
 /// If the tests cannot be built, or a reason names a wrong step.
-pub(crate) fn outside_step(root: &Path, step: &str) -> Result<String, String> {
-    let filter = ignored_tests(root, |steps| !steps.contains(&step))?;
+pub(crate) fn outside_step(root: &Path, step: &str, prefixes: &[&str]) -> Result<String, String> {
+    let filter = ignored_tests(root, |names, steps| {
+        let has_prefix = |name: &&str| prefixes.iter().any(|prefix| name.starts_with(prefix));
+        names.iter().any(has_prefix) && !steps.contains(&step)
+    })?;
     Ok(filter.unwrap_or_else(|| "none()".to_owned()))
 }
 
-/// The filter for the ignored tests whose steps are wanted, if there are any.
+/// The filter for the ignored tests that are wanted, if there are any. `is_wanted` gets the names of the program and
+/// the test, and the test's steps.
 fn ignored_tests(
     root: &Path,
-    is_wanted: impl Fn(&[&str]) -> bool,
+    is_wanted: impl Fn([&str; 2], &[&str]) -> bool,
 ) -> Result<Option<String>, String> {
     let [list, _] = nextest::list(root)?;
     let json = fs::read(&list).map_err(|error| format!("{}: {error}", list.display()))?;
@@ -51,7 +56,7 @@ fn ignored_tests(
     for (id, program) in json["rust-binaries"].as_object().ok_or_else(unknown_format)? {
         let mut names = Vec::new();
         for test in ignored_in(program["binary-path"].as_str().ok_or_else(unknown_format)?)? {
-            if is_wanted(&test.steps()?) {
+            if is_wanted([id, &test.name], &test.steps()?) {
                 names.push(test.name);
             }
         }

@@ -99,7 +99,8 @@ fn tests(root: &Path, plan: &Plan) -> Result<Command, String> {
     build_clients(root)?;
     println!("foreign: {} seeds and third-party clients, against {}", plan.seeds, plan.against);
     let ignored = selection::of_step(root, "foreign")?;
-    let of_other_steps = selection::outside_step(root, "foreign")?;
+    let protocols = ["etcd::", "redis::", "beanstalkd::", "archipel-bbolt"];
+    let of_other_steps = selection::outside_step(root, "foreign", &protocols)?;
     let chosen = format!("({ignored} | ({PROTOCOLS} - {of_other_steps}))");
     let filter = match (plan.against.as_str(), plan.is_long) {
         ("etcd", _) => format!("{chosen} & test(/^etcd::/)"),
