@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::Command};
 
-use crate::{rustup, succeed::succeed, tidy};
+use crate::{play, rustup, succeed::succeed, tidy};
 
 /// A target without an operating system.
 const BARE_METAL: &str = "x86_64-unknown-none";
@@ -11,19 +11,6 @@ pub(super) fn test(root: &Path) -> Result<Command, String> {
     let mut command = cargo(root);
     command.arg("test");
     Ok(command)
-}
-
-pub(super) fn format(root: &Path) -> Result<(), String> {
-    succeed(cargo(root).args(["fmt", "--all", "--check"]))?;
-    // Build scripts declare the modules of the labs and the projects, so `cargo fmt` does not find them.
-    for (parent, name) in [("course/labs", "rulebook.rs"), ("course/projects", "stages.rs")] {
-        let folders = folder_listing::read_dir(root.join(parent))
-            .map_err(|error| format!("{parent}: {error}"))?;
-        let modules = folders.flatten().map(|folder| folder.path().join(name));
-        succeed(Command::new("rustfmt").arg("--check").args(modules.filter(|file| file.exists())))
-            .map_err(|error| format!("{error}\nRun `rustfmt {parent}/*/{name}`."))?;
-    }
-    Ok(())
 }
 
 pub(super) fn lints(root: &Path) -> Result<(), String> {
@@ -36,6 +23,16 @@ pub(super) fn lints(root: &Path) -> Result<(), String> {
         "-D",
         "warnings",
     ]))
+}
+
+/// Runs clippy on the package for browsers, which is outside the workspace, and whose features exclude each other.
+pub(super) fn module_lints(root: &Path) -> Result<(), String> {
+    ["cluster", "course", "problems"].into_iter().try_for_each(|feature| {
+        let mut command = cargo(&root.join(play::PACKAGE));
+        command.env("CARGO_TARGET_DIR", crate::target_folder(root).join("module-lints"));
+        command.args(["clippy", "--no-default-features", "--features", feature]);
+        succeed(command.args(["--", "-D", "warnings"]))
+    })
 }
 
 /// Tests the two programs that are not default members of the workspace. With `--workspace`, their dependencies get the
