@@ -132,6 +132,6 @@ impl SimulatedRun {
 fn last_result(client: &Value) -> String {
     match client["wants"].as_str() {
         Some(operation) => format!("{operation}: waiting"),
-        None => client["told"][0].as_str().unwrap_or("nothing").to_owned(),
+        None => client["told"]["text"].as_str().unwrap_or("nothing").to_owned(),
     }
 }

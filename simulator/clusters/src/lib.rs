@@ -53,7 +53,7 @@ mod system;
 pub mod trace;
 
 pub use bug::Bug;
-pub use caption::Caption;
+pub use caption::{Caption, CaptionData, ClientCaption, WrittenValue};
 pub use chat::Chat;
 pub use former_counters::former_counter_name;
 pub use kv::{KV_PRINTER, Kv};

@@ -6,7 +6,7 @@ use mutants::Mutant;
 use raft::{Request, print::Printer};
 use replica::Freshness;
 
-use crate::caption::Caption;
+use crate::caption::{Caption, WrittenValue};
 
 /// A system on Raft: its state machine, its clients, and the encoding of their requests.
 pub trait System {
@@ -68,6 +68,12 @@ pub trait System {
         call: &<Self::Workload as Workload>::Call,
         response: Bytes,
     ) -> Result<<Self::Workload as Workload>::Response, String>;
+
+    /// The key and the value that a command of the log writes, if that is all that it does.
+    #[must_use]
+    fn written_value(_command: &[u8]) -> Option<WrittenValue> {
+        None
+    }
 
     /// The caption of `call`, with the client as the implied subject: `reads key1`.
     fn caption_call(call: &<Self::Workload as Workload>::Call) -> Caption;

@@ -17,7 +17,7 @@ use crate::{
     settings::{ClientSettings, Settings},
     simulated_system::SimulatedSystem,
     simulation::Simulation,
-    trace_event::{OperationResult, TraceEvent},
+    trace_event::{InvokedOperation, OperationResult, TraceEvent},
     workload::{CallCategory, CallResult, ClientAction, Invoker, Workload},
 };
 
@@ -128,14 +128,12 @@ impl<W: Workload> Clients<W> {
     }
 
     /// Describes the operation of a client as human-readable text.
-    fn describe_operation(&self, client: usize) -> String {
-        let Some(in_flight) = &self.list[client].in_flight else {
-            return "nothing".into();
-        };
-        let session = in_flight.session.map_or_else(Default::default, |session| {
-            format!(" (client {} serial {})", session.client, session.serial)
-        });
-        format!("{}{session}", self.workload.describe_call(&in_flight.call))
+    fn describe_operation(&self, client: usize) -> InvokedOperation {
+        let in_flight = self.list[client].in_flight.as_ref().expect("it has just begun");
+        InvokedOperation {
+            text: self.workload.describe_call(&in_flight.call),
+            session: in_flight.session,
+        }
     }
 
     fn invoker(&self, client: usize, now_ns: u64) -> Invoker {
@@ -295,8 +293,10 @@ impl<C: SimulatedSystem> Simulation<C> {
         let invoker = clients.invoker(client, self.now_ns);
         let in_flight = clients.list[client].in_flight.as_ref().expect("just begun");
         clients.workload.record_invocation(invoker, &in_flight.call).map_err(malformed_history)?;
-        let text = self.observer_feed.is_some().then(|| self.clients.describe_operation(client));
-        self.trace(|_| TraceEvent::Invoked { client, text: text.unwrap_or_default() });
+        if self.observer_feed.is_some() {
+            let operation = self.clients.describe_operation(client);
+            self.trace(|_| TraceEvent::Invoked { client, operation });
+        }
         Ok(())
     }
 

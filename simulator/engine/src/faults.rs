@@ -12,9 +12,10 @@ use crate::{
     node_process::{ApplierWork, PendingRequest},
     observer_feed::{FaultDuration, Links},
     rng_streams::wait_ns,
+    scripted_action::NodeAction,
     simulated_system::{OperatorChange, SimulatedSystem},
     simulation::Simulation,
-    trace_event::TraceEvent,
+    trace_event::{FaultChange, TraceEvent},
     triggered_fault::Trigger,
     weights::Fault,
 };
@@ -24,7 +25,7 @@ const MILLISECOND: u64 = 1_000_000;
 // The trace names of faults that can be ended by an event at their node.
 pub(crate) const DISK_FAILURE: &str = "failing write";
 pub(crate) const CRASH_IN_WRITE: &str = "crash at the next write";
-pub(crate) const PAUSE: &str = "pause";
+pub(crate) const PAUSE: &str = NodeAction::Pause.name();
 
 impl Fault {
     /// True if this kind of fault cuts links.
@@ -265,7 +266,13 @@ impl<C: SimulatedSystem> Simulation<C> {
             computer.backlog = Some(Vec::new());
             self.counters.pauses += 1;
             let until_ns = self.until_ns();
-            self.trace_fault(PAUSE, &[node], FaultDuration::Until(until_ns), format_args!(""));
+            self.trace_random_change(
+                FaultChange::Pause(node),
+                PAUSE,
+                &[node],
+                FaultDuration::Until(until_ns),
+                format_args!(""),
+            );
             self.events.plan(until_ns, Event::FaultEnd(FaultEnd::ResumeProcess(node)));
         }
     }

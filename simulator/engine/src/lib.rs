@@ -88,6 +88,7 @@ pub use finding::Finding;
 pub use leaderless_network::{
     DiskCopy, EndedRequest, HandledInput, LeaderlessBoot, LeaderlessNetwork, NetworkStep,
 };
+pub use log::LogIntegrity;
 pub use map_disk::MapDisk;
 pub use open_network::{NetworkEvent, OpenNetwork, RequestEnd};
 pub use registers::{FinalRegisterCall, RegisterCall, Registers};
@@ -103,7 +104,10 @@ pub use simulated_system::{
 };
 pub use simulation::Simulation;
 pub use tables_disk::{InterruptedWork, TablesDisk};
-pub use trace_event::{MessageSource, Observer, OperationResult, SendOutcome, TraceEvent};
+pub use trace_event::{
+    FaultChange, FaultDetails, InvokedOperation, MessageSource, Observer, OperationResult,
+    SendOutcome, TraceEvent,
+};
 pub use true_time::TrueTime;
 pub use violation::{Stall, Violation};
 pub use weights::{Fault, FaultWeights, SkippedFaults, UnknownFault};

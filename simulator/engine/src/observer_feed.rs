@@ -16,9 +16,10 @@ use crate::{
     computer::{MessageOf, RequestOf},
     event::Payload,
     network::Link,
+    scripted_action::ScriptedAction,
     simulated_system::SimulatedSystem,
     simulation::Simulation,
-    trace_event::{MessageSource, Observer, TraceEvent},
+    trace_event::{FaultChange, FaultDetails, MessageSource, Observer, TraceEvent},
 };
 
 /// The observer, and the faults whose end has not been reported to it yet.
@@ -132,9 +133,21 @@ impl<C: SimulatedSystem> Simulation<C> {
         });
     }
 
-    /// Reports the beginning of a fault.
+    /// Reports the beginning of a random fault that observers only display.
     pub(crate) fn trace_fault(
         &mut self,
+        kind: &'static str,
+        nodes: &[NodeId],
+        duration: FaultDuration,
+        text: fmt::Arguments<'_>,
+    ) {
+        self.trace_random_change(FaultChange::Other, kind, nodes, duration, text);
+    }
+
+    /// Reports the beginning of a random fault, or of the operator's reaction to one.
+    pub(crate) fn trace_random_change(
+        &mut self,
+        change: FaultChange,
         kind: &'static str,
         nodes: &[NodeId],
         duration: FaultDuration,
@@ -143,31 +156,39 @@ impl<C: SimulatedSystem> Simulation<C> {
         if self.observer_feed.is_none() {
             return;
         }
-        // Show the fault's number, with which a rerun can skip this fault.
-        let fault = self.drawn_faults;
-        let text = format!("{text}");
-        let text = if text.is_empty() {
-            format!("random fault {fault}")
-        } else {
-            format!("{text}; random fault {fault}")
-        };
-        self.trace_action(kind, nodes, duration, text);
+        let details =
+            FaultDetails { text: text.to_string(), random_fault: Some(self.drawn_faults) };
+        self.trace_change(change, kind, nodes, duration, details);
     }
 
     /// Reports a scripted action. Observers see it as a fault.
-    pub(crate) fn trace_action(
+    pub(crate) fn trace_action(&mut self, action: ScriptedAction, duration: FaultDuration) {
+        let details = action.details().into();
+        self.trace_change(
+            FaultChange::Action(action),
+            action.name(),
+            &action.nodes(),
+            duration,
+            details,
+        );
+    }
+
+    /// Reports the beginning of a fault or an action, and its end if it is momentary.
+    pub(crate) fn trace_change(
         &mut self,
+        change: FaultChange,
         kind: &'static str,
         nodes: &[NodeId],
         duration: FaultDuration,
-        text: String,
+        details: FaultDetails,
     ) {
         let Some(feed) = &mut self.observer_feed else {
             return;
         };
         feed.faults_begun += 1;
         let fault = feed.faults_begun;
-        let begins = TraceEvent::FaultBegins { fault, kind, nodes: nodes.to_vec(), text };
+        let begins =
+            TraceEvent::FaultBegins { fault, kind, nodes: nodes.to_vec(), change, details };
         feed.observe(self.now_ns, &begins);
         if duration == FaultDuration::Momentary {
             feed.observe(self.now_ns, &TraceEvent::FaultEnds { fault });

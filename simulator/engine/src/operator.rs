@@ -10,6 +10,7 @@ use crate::{
     observer_feed::FaultDuration,
     simulated_system::{OperatorChange, SimulatedSystem},
     simulation::Simulation,
+    trace_event::FaultChange,
 };
 
 /// The time between the operator's checks, in nanoseconds.
@@ -36,7 +37,13 @@ impl<C: SimulatedSystem> Simulation<C> {
         };
         if !self.computer(successor).was_started {
             let text = format_args!("replaces {lost}");
-            self.trace_fault("new machine", &[successor], FaultDuration::Momentary, text);
+            self.trace_random_change(
+                FaultChange::Replacement(successor),
+                "new machine",
+                &[successor],
+                FaultDuration::Momentary,
+                text,
+            );
             self.start(successor)?;
         }
         let change = next_step(&membership, lost, successor);
@@ -44,7 +51,13 @@ impl<C: SimulatedSystem> Simulation<C> {
         let Some(node) = self.rngs.processes.pick(&alive).copied() else {
             return Ok(());
         };
-        self.trace_fault("repair", &[node], FaultDuration::Momentary, format_args!("{change}"));
+        self.trace_random_change(
+            FaultChange::Repair(node),
+            "repair",
+            &[node],
+            FaultDuration::Momentary,
+            format_args!("{change}"),
+        );
         let request = self.system.change_request(&change);
         self.send_request(node, request, PendingRequest::Repair)
     }

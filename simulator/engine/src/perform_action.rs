@@ -1,6 +1,6 @@
 //! Performs scripted actions. Nothing here is random: the scenario decides what happens.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{format, vec::Vec};
 
 use kernel::{NodeId, StateMachine};
 
@@ -12,6 +12,7 @@ use crate::{
     scripted_action::{LinkAction, LinkSelection, MessageAction, NodeAction, ScriptedAction},
     simulated_system::SimulatedSystem,
     simulation::Simulation,
+    trace_event::FaultChange,
     workload::{ClientAction, Workload},
 };
 
@@ -58,12 +59,13 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// # Errors
     /// A [`Finding`] if the node violates a guarantee.
     pub fn act_on_node(&mut self, action: NodeAction, node: NodeId) -> Result<(), Finding> {
-        if action == NodeAction::Pause {
-            // The pause has no fixed duration. It also ends if the process ends.
-            self.trace_action(PAUSE, &[node], FaultDuration::UntilReported, String::new());
+        // A pause has no fixed duration. It also ends if the process ends.
+        let duration = if action == NodeAction::Pause {
+            FaultDuration::UntilReported
         } else {
-            self.trace_action(action.name(), &[node], FaultDuration::Momentary, String::new());
-        }
+            FaultDuration::Momentary
+        };
+        self.trace_action(ScriptedAction::Node(action, node), duration);
         let stalled_until_ns = self.now_ns + STALL_NS;
         let computer = self.computer(node);
         match action {
@@ -152,12 +154,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     fn act_on_links(&mut self, action: LinkAction, selection: LinkSelection) {
         let nodes: Vec<NodeId> = self.computers.nodes().collect();
         let links = selection.links(&nodes);
-        self.trace_action(
-            action.name(),
-            &ScriptedAction::Links(action, selection).nodes(),
-            FaultDuration::Momentary,
-            format!("{selection}"),
-        );
+        self.trace_action(ScriptedAction::Links(action, selection), FaultDuration::Momentary);
         self.network.perform_action(action, &links);
     }
 
@@ -168,8 +165,10 @@ impl<C: SimulatedSystem> Simulation<C> {
             |event| matches!(event, Event::Deliver { message, .. } if *message == message_id),
         );
         if is_there {
-            let text = format!("message {message_id}");
-            self.trace_action(action.name(), &[], FaultDuration::Momentary, text);
+            self.trace_action(
+                ScriptedAction::Message(action, message_id),
+                FaultDuration::Momentary,
+            );
         }
     }
 
@@ -197,9 +196,16 @@ impl<C: SimulatedSystem> Simulation<C> {
         };
         let text = self.system.decode_response(&call, response);
         let text = text.map_or_else(|action| action, |response| format!("{response}"));
-        let text =
-            format!("client {client}, {}: {text}", self.clients.workload.describe_call(&call));
-        self.trace_action(ClientAction::ReadLocal.name(), &[node], FaultDuration::Momentary, text);
+        let result = format!("{}: {text}", self.clients.workload.describe_call(&call));
+        let details = format!("client {client}, {result}").into();
+        let change = FaultChange::StaleRead { client, node, result };
+        self.trace_change(
+            change,
+            ClientAction::ReadLocal.name(),
+            &[node],
+            FaultDuration::Momentary,
+            details,
+        );
         Ok(())
     }
 }

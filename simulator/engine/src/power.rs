@@ -104,7 +104,11 @@ impl<C: SimulatedSystem> Simulation<C> {
             LogIntegrity::Uncertain { .. } => self.counters.uncertain_tails += 1,
         }
         let peer = PeerId { node, incarnation: recovered.incarnation };
-        self.trace(|_| TraceEvent::Recovered { node: peer, text: describe(&recovered) });
+        self.trace(|_| TraceEvent::Recovered {
+            node: peer,
+            integrity: recovered.integrity,
+            text: describe(&recovered),
+        });
         self.oracle.recovered(node, &recovered)?;
         let computer = self.computer(node);
         computer.was_started = true;

@@ -170,6 +170,16 @@ impl ScriptedAction {
         }
     }
 
+    /// What a trace shows of the action besides its name and its nodes.
+    #[must_use]
+    pub fn details(self) -> String {
+        match self {
+            Self::Links(_, selection) => format!("{selection}"),
+            Self::Message(_, message) => format!("message {message}"),
+            Self::Node(..) | Self::Client(..) => String::new(),
+        }
+    }
+
     /// The name of the action.
     #[must_use]
     pub const fn name(self) -> &'static str {

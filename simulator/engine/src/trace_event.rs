@@ -1,11 +1,12 @@
 //! [`TraceEvent`]: what happens in a simulation, for traces, pages and tests.
 
 use alloc::{rc::Rc, string::String, vec::Vec};
-use core::cell::RefCell;
+use core::{cell::RefCell, fmt};
 
-use kernel::{Index, NodeId, PeerId, Role, Term};
+use kernel::{Index, NodeId, PeerId, Role, Session, Term};
+use log::LogIntegrity;
 
-use crate::finding::Finding;
+use crate::{finding::Finding, scripted_action::ScriptedAction};
 
 /// Gets all trace events of a simulation, in order.
 pub trait Observer {
@@ -32,7 +33,8 @@ impl<W: Observer> Observer for Rc<RefCell<W>> {
 ///
 /// An input of a node ([`TraceEvent::MessageArrived`] or [`TraceEvent::InputHandled`]) is followed by its effects
 /// ([`TraceEvent::EffectEmitted`]) and their immediate consequences. Texts are human-readable lines, formatted by the
-/// [`SimulatedSystem`](crate::SimulatedSystem).
+/// [`SimulatedSystem`](crate::SimulatedSystem). Observers only display them: whatever an observer decides by has a
+/// field of its own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TraceEvent {
     /// The simulation begins. This is the first event.
@@ -117,6 +119,8 @@ pub enum TraceEvent {
     Recovered {
         /// The node, with its new incarnation.
         node: PeerId,
+        /// Whether the end of the log was intact.
+        integrity: LogIntegrity,
         /// What the log contains.
         text: String,
     },
@@ -145,8 +149,10 @@ pub enum TraceEvent {
         kind: &'static str,
         /// The nodes that the fault affects.
         nodes: Vec<NodeId>,
-        /// Details. It may be empty.
-        text: String,
+        /// What happens, for observers that treat some faults differently from others.
+        change: FaultChange,
+        /// Details for readers.
+        details: FaultDetails,
     },
     /// A fault ends.
     FaultEnds {
@@ -158,7 +164,7 @@ pub enum TraceEvent {
         /// The client.
         client: usize,
         /// The operation.
-        text: String,
+        operation: InvokedOperation,
     },
     /// A client sends a request, perhaps a retry.
     RequestSent {
@@ -190,6 +196,77 @@ pub enum TraceEvent {
         /// When the violation happened, in nanoseconds. That is earlier than now if it was found only at the end.
         violated_at_ns: u64,
     },
+}
+
+/// What happens in a [`TraceEvent::FaultBegins`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FaultChange {
+    /// An action is performed on a node, on links or on a message.
+    Action(ScriptedAction),
+    /// A client reads the tables of a node as they are, however stale.
+    StaleRead {
+        /// The client.
+        client: usize,
+        /// The node.
+        node: NodeId,
+        /// The call and its response, as text.
+        result: String,
+    },
+    /// A random fault pauses the process of this node.
+    Pause(NodeId),
+    /// The operator starts this node in place of a lost one.
+    Replacement(NodeId),
+    /// The operator sends the next membership change of a repair to this node.
+    Repair(NodeId),
+    /// Any other fault.
+    Other,
+}
+
+/// The details of a fault. They are displayed as `to 3; random fault 7`, and may be empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FaultDetails {
+    /// What the fault does.
+    pub text: String,
+    /// The number of the latest random fault, with which a rerun can skip it.
+    pub random_fault: Option<u64>,
+}
+
+impl From<String> for FaultDetails {
+    fn from(text: String) -> Self {
+        Self { text, random_fault: None }
+    }
+}
+
+impl fmt::Display for FaultDetails {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.text)?;
+        let Some(number) = self.random_fault else { return Ok(()) };
+        let separator = if self.text.is_empty() { "" } else { "; " };
+        write!(formatter, "{separator}random fault {number}")
+    }
+}
+
+/// An operation that a client begins. It is displayed as `key0 write 1 (client 7 serial 3)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InvokedOperation {
+    /// The call.
+    pub text: String,
+    /// The session and the serial number that make a retry safe, if the client uses them.
+    pub session: Option<Session>,
+}
+
+impl From<String> for InvokedOperation {
+    fn from(text: String) -> Self {
+        Self { text, session: None }
+    }
+}
+
+impl fmt::Display for InvokedOperation {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.text)?;
+        let Some(session) = self.session else { return Ok(()) };
+        write!(formatter, " (client {} serial {})", session.client, session.serial)
+    }
 }
 
 /// The part of a node that sends a message.

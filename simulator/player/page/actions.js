@@ -101,7 +101,7 @@ const TITLES = {
   link: ([, from, to]) => `${texts().link} ${from} ↔ ${to}`,
   gap: () => viewTexts().gap,
   client: ([, id], { clients }) => `${texts().client} ${clients[id].name ?? id}`,
-  message: ([, [, from, to, kind]], _, isPlain) => `${from} → ${to}: ${messageName(kind, isPlain)}`,
+  message: ([, { from, to, kind }], _, isPlain) => `${from} → ${to}: ${messageName(kind, isPlain)}`,
 };
 
 /**
@@ -119,10 +119,11 @@ export function openActions(dialog, target, moment, system, performAction, isPla
     link: () => linkActions(first, second, perform),
     gap: () => gapActions(first, perform),
     client: () => clientActions(first, moment, system, perform),
-    message: () => messageActions(first[0], system, perform),
+    message: () => messageActions(first.id, system, perform),
   }[kind]();
   const { wants, told, caption } = kind === "client" ? moment.clients[first] : {};
-  const text = isPlain ? caption?.join(" → ") : kind === "message" ? first[4] : wants ?? told?.[0];
+  const text = isPlain ? caption && `${caption.call} → ${caption.result}`
+    : kind === "message" ? first.text : wants ?? told?.text;
   const details = node ? drawNodeState(node, moment, isPlain) : text ? element("p", { class: "soft" }, text) : "";
   dialog.className = "actions";
   dialog.replaceChildren(element("h2", {}, TITLES[kind](target, moment, isPlain)), details, ...groups,

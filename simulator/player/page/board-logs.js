@@ -20,14 +20,14 @@ const WRITES_SHOWN = 3;
  * @param {string} noOp What an entry without a command is called.
  */
 function drawEntry(node, index, isNarrow, noOp) {
-  const [, term, text = ""] = node.log.find((entry) => entry[0] === index) ?? [];
-  if (term === undefined) return index < (node.log[0]?.[0] ?? node.applied + 1) ? "…" : "";
+  const entry = node.log.find((one) => one.index === index);
+  if (!entry) return index < (node.log[0]?.index ?? node.applied + 1) ? "…" : "";
+  const { term, kind, text, write } = entry;
   const isCommitted = index <= node.commit;
   const classes = [`entry term-${term % 6}`, isCommitted ? "committed" : "", index > node.durable ? "not-durable" : ""];
-  const [, key, value] = text.match(/^(\w+)=(\d+)/) ?? [];
-  const command = key ? describeValue(key, value, "=") : text === "no-op" ? noOp : text;
+  const command = write ? describeValue(write.key, `${write.value}`, "=") : kind === "no-op" ? noOp : text;
   const title = `${command}, ${texts().term} ${term}${isCommitted ? `, ${texts().committed}` : ""}`;
-  const [head, body] = isNarrow ? [`${term}`, key ? (command.length <= 3 ? command : `=${value}`) : "·"]
+  const [head, body] = isNarrow ? [`${term}`, write ? (command.length <= 3 ? command : `=${write.value}`) : "·"]
     : [viewTexts().shortTerm(term), command];
   return element("span", { class: classes.join(" "), title }, element("b", {}, head), body);
 }
@@ -43,7 +43,7 @@ export function drawLogRows(moment, width, hidden) {
   const noOp = hidden.has("no-op") ? words.emptyEntry : "no-op";
   const nodes = members(moment);
   const [wideMax, narrowMax] = [ENTRY_WIDTH, NARROW_ENTRY_WIDTH].map((one) => Math.floor((width - MARGIN_WIDTH) / one));
-  const last = Math.max(wideMax, ...nodes.map(({ log }) => log.at(-1)?.[0] ?? 0));
+  const last = Math.max(wideMax, ...nodes.map(({ log }) => log.at(-1)?.index ?? 0));
   const [columns, isNarrow] = [Math.min(last, narrowMax), last > wideMax];
   const indexes = Array.from({ length: columns }, (_, column) => last - columns + 1 + column);
   const rows = nodes.map((node) => [badge(node), ...indexes.map((index) => drawEntry(node, index, isNarrow, noOp)),
@@ -63,13 +63,12 @@ export function drawLogRows(moment, width, hidden) {
 export function drawDisks(moment) {
   const words = viewTexts();
   const rows = members(moment).map((node) => {
-    const writes = commands(node).slice(-WRITES_SHOWN).map(([index, term, text]) =>
-      /** @type {Entry} */ ([index, term, withNames(text)]));
+    const writes = commands(node).slice(-WRITES_SHOWN).map((entry) => ({ ...entry, text: withNames(entry.text) }));
     const hasMemory = hasProcess(node) || node.state === "starting";
     /** @param {Entry} entry */
-    const onDisk = ([index, , text]) => (index <= node.durable ? chip("done", `${text} ✓`)
+    const onDisk = ({ index, text }) => (index <= node.durable ? chip("done", `${text} ✓`)
       : chip(hasMemory ? "pending" : "unknown", `${text} `, hasMemory ? words.notFlushed : words.perhapsLost));
-    const memory = hasMemory ? writes.map(([, , text]) => chip("", text)) : [chip("refused", words.wiped)];
+    const memory = hasMemory ? writes.map(({ text }) => chip("", text)) : [chip("refused", words.wiped)];
     const damage = node.isInDoubt || node.state === "gone" ? chip("refused", texts().logDamaged) : "";
     return [badge(node), element("div", { class: "memory" }, ...memory),
       element("div", { class: "disk" }, ...writes.map(onDisk), damage)];

@@ -23,12 +23,11 @@ const card = (className, title, ...lines) => chip(`stacked ${className}`, elemen
 const columns = (...panels) => element("div", { class: "columns" }, ...panels);
 
 /**
- * The tokens that workers have been given. The trace of a response has them as `t1#2 (task 1`.
+ * The tasks and tokens that workers have been given, with their numbers as the tables have them.
  * @param {Moment} moment
  */
 const listDeliveries = ({ history }) => history.requests.flatMap(({ client, end }) =>
-  [...(end?.trace ?? "").matchAll(/(\S+)#(\d+) \(task (\d+)/g)].map(([, name, token, id]) =>
-    ({ client, name, token, id })));
+  (end?.taken ?? []).map(({ id, name, token }) => ({ client, name, token: `${token}`, id: `${id}` })));
 
 /** @type {(moment: Moment, width: number, hidden: Set<string>) => HTMLElement[]} */
 export function drawQueue(moment, _width, hidden) {
@@ -36,9 +35,9 @@ export function drawQueue(moment, _width, hidden) {
   /** @type {(text: string, token: string) => string} */
   const withToken = (text, token) => [text, hidden.has("tokens") ? "" : words.token(token)].filter(Boolean).join(", ");
   const node = freshestNode(moment);
-  const [tasks, deliveries] = [storedRows(moment, node), listDeliveries(moment)];
-  /** @param {string[]} row */
-  const drawTask = ([id, name, state, token, failures, msLeft]) => {
+  const [tasks, deliveries] = [storedRows(moment, node, "tasks"), listDeliveries(moment)];
+  /** @param {Record<string, string>} row */
+  const drawTask = ({ task: id, payload: name, state, deliveries: token, failures, msLeft }) => {
     const worker = deliveries.find((one) => one.id === id && one.token === token);
     const lease = state === "reserved" ? [withToken(worker ? clientName(worker.client) : "", token)] : [];
     if (state === "reserved" && hidden.has("leases")) return card(state, words.task(nameOf(name)), ...lease);
@@ -48,9 +47,9 @@ export function drawQueue(moment, _width, hidden) {
   };
   const stages = [["ready", "delayed"], ["reserved"], ["done", "buried", "expired"]].map((states, stage) =>
     panel(stage === 1 && hidden.has("leases") ? words.inProgress : words.taskStages[stage],
-      ...tasks.filter((row) => states.includes(row[2])).slice(-CARDS_SHOWN).map(drawTask)));
+      ...tasks.filter((row) => states.includes(row.state)).slice(-CARDS_SHOWN).map(drawTask)));
   const workers = deliveries.slice(-CARDS_SHOWN).map(({ client, name, token, id }) => {
-    const isValid = tasks.some((row) => row[0] === id && row[2] === "reserved" && row[3] === token);
+    const isValid = tasks.some((row) => row.task === id && row.state === "reserved" && row.deliveries === token);
     return element("p", { class: "line" },
       element("span", {}, element("b", {}, clientName(client)), ` ${withToken(words.task(nameOf(name)), token)}`),
       isValid ? chip("done", words.holdsLease) : chip("refused", words.leaseEnded));
@@ -62,11 +61,11 @@ export function drawQueue(moment, _width, hidden) {
 /** @param {Moment} moment */
 export function drawChat(moment) {
   const words = viewTexts();
-  const [messages, present] = [0, 1].map((table) => storedRows(moment, freshestNode(moment), table));
-  const rooms = [...new Set([...messages, ...present].map(([room]) => room))].map((room) => {
-    const lines = messages.filter((row) => row[0] === room).slice(-CARDS_SHOWN).map(([, number, , text]) =>
-      element("p", { class: "line" }, element("b", {}, words.messageNumber(number)), chip("bubble", nameOf(text))));
-    const users = present.filter((row) => row[0] === room).map(([, user]) => user);
+  const [messages, present] = ["messages", "online"].map((table) => storedRows(moment, freshestNode(moment), table));
+  const rooms = [...new Set([...messages, ...present].map(({ room }) => room))].map((room) => {
+    const lines = messages.filter((row) => row.room === room).slice(-CARDS_SHOWN).map(({ number, message }) =>
+      element("p", { class: "line" }, element("b", {}, words.messageNumber(number)), chip("bubble", nameOf(message))));
+    const users = present.filter((row) => row.room === room).map(({ user }) => user);
     const online = users.length > 0 ? element("small", {}, words.online(users.join(", "))) : "";
     return panel(words.room(nameOf(room)), ...lines, online);
   });
@@ -76,16 +75,15 @@ export function drawChat(moment) {
 /** @param {Moment} moment */
 export function drawShop(moment) {
   const words = viewTexts();
-  const [purchases, outbox, payments] = [0, 2, 3].map((table) => storedRows(moment, freshestNode(moment), table));
-  const inShop = purchases.slice(0, CARDS_SHOWN).map(([id, , , amount, text]) => {
-    const state = text.replace(/ended\((.*)\)/, "$1");
-    return card(state, words.purchase(id), amount, words.paymentStates[state]);
-  });
-  const inOutbox = outbox.slice(0, CARDS_SHOWN).map(([id]) => {
-    const isCancelling = purchases.some((row) => row[0] === id && row[4] === "cancelling");
+  const [purchases, outbox, payments] =
+    ["orders", "outbox", "payments"].map((table) => storedRows(moment, freshestNode(moment), table));
+  const inShop = purchases.slice(0, CARDS_SHOWN).map(({ order, amount, stage }) =>
+    card(stage, words.purchase(order), amount, words.paymentStates[stage]));
+  const inOutbox = outbox.slice(0, CARDS_SHOWN).map(({ order: id }) => {
+    const isCancelling = purchases.some((row) => row.order === id && row.stage === "cancelling");
     return card("held", words.toBank, isCancelling ? words.cancelPayment(id) : words.makePayment(id));
   });
-  const inBank = payments.slice(0, CARDS_SHOWN).map(([key, amount, result]) =>
+  const inBank = payments.slice(0, CARDS_SHOWN).map(({ key, amount, result }) =>
     card(result, words.payment(Number(key)), result === "paid" ? amount : "", words.paymentStates[result]));
   return [columns(panel(words.shop, ...inShop), panel(words.outbox, ...inOutbox),
     panel(words.bank, ...inBank)), drawRequests(moment, 3)];

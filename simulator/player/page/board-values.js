@@ -14,10 +14,11 @@ import { viewTexts } from "./view-texts.js";
  * @param {ClusterNode} node
  */
 export function describeCopy(moment, node) {
-  const [latest] = storedRows(moment, freshestNode(moment)).toSorted((one, other) => Number(other[2]) - Number(one[2]));
-  const own = storedRows(moment, node).find(([key]) => key === latest?.[0]);
+  const [latest] = storedRows(moment, freshestNode(moment), "keys")
+    .toSorted((one, other) => Number(other.revision) - Number(one.revision));
+  const own = storedRows(moment, node, "keys").find(({ key }) => key === latest?.key);
   const noValue = hasName("none") ? nameOf("none") : viewTexts().noValue;
-  return { text: own ? describeValue(own[0], own[1]) : noValue, isStale: own?.[2] !== latest?.[2] };
+  return { text: own ? describeValue(own.key, own.value) : noValue, isStale: own?.revision !== latest?.revision };
 }
 
 /**
@@ -26,7 +27,7 @@ export function describeCopy(moment, node) {
  */
 function connectedGroups(moment) {
   /** @type {(one: ClusterNode, other: ClusterNode) => boolean} */
-  const isCut = (one, other) => moment.links.some(([from, to, fault]) =>
+  const isCut = (one, other) => moment.links.some(({ from, to, fault }) =>
     fault === "cut" && [from, to].includes(one.id) && [from, to].includes(other.id));
   /** @type {ClusterNode[][]} */
   let groups = [];
@@ -46,8 +47,8 @@ function drawUnconfirmed(moment) {
   /** @type {Map<string, ClusterNode[]>} */
   const holders = new Map();
   for (const node of members(moment)) {
-    for (const [index, term, text] of commands(node)) {
-      const isReplaced = freshest.log.some((entry) => entry[0] === index && entry[1] !== term);
+    for (const { index, term, text } of commands(node)) {
+      const isReplaced = freshest.log.some((entry) => entry.index === index && entry.term !== term);
       if (index > freshest.applied || isReplaced) holders.set(text, [...holders.get(text) ?? [], node]);
     }
   }

@@ -38,7 +38,7 @@ export function drawVotes(moment, _width, hidden) {
   const ballots = [...terms].sort((a, b) => a - b).slice(-TERMS_SHOWN).map((term) => drawBallot(moment, term));
   const rows = members(moment).map((node) => {
     const last = node.log.at(-1);
-    return [badge(node), `${node.term}`, `${node.vote ?? "–"}`, last ? words.lastEntry(last[0], last[1]) : "–",
+    return [badge(node), `${node.term}`, `${node.vote ?? "–"}`, last ? words.lastEntry(last.index, last.term) : "–",
       node.state === "up" && node.stands !== null ? countdown(node.stands) : "–"];
   });
   /** @type {<T>(cells: T[]) => T[]} */

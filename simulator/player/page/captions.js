@@ -9,22 +9,18 @@ import { viewTexts } from "./view-texts.js";
 
 /** @import { Moment, Told } from "./moment.js" */
 
-/** @type {(template: string, values: string[]) => string} */
-const fill = (template, values) => template.replace(/\{(\d)\}/g, (_, index) => values[index]);
+/** @type {(template: string, values: Record<string, string>) => string} */
+const fill = (template, values) => template.replace(/\{(\w+)\}/g, (_, name) => values[name]);
 
 /**
  * A sentence about a client that has a name, with that name.
  * @param {Told} told
- * @param {Moment} moment
  */
-function aboutClient({ name, values }, { history }) {
+function aboutClient({ name, values, read }) {
   const template = viewTexts().clientSteps[name];
-  const isStale = name === "ACTION_READ_STALE_VALUE";
-  const client = isStale ? history?.requests.at(-1)?.client : values[0];
+  const { client, node, call = "", result = "" } = values;
   if (!template || !hasName(`c${client}`)) return undefined;
-  const [call, result = "", node] = name === "CLIENT_SENDS_REQUEST" ? [values[3], "", values[1]]
-    : [values[1] ?? "", values[2], values[0]];
-  return fill(template, [clientName(client ?? ""), withNames(call), nameResult(call, result, "done"), node]);
+  return fill(template, { client: clientName(client), node, call: withNames(call), result: nameResult(result, read) });
 }
 
 /**
@@ -36,7 +32,8 @@ function aboutClient({ name, values }, { history }) {
 function simplerSentences(moment, hidden, isPlain) {
   const words = viewTexts();
   const hidesLogs = isPlain || hidden.has("logs");
-  const isAboutNoOp = moment.nodes[moment.lane[1] - 1]?.log.at(-1)?.[2] === "no-op";
+  const { lane, nodes } = moment;
+  const isAboutNoOp = lane.kind === "node" && nodes[lane.id - 1]?.log.at(-1)?.kind === "no-op";
   /** @type {[boolean, Record<string, string>][]} */
   const tables = [[hidesLogs && isAboutNoOp, words.newLeaderSteps],
     [isPlain && members(moment).length === 1, words.singleNodeSteps],
@@ -53,20 +50,19 @@ function simplerSentences(moment, hidden, isPlain) {
  */
 export function describeStep(moment, hidden, isPlain) {
   const words = viewTexts();
-  const main = moment.told.find(({ says }) => says === moment.says);
+  const main = moment.told.find(({ weight }) => weight === moment.weight);
   if (!main) return withNames(moment.says);
   // A read that ends in the step in which its leader is confirmed is told by its result.
   const response = moment.told.find(({ name }) => name === "CLIENT_GETS_RESPONSE");
   const told = isPlain && main.name === "CONFIRMS_READ_INDEX" ? response ?? main : main;
-  const { name, values, says } = told;
+  const { name, template, values, says } = told;
   const sides = name === "ACTION_CUT_LINKS" ? findSides(members(moment).map(({ id }) => id), moment.links) : [];
   if (sides.length > 1) return words.partitioned(sides.map((side) => side.join(", ")).sort().join(" | "));
-  if (name.endsWith("_MESSAGE") && name.startsWith("ACTION_")) {
-    const [kind, ...way] = values[0].split(" ");
-    return way.length === 0 ? says : says.replace(values[0], words.message(way.join(" "), messageName(kind, isPlain)));
+  if ("route" in values) {
+    return fill(template, { message: words.message(values.route, messageName(values.kind, isPlain)) });
   }
-  if (name === "HAS_SIBLINGS") return withNames(says.replace(`: ${values[2]}`, `: ${withValueNames(values[2])}`));
+  if ("siblings" in values) return withNames(fill(template, { ...values, siblings: withValueNames(values.siblings) }));
   const simpler = simplerSentences(moment, hidden, isPlain).find((table) => name in table)?.[name];
-  const sentence = aboutClient(told, moment) ?? withNames(simpler ? fill(simpler, values) : says);
+  const sentence = aboutClient(told) ?? withNames(simpler ? fill(simpler, values) : says);
   return hidden.has("no-op") ? sentence.replaceAll("no-op", words.emptyEntry) : sentence;
 }

@@ -14,10 +14,11 @@ export function drawContents(host, { contents, nodes }, chooseNode) {
   const select = element("select", { "aria-label": texts().storedData, onchange }, ...options);
   const tables = contents.tables.map(({ title, columns, rows }) => {
     const cells = (tag, values) => values.map((value) => element(tag, tag === "th" ? { scope: "col" } : {}, value));
-    const body = rows.map((row) => element("tr", {}, ...cells("td", row)));
+    const heads = columns.map(({ head }) => head);
+    const body = rows.map((row) => element("tr", {}, ...cells("td", columns.map(({ name }) => row[name]))));
     return element("div", {}, element("h3", {}, title),
       rows.length === 0 ? element("p", { class: "soft" }, texts().noData)
-        : element("table", {}, element("thead", {}, element("tr", {}, ...cells("th", columns))),
+        : element("table", {}, element("thead", {}, element("tr", {}, ...cells("th", heads))),
           element("tbody", {}, ...body)));
   });
   host.replaceChildren(element("h2", {}, texts().storedData, select), element("div", { class: "tables" }, ...tables));

@@ -50,14 +50,14 @@ function drawExplanation({ says, rule, code, weight }, request) {
 
 /** Draws the messages in flight, heartbeats last and otherwise in the order in which they arrive. */
 export function drawMessages(host, moment, openActions) {
-  const isInFlight = ([, , , , , , end, fate]) => fate === "arrives" && (end === null || end > moment.at);
+  const isInFlight = ({ end, fate }) => fate === "arrives" && (end === null || end > moment.at);
   const messages = moment.flights.filter(isInFlight)
-    .sort((one, other) => (one[6] ?? Infinity) - (other[6] ?? Infinity));
-  const isHeartbeat = ([, , , kind]) => messageGroup(kind) === "heartbeats";
+    .sort((one, other) => (one.end ?? Infinity) - (other.end ?? Infinity));
+  const isHeartbeat = ({ kind }) => messageGroup(kind) === "heartbeats";
   const listed = [...messages.filter((message) => !isHeartbeat(message)), ...messages.filter(isHeartbeat)].slice(0, 8);
   host.replaceChildren(element("h2", {}, texts().messages, element("small", {}, `${messages.length}`)),
     element("ul", {}, ...listed.map((message) => {
-      const [, from, to, kind, text, , end] = message;
+      const { from, to, kind, text, end } = message;
       const timeLeft = end === null ? "" : `${((end - moment.at) / 1000).toFixed(1)} ms`;
       const label = `${from} → ${to}  ${texts().messageKinds[kind] || kind}`;
       return element("li", {}, button(label, () => openActions(["message", message]),

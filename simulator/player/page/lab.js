@@ -84,15 +84,14 @@ export function drawFoldedVerdict(host, failure) {
 /**
  * Draws the details of a step: each different message that it handles or sends, and what its node has logged.
  * @param {HTMLElement} host
- * @param {{ at: number, says: string, lines: string[], stderr: string[] }} moment A line is `n0 → n1  {…}`.
+ * @param {{ at: number, says: string, exchanged: { from: string, to: string, body: string }[],
+ *   stderr: string[] }} moment
  */
-export function drawStep(host, { at, says, lines, stderr }) {
+export function drawStep(host, { at, says, exchanged, stderr }) {
   /** @type {Map<string, string[]>} */
   const routesByBody = new Map();
-  for (const line of lines) {
-    const [route] = line.split("  ", 1);
-    const body = line.slice(route.length).trim();
-    routesByBody.set(body, [...(routesByBody.get(body) ?? []), route]);
+  for (const { from, to, body } of exchanged) {
+    routesByBody.set(body, [...(routesByBody.get(body) ?? []), `${from} → ${to}`]);
   }
   const messages = [...routesByBody].map(([body, routes]) =>
     element("figure", {}, element("figcaption", {}, routes.join(", ")), element("pre", {}, ...withBreaks(body))));
@@ -103,7 +102,11 @@ export function drawStep(host, { at, says, lines, stderr }) {
     element("pre", { tabindex: 0 }, stderr.join("\n"))));
 }
 
-/** @typedef {import("./sequence.js").Row & { text: string, state?: string | null }} RecordedRow */
+/**
+ * A row at which a message leaves has that `message`: its type, and the text by which sentences refer to it.
+ * @typedef {import("./sequence.js").Row & { text: string, state?: string | null,
+ *   message?: { kind: string, text: string } }} RecordedRow
+ */
 
 /**
  * Prepares the diagram of a run. A change of state goes into its node's lane, and a sentence names a message that is an
@@ -117,8 +120,8 @@ export function prepareDiagram(diagram) {
     let { text } = note;
     for (const { start, end } of arrows) {
       if (rows[start]?.step !== note.step && rows[end]?.step !== note.step) continue;
-      const message = rows[start]?.text.match(/(\S+) \{.*/);
-      if (message) text = text.split(message[0]).join(message[1]);
+      const message = rows[start]?.message;
+      if (message?.kind) text = text.split(message.text).join(message.kind);
     }
     return { ...note, text: withCode(text) };
   };

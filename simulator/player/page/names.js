@@ -3,7 +3,7 @@
 
 import { messageGroup } from "./picture.js";
 
-/** @import { ClientRequest, ClusterNode, Message, Moment } from "./moment.js" */
+/** @import { ClientRequest, ClusterNode, Message, Moment, Read } from "./moment.js" */
 
 /** A key with its value, or an identifier alone: that of a key, a task or message, a queue, or a room. */
 const IDENTIFIER = /\b(key\d+|[tqr]\d+)\b(?:( ?= ?)(\d+))?/g;
@@ -58,21 +58,19 @@ export const valueLengthMax = () =>
 
 /**
  * The result of a call. That of a read consists of values, or says that there is none.
- * @param {string} call
  * @param {string} result
- * @param {string | undefined} outcome
+ * @param {Read | undefined} read
  */
-export function nameResult(call, result, outcome) {
-  const isRead = outcome === "done" && /\bkey\d+\b(?! ?=)/.test(call);
-  if (!isRead) return withNames(result);
-  return /\d/.test(result) ? withValueNames(result) : names?.get("none") ?? result;
+export function nameResult(result, read) {
+  if (!read) return withNames(result);
+  return read.length > 0 ? withValueNames(result) : names?.get("none") ?? result;
 }
 
 /** @param {ClientRequest} request */
 function nameRequest(request) {
   const { call, end } = request;
   return { ...request, call: withNames(call),
-    end: end && { ...end, result: nameResult(call, end.result, end.outcome) } };
+    end: end && { ...end, result: nameResult(end.result, end.read) } };
 }
 
 /**
@@ -86,16 +84,16 @@ function nameRequest(request) {
 export function retell(moment, hidden, isPlain) {
   const { nodes, clients, flights, history } = moment;
   /** @param {Message} message */
-  const isShown = ([, , , kind]) => !(hidden.has("heartbeats") && messageGroup(kind) === "heartbeats")
+  const isShown = ({ kind }) => !(hidden.has("heartbeats") && messageGroup(kind) === "heartbeats")
     && !(hidden.has("pre-vote") && (kind === "PreVote" || kind === "PreVoteReply"));
   const beforeElection = isPlain ? "candidate" : hidden.has("pre-vote") ? "timed-out" : "pre-candidate";
   /** @param {ClusterNode} node */
   const retellNode = (node) => ({ ...node, role: node.role === "pre-candidate" ? beforeElection : node.role,
     stands: hidden.has("heartbeats") ? null : node.stands });
   const cast = clients.slice(0, castSize(clients.length)).map((client) => {
-    const { id, caption, wants, told } = client;
+    const { id, caption } = client;
     return { ...client, name: hasName(`c${id}`) ? clientName(id) : client.name,
-      caption: caption && [withNames(caption[0]), nameResult(caption[0], caption[1], wants ? "" : told?.[1])] };
+      caption: caption && { call: withNames(caption.call), result: nameResult(caption.result, caption.read) } };
   });
   return { ...moment, nodes: nodes.map(retellNode), clients: cast, flights: flights.filter(isShown),
     history: history

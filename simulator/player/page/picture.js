@@ -42,7 +42,7 @@ export const messageName = (kind, isPlain) =>
 
 /** The faults of a link, one for each direction that has one. */
 const linkFaults = (faultyLinks, one, other) => faultyLinks
-  .filter(([from, to]) => (from === one && to === other) || (from === other && to === one)).map(([, , fault]) => fault);
+  .filter(({ from, to }) => (from === one && to === other) || (from === other && to === one)).map(({ fault }) => fault);
 
 export function linkClass(faultyLinks, one, other) {
   const faults = linkFaults(faultyLinks, one, other);
@@ -50,7 +50,7 @@ export function linkClass(faultyLinks, one, other) {
 }
 
 /** The sign on a message that accepts or rejects something; empty for all others. */
-function replySign([, , , kind, , , , , answer]) {
+function replySign({ kind, answer }) {
   if (kind === "Refusal" || answer === false) return "✕";
   return answer ? "✓" : "";
 }
@@ -260,7 +260,7 @@ export class Picture {
       [this.svg.clientWidth, this.svg.clientHeight, ...nodes.map((node) => `${node.id}:${node.look?.place}`)].join();
     if (layout() !== this.layout) this.placeAll(nodes);
     this.layout = layout();
-    const messages = moment.flights.filter(([, from, to]) => this.nodePoints.has(from) && this.nodePoints.has(to));
+    const messages = moment.flights.filter(({ from, to }) => this.nodePoints.has(from) && this.nodePoints.has(to));
     this.moment = { ...moment, nodes, flights: messages };
     this.lookup = isDht ? currentLookup(nodes) : null;
     const isStore = isLeaderlessStore(nodes);
@@ -303,8 +303,8 @@ export class Picture {
       const isImplied = (fault ? gaps : borders).some(({ pairs }) => pairs.some((pair) => pair.join("-") === key));
       line.setAttribute("class", `${linkClass(faultyLinks, one, other)} ${isImplied ? "implied" : ""}`);
       target.classList.toggle("implied", isImplied && Boolean(fault));
-      const ways = faultyLinks.filter(([from, to]) => [from, to].includes(one) && [from, to].includes(other));
-      const way = ways.length === 1 ? ` ${ways[0][0]}→${ways[0][1]}` : "";
+      const ways = faultyLinks.filter(({ from, to }) => [from, to].includes(one) && [from, to].includes(other));
+      const way = ways.length === 1 ? ` ${ways[0].from}→${ways[0].to}` : "";
       sign.textContent = isImplied || !fault ? "" : `${{ cut: "✕", slow: "…", lossy: "½" }[fault] ?? ""}${way}`;
     }
   }
@@ -326,7 +326,7 @@ export class Picture {
     const { id, isHostile, knows, keeps } = node.look;
     const isUp = node.state === "up";
     const runsLookup = this.lookup?.by === node.id;
-    const lookupState = this.lookup?.nodes.find(([other]) => other === node.id)?.[1];
+    const lookupState = this.lookup?.nodes.find((other) => other.id === node.id)?.state;
     const lookupClass = runsLookup ? "runs-lookup" : lookupState ?? "";
     const classes = isUp ? [lookupClass, keeps.length > 0 ? "has-values" : "", isHostile ? "hostile" : ""] : [];
     const role = isHostile ? texts().liar : id;
@@ -403,8 +403,8 @@ export class Picture {
     }));
     for (const client of clients) {
       const shapes = this.clientShapes[client.id];
-      const [, outcome] = client.told ?? ["", ""];
-      const caption = client.caption ?? [];
+      const outcome = client.told?.outcome ?? "";
+      const caption = client.caption ? [client.caption.call, client.caption.result] : [];
       if (client.name) shapes.name.textContent = client.name;
       const [call = [], result = []] = caption.map((part) => wrap(part, this.captionLengthMax, this.captionLinesMax));
       shapes.caption.replaceChildren(...[...call, ...result].map((line, index) => svgElement("tspan",
@@ -427,7 +427,7 @@ export class Picture {
     }
     const visible = new Set();
     for (const message of this.moment.flights) {
-      const [id, from, to, , , sent, end, fate] = message;
+      const { id, from, to, sent, end, fate } = message;
       if (end !== null && at >= end) continue;
       visible.add(id);
       if (!this.messageShapes.has(id)) this.messageShapes.set(id, this.drawMessage(message));
@@ -456,7 +456,7 @@ export class Picture {
   }
 
   drawMessage(message) {
-    const [, from, to, kind, text, , , fate] = message;
+    const { from, to, kind, text, fate } = message;
     const { isPlain } = this.view;
     const sign = kind === "Vote" ? `${from}` : replySign(message);
     const size = messageGroup(kind) === "heartbeats" ? 3.5 : isHashTable(this.moment.nodes) ? 5 : 8;
@@ -481,7 +481,7 @@ export function drawLogs(host, moment) {
   if (isHashTable(moment.nodes)) return drawHashTable(host, moment);
   if (isLeaderlessStore(moment.nodes)) return drawReplicas(host, moment.nodes);
   if (moment.nodes.every((node) => node.lab && node.role === null)) return host.replaceChildren();
-  const last = Math.max(0, ...moment.nodes.flatMap((node) => node.log.map(([index]) => index)));
+  const last = Math.max(0, ...moment.nodes.flatMap((node) => node.log.map(({ index }) => index)));
   const columns = Math.max(4, Math.min(12, Math.floor(host.clientWidth / 105)));
   const first = Math.max(1, last - columns + 1);
   const indexes = Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => first + i);
@@ -489,9 +489,9 @@ export function drawLogs(host, moment) {
   if (indexes.length === 0) return host.replaceChildren(title, element("p", { class: "soft" }, texts().emptyLogs));
   const isWide = host.clientWidth / indexes.length > 160;
   const cell = (node, index) => {
-    const entry = node.log.find(([entryIndex]) => entryIndex === index);
+    const entry = node.log.find((one) => one.index === index);
     if (!entry) return element("td", {});
-    const [, term, text] = entry;
+    const { term, text } = entry;
     const isCommitted = index <= node.commit, isApplied = index <= node.applied, isDurable = index <= node.durable;
     const description = [`${texts().entry} ${index}`, `${texts().term} ${term}`, isCommitted ? texts().committed : "",
       isApplied ? texts().applied : "", isDurable ? "" : texts().notDurable].filter(Boolean).join(", ");

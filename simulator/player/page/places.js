@@ -4,7 +4,7 @@
 import { svgElement } from "./elements.js";
 
 /** @typedef {[x: number, y: number]} Point */
-/** @typedef {[from: number, to: number, fault: string][]} FaultyLinks */
+/** @typedef {import("./moment.js").FaultyLink[]} FaultyLinks */
 /** @typedef {{ title: string, nodes: number[], clients: number[] }} Place */
 /** @typedef {{ x: number, y: number, width: number, height: number }} Box */
 /** @typedef {{ pairs: number[][], line: [Point, Point], cable?: [Point, Point] }} Border */
@@ -26,7 +26,7 @@ export const parsePlaces = (list) => (list ? list.split(",") : []).map((place) =
 
 /** @type {(links: FaultyLinks, one: number, other: number) => boolean} */
 export const isSevered = (links, one, other) => [[one, other], [other, one]].every(([start, end]) =>
-  links.some(([from, to, fault]) => from === start && to === end && fault === "cut"));
+  links.some(({ from, to, fault }) => from === start && to === end && fault === "cut"));
 
 /**
  * The groups of nodes between which no message passes in either direction, the largest first.

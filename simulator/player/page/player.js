@@ -230,7 +230,7 @@ export class Player {
 
   /** True while no message is in flight. The nodes of the hash table are often idle for seconds. */
   isIdle() {
-    const isInFlight = ([, , , , , , end]) => end === null || end > this.at;
+    const isInFlight = ({ end }) => end === null || end > this.at;
     return ["dht", "lab"].includes(this.about.system) && !this.moment.flights.some(isInFlight);
   }
 }

@@ -47,7 +47,8 @@ export function visibleLinks(chosen, nodes, faultyLinks) {
   const node = nodes.find(({ id }) => id === chosen);
   const exists = (wanted) => nodes.some(({ id }) => id === wanted);
   const contacts = node && node.state === "up" ? node.look.knows.map((other) => [node.id, other]) : [];
-  const pairs = contacts.concat(faultyLinks).filter(([from, to]) => exists(from) && exists(to));
+  const faulty = faultyLinks.map(({ from, to }) => [from, to]);
+  const pairs = contacts.concat(faulty).filter(([from, to]) => exists(from) && exists(to));
   const ordered = pairs.map(([from, to]) => [Math.min(from, to), Math.max(from, to)]);
   return [...new Map(ordered.map((pair) => [pair.join("-"), pair])).values()];
 }
@@ -87,7 +88,7 @@ export function markTarget(host, lookup, picture) {
 
 function drawLookup({ by, wanted, id, nodes }) {
   const target = wanted === id ? id : `${wanted} (${id})`;
-  const item = ([node, state, bits]) => element("li", { class: state },
+  const item = ({ id: node, state, sharedBits: bits }) => element("li", { class: state },
     element("b", {}, `${node}`), ` ${texts().bits(bits)}`, element("small", {}, ` ${texts().lookupStates[state]}`));
   return element("div", { class: "lookup" }, element("p", {}, texts().lookup(by, target)),
     element("ol", {}, ...nodes.slice(0, 12).map(item)));

@@ -37,7 +37,7 @@ function arrow([x1, y1], [x2, y2]) {
 }
 
 /** @type {(message: Message, now: number) => boolean} */
-const isInFlight = ([, , , , , , end], now) => end === null || end > now;
+const isInFlight = ({ end }, now) => end === null || end > now;
 
 export class SpaceTime {
   /**
@@ -163,7 +163,7 @@ export class SpaceTime {
     if (!moment) return;
     const { messages } = moment.history;
     this.to = now < from ? now + to - from : Math.max(to, now);
-    const firstKnown = messages.length < MESSAGES_DRAWN ? 0 : messages[0][5];
+    const firstKnown = messages.length < MESSAGES_DRAWN ? 0 : messages[0].sent;
     this.from = Math.max(Math.min(from, now), this.to - Math.max(SCROLLING_PERIOD, 2 * (to - from)), firstKnown);
     this.labels = [];
     this.dots = messages.filter((message) => isInFlight(message, now)).map((message) => this.pointOf(message, now));
@@ -237,7 +237,7 @@ export class SpaceTime {
    * @param {number} at
    * @returns {Point}
    */
-  pointOf([, from, to, , , sent, end, fate], at) {
+  pointOf({ from, to, sent, end, fate }, at) {
     const share = end === null ? 0.5 * (1 - Math.exp((sent - at) / 100000)) : (at - sent) / Math.max(1, end - sent);
     const way = (this.nodeY(to) - this.nodeY(from)) * (fate === "arrives" ? 1 : LOST_SHARE);
     return [this.x(at), this.nodeY(from) + share * way];
@@ -252,8 +252,8 @@ export class SpaceTime {
     /** @type {Record<string, string>} */
     const paths = {};
     const [labels, inFlight] = [/** @type {SVGElement[]} */ ([]), new Set()];
-    for (const message of history.messages.filter(([, , , , , , end]) => end === null || end > this.from)) {
-      const [id, from, to, kind, , sent, end, fate] = message;
+    for (const message of history.messages.filter(({ end }) => end === null || end > this.from)) {
+      const { id, from, to, kind, sent, end, fate } = message;
       const [start, tip] = [Math.max(sent, this.from), Math.min(now, end ?? now)]
         .map((at) => this.pointOf(message, at));
       const [group, hasEnded] = [messageGroup(kind), !isInFlight(message, now)];

@@ -1,8 +1,8 @@
 //! [`ClientView`]: a client as the page draws it. Readers see captions; the texts of the trace are for those who want
 //! all details.
 
-use clusters::Caption;
-use engine::OperationResult;
+use clusters::{Caption, CaptionData};
+use engine::{InvokedOperation, OperationResult};
 use kernel::NodeId;
 
 use crate::{explanation::Explanation, sentences, timeline::clean_text};
@@ -14,10 +14,24 @@ pub(crate) struct ClientView {
     pub(crate) operation: Option<String>,
     /// The node to which it has sent the operation.
     pub(crate) node: Option<NodeId>,
-    /// Its last operation with the response, and the outcome: done, refused or unknown.
-    pub(crate) last_result: Option<(String, &'static str)>,
-    /// The captions of the client's current or last operation: the call, and the result.
-    pub(crate) caption: Option<[Caption; 2]>,
+    pub(crate) last_result: Option<LastResult>,
+    /// The captions of its current or last operation.
+    pub(crate) caption: Option<OperationCaption>,
+}
+
+/// How the last operation of a client has ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LastResult {
+    /// The operation and its response, as the trace has them.
+    pub(crate) text: String,
+    pub(crate) outcome: OperationResult,
+}
+
+/// An operation in a few words.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OperationCaption {
+    pub(crate) call: Caption,
+    pub(crate) result: Caption,
 }
 
 /// A call that a client sends to a node.
@@ -29,12 +43,18 @@ pub(crate) struct SentCall {
 }
 
 impl ClientView {
-    /// Begins an operation, given its text in the trace.
-    pub(crate) fn begin_operation(&mut self, text: &str) {
-        self.operation = Some(with_serial(&clean_text(text)));
+    /// The outcome of the last operation that has ended.
+    pub(crate) fn outcome(&self) -> Option<OperationResult> {
+        self.last_result.as_ref().map(|result| result.outcome)
     }
 
-    /// Sends the current operation to a node, and explains it. Clients of the hash table have no captions.
+    /// Begins an operation. It is shown with the number that makes a retry harmless: `key0 write 1 #3`.
+    pub(crate) fn begin_operation(&mut self, operation: &InvokedOperation) {
+        let serial = describe_serial(operation.session.map(|session| session.serial));
+        self.operation = Some(clean_text(&operation.text) + &serial);
+    }
+
+    /// Sends the current operation to a node, and explains it.
     pub(crate) fn send_request(
         &mut self,
         client: usize,
@@ -42,25 +62,18 @@ impl ClientView {
         sent_call: Option<SentCall>,
     ) -> Explanation {
         self.node = node;
-        let SentCall { call, serial } = sent_call.unwrap_or_else(|| {
-            let operation = self.operation.as_deref().unwrap_or_default();
-            let call = match operation.split_once(' ') {
-                Some(("get", key)) => Caption::new(["looks up {0}", "cherche {0}"], &[&key]),
-                Some(("put", item)) => Caption::new(["stores {0}", "enregistre {0}"], &[&item]),
-                _ => Caption::new(["requests {0}", "demande {0}"], &[&operation]),
-            };
-            SentCall { call, serial: None }
-        });
+        let SentCall { call, serial } =
+            sent_call.expect("every system reports the caption of a call before it is sent");
         let explanation = match node {
             Some(node) => {
-                let serial = serial.map_or_else(String::new, |serial| format!(" #{serial}"));
+                let serial = describe_serial(serial);
                 Explanation::new(&sentences::CLIENT_SENDS_REQUEST, &[&client, &node, &serial])
                     .with_captions(&[&call])
             }
             None => Explanation::new(&sentences::CLIENT_FINDS_NO_NODE, &[&client]),
         };
         let result = Caption::new(["no response yet", "pas encore de réponse"], &[]);
-        self.caption = Some([call, result]);
+        self.caption = Some(OperationCaption { call, result });
         explanation
     }
 
@@ -73,39 +86,52 @@ impl ClientView {
         response: Option<Caption>,
     ) -> Explanation {
         let text = clean_text(text);
-        let (name, sentence, result) = match outcome {
+        let (sentence, result) = match outcome {
             OperationResult::Done => {
                 let result = response.unwrap_or_else(|| Caption::new(["{0}"; 2], &[&text]));
-                ("done", &sentences::CLIENT_GETS_RESPONSE, result)
+                (&sentences::CLIENT_GETS_RESPONSE, result)
             }
             OperationResult::Refused => {
                 let result = Caption::new(["request refused", "requête refusée"], &[]);
-                ("refused", &sentences::CLIENT_IS_REFUSED, result)
+                (&sentences::CLIENT_IS_REFUSED, result)
             }
             OperationResult::Unknown => {
                 let result = Caption::new(["outcome unknown", "issue inconnue"], &[]);
-                ("unknown", &sentences::CLIENT_GETS_UNKNOWN, result)
+                (&sentences::CLIENT_GETS_UNKNOWN, result)
             }
         };
         let operation = self.operation.take().unwrap_or_default();
-        let call = self.caption.take().map(|[call, _]| call);
+        let call = self.caption.take().map(|caption| caption.call);
         let call = call.expect("an operation ends after its request was sent");
         let explanation = Explanation::new(sentence, &[&client]).with_captions(&[&call, &result]);
         *self = Self {
             operation: None,
             node: None,
-            last_result: Some((format!("{operation}: {text}"), name)),
-            caption: Some([call, result]),
+            last_result: Some(LastResult { text: format!("{operation}: {text}"), outcome }),
+            caption: Some(OperationCaption { call, result }),
         };
         explanation
     }
 }
 
-/// A client's operation, with the number that makes a retry harmless: `key0 write 1 #3`.
-fn with_serial(text: &str) -> String {
-    let Some((operation, session)) = text.split_once(" (client ") else {
-        return text.to_owned();
-    };
-    let serial = session.split(' ').nth(2).unwrap_or_default().trim_end_matches(')');
-    format!("{operation} #{serial}")
+/// ` #3`, or nothing for a request without a number.
+fn describe_serial(serial: Option<u64>) -> String {
+    serial.map_or_else(String::new, |serial| format!(" #{serial}"))
+}
+
+/// The values that a read has found, if this is the caption of its response.
+pub(crate) fn read_values(caption: &Caption) -> Option<&[String]> {
+    match caption.data() {
+        CaptionData::Read(values) => Some(values),
+        CaptionData::Taken(_) | CaptionData::Other => None,
+    }
+}
+
+/// The name of an outcome in the page.
+pub(crate) const fn outcome_name(outcome: OperationResult) -> &'static str {
+    match outcome {
+        OperationResult::Done => "done",
+        OperationResult::Refused => "refused",
+        OperationResult::Unknown => "unknown",
+    }
 }

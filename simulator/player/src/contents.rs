@@ -1,7 +1,7 @@
 //! Lists what a node has stored: keys, tasks, rooms, orders.
 //!
 //! The lists come from the queries of each system, executed on the tables of one replica at one moment. So they may be
-//! stale. The figures (`page/board-*.js`) read tables and columns by their position.
+//! stale. The figures (`page/board-*.js`) find tables and columns by their names.
 
 use kernel::{Bytes, FatalError, ReadView};
 use serde_json::{Value, json};
@@ -17,20 +17,41 @@ const MESSAGES_MAX: u32 = 8;
 /// The most characters in a cell.
 const TEXT_MAX: usize = 60;
 
-/// A table for the page. Its title and its column heads are in both languages.
+/// A table for the page.
 pub(crate) struct ContentsTable {
+    name: &'static str,
     title: [&'static str; 2],
-    columns: &'static [[&'static str; 2]],
+    columns: &'static [Column],
+    /// Each row has a cell for each column.
     rows: Vec<Vec<String>>,
+}
+
+/// A column of a table.
+struct Column {
+    /// The name of its field in each row of the JSON.
+    name: &'static str,
+    /// Its head in both languages. A column without one is not listed, and only figures read it.
+    head: Option<[&'static str; 2]>,
+}
+
+const fn column(name: &'static str, head: [&'static str; 2]) -> Column {
+    Column { name, head: Some(head) }
 }
 
 impl ContentsTable {
     pub(crate) fn to_json(&self, language: Language) -> Value {
-        let columns = self.columns.iter().map(|name| language.choose(*name));
+        let listed = |column: &Column| {
+            Some(json!({ "name": column.name, "head": language.choose(column.head?) }))
+        };
+        let row = |cells: &Vec<String>| {
+            let names = self.columns.iter().map(|column| column.name);
+            names.zip(cells.iter().map(String::as_str)).collect::<Value>()
+        };
         json!({
+            "name": self.name,
             "title": language.choose(self.title),
-            "columns": columns.collect::<Vec<_>>(),
-            "rows": self.rows,
+            "columns": self.columns.iter().filter_map(listed).collect::<Value>(),
+            "rows": self.rows.iter().map(row).collect::<Value>(),
         })
     }
 }
@@ -39,7 +60,7 @@ impl ContentsTable {
 pub(crate) type ListContents = fn(&ReadView) -> Result<Vec<ContentsTable>, FatalError>;
 
 /// Converts stored bytes to text, without the dot and the padding that simulated clients append to their values.
-fn display_text(bytes: &[u8]) -> String {
+pub(crate) fn display_text(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     let text = text.split('.').next().unwrap_or_default();
     text.chars().take(TEXT_MAX).collect()
@@ -54,8 +75,15 @@ pub(crate) fn list_kv(view: &ReadView) -> Result<Vec<ContentsTable>, FatalError>
         vec![display_text(&item.key), display_text(&item.value), item.mod_revision.to_string()]
     });
     Ok(vec![ContentsTable {
+        name: "keys",
         title: ["Keys", "Clés"],
-        columns: &[["key", "clé"], ["value", "valeur"], ["revision", "révision"]],
+        columns: const {
+            &[
+                column("key", ["key", "clé"]),
+                column("value", ["value", "valeur"]),
+                column("revision", ["revision", "révision"]),
+            ]
+        },
         rows: rows.collect(),
     }])
 }
@@ -95,15 +123,18 @@ pub(crate) fn list_queue(view: &ReadView) -> Result<Vec<ContentsTable>, FatalErr
     }
     let first = rows.len().saturating_sub(ROWS_MAX);
     Ok(vec![ContentsTable {
+        name: "tasks",
         title: ["Tasks", "Tâches"],
-        columns: &[
-            ["task", "tâche"],
-            ["payload", "contenu"],
-            ["state", "état"],
-            ["deliveries", "livraisons"],
-            ["failures", "échecs"],
-            ["ms left", "ms restantes"],
-        ],
+        columns: const {
+            &[
+                column("task", ["task", "tâche"]),
+                column("payload", ["payload", "contenu"]),
+                column("state", ["state", "état"]),
+                column("deliveries", ["deliveries", "livraisons"]),
+                column("failures", ["failures", "échecs"]),
+                column("msLeft", ["ms left", "ms restantes"]),
+            ]
+        },
         rows: rows.split_off(first),
     }])
 }
@@ -141,18 +172,24 @@ pub(crate) fn list_chat(view: &ReadView) -> Result<Vec<ContentsTable>, FatalErro
     }
     Ok(vec![
         ContentsTable {
+            name: "messages",
             title: ["Rooms", "Salons"],
-            columns: &[
-                ["room", "salon"],
-                ["number", "numéro"],
-                ["user", "utilisateur"],
-                ["message", "message"],
-            ],
+            columns: const {
+                &[
+                    column("room", ["room", "salon"]),
+                    column("number", ["number", "numéro"]),
+                    column("user", ["user", "utilisateur"]),
+                    column("message", ["message", "message"]),
+                ]
+            },
             rows,
         },
         ContentsTable {
+            name: "online",
             title: ["Online", "En ligne"],
-            columns: &[["room", "salon"], ["user", "utilisateur"]],
+            columns: const {
+                &[column("room", ["room", "salon"]), column("user", ["user", "utilisateur"])]
+            },
             rows: present,
         },
     ])
@@ -165,12 +202,21 @@ pub(crate) fn list_market(view: &ReadView) -> Result<Vec<ContentsTable>, FatalEr
     let orders = shop.orders.iter().rev().take(ROWS_MAX).map(|(order_id, order)| {
         let animals: Vec<String> = order.animals.iter().map(|id| id.0.to_string()).collect();
         let state = format!("{:?}", order.state).to_lowercase();
+        let stage = match order.state {
+            shop::OrderState::Basket => "basket",
+            shop::OrderState::Held => "held",
+            shop::OrderState::Cancelling => "cancelling",
+            shop::OrderState::Ended(shop::PaymentResult::Paid) => "paid",
+            shop::OrderState::Ended(shop::PaymentResult::Declined) => "declined",
+            shop::OrderState::Ended(shop::PaymentResult::Cancelled) => "cancelled",
+        };
         vec![
             order_id.0.to_string(),
             display_text(&order.customer),
             animals.join(" "),
             format_cents(order.amount),
             state,
+            stage.to_owned(),
         ]
     });
     let cards = bank.cards.iter().take(ROWS_MAX);
@@ -182,29 +228,44 @@ pub(crate) fn list_market(view: &ReadView) -> Result<Vec<ContentsTable>, FatalEr
     });
     Ok(vec![
         ContentsTable {
+            name: "orders",
             title: ["Orders", "Commandes"],
-            columns: &[
-                ["order", "commande"],
-                ["customer", "client"],
-                ["animals", "animaux"],
-                ["amount", "montant"],
-                ["state", "état"],
-            ],
+            columns: const {
+                &[
+                    column("order", ["order", "commande"]),
+                    column("customer", ["customer", "client"]),
+                    column("animals", ["animals", "animaux"]),
+                    column("amount", ["amount", "montant"]),
+                    column("state", ["state", "état"]),
+                    Column { name: "stage", head: None },
+                ]
+            },
             rows: orders.collect(),
         },
         ContentsTable {
+            name: "accounts",
             title: ["Accounts at the bank", "Comptes à la banque"],
-            columns: &[["card", "carte"], ["balance", "solde"]],
+            columns: const {
+                &[column("card", ["card", "carte"]), column("balance", ["balance", "solde"])]
+            },
             rows: cards.collect(),
         },
         ContentsTable {
+            name: "outbox",
             title: ["Outbox", "Boîte d'envoi"],
-            columns: &[["order", "commande"]],
+            columns: const { &[column("order", ["order", "commande"])] },
             rows: outbox.collect(),
         },
         ContentsTable {
+            name: "payments",
             title: ["Payments", "Paiements"],
-            columns: &[["key", "clé"], ["amount", "montant"], ["result", "résultat"]],
+            columns: const {
+                &[
+                    column("key", ["key", "clé"]),
+                    column("amount", ["amount", "montant"]),
+                    column("result", ["result", "résultat"]),
+                ]
+            },
             rows: payments.collect(),
         },
     ])
@@ -229,8 +290,15 @@ pub(crate) fn list_store(view: &ReadView) -> Result<Vec<ContentsTable>, FatalErr
         rows.push(vec![display_text(key), display_text(&kind), values.join(" ")]);
     }
     Ok(vec![ContentsTable {
+        name: "keys",
         title: ["Keys", "Clés"],
-        columns: &[["key", "clé"], ["type", "type"], ["value", "valeur"]],
+        columns: const {
+            &[
+                column("key", ["key", "clé"]),
+                column("type", ["type", "type"]),
+                column("value", ["value", "valeur"]),
+            ]
+        },
         rows,
     }])
 }

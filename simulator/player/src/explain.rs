@@ -1,6 +1,6 @@
 //! Explains what a node does: turns an input, its effects and the node's own reasons into sentences.
 
-use kernel::{Effect, Entry, EntryId, EntryKind, Input, NodeId, Record, Role};
+use kernel::{Effect, Entry, EntryId, EntryKind, Input, Record, Role};
 use raft::{Message, MessageBody, StepDownReason, VoteDecision};
 
 use crate::{
@@ -322,34 +322,5 @@ pub(crate) fn describe_kind(kind: EntryKind) -> &'static str {
         EntryKind::Tick => "tick",
         EntryKind::Configuration => "members",
         EntryKind::Format => "format",
-    }
-}
-
-/// Explains a fault by its name, whether the reader caused it or the simulator.
-pub(crate) fn explain_fault(kind: &str, nodes: &[NodeId], text: &str) -> Explanation {
-    let is_simulated = text.contains("random fault ");
-    let text = text.split("random fault ").next().unwrap_or_default().trim_end_matches("; ");
-    match (kind, nodes) {
-        ("new machine", [node]) => {
-            return Explanation::new(&sentences::OPERATOR_REPLACES_NODE, &[node]);
-        }
-        ("repair", [node]) => {
-            return Explanation::new(&sentences::OPERATOR_CHANGES_MEMBERS, &[node, &text]);
-        }
-        _ => {}
-    }
-    let sentence: Option<&'static Sentence> =
-        if is_simulated { None } else { sentences::of_action(kind) };
-    let Some(sentence) = sentence else {
-        let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-        return Explanation::new(
-            &sentences::FAULT_OCCURS,
-            &[&format!("{kind} {} {text}", nodes.join(" "))],
-        );
-    };
-    match nodes {
-        _ if !text.is_empty() => Explanation::new(sentence, &[&text]),
-        [node] => Explanation::new(sentence, &[node]),
-        _ => Explanation::new(sentence, &[&text]),
     }
 }

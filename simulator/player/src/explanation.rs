@@ -1,7 +1,9 @@
 //! [`Explanation`]: what happened, in a sentence, with the rule behind it and the function that did it.
 
 use clusters::Caption;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
+
+use crate::client_view::read_values;
 
 /// The language of all texts for readers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,11 +48,14 @@ pub(crate) struct Rule {
     pub(crate) text: [&'static str; 2],
 }
 
-/// A sentence with placeholders for names and numbers: `{0}`, `{1}`, ...
+/// A sentence with placeholders for names and numbers, such as `{node}`.
 #[derive(Debug)]
 pub(crate) struct Sentence {
     /// The sentence's name, which figures use to look up a simpler wording (`page/view-texts.js`).
     pub(crate) name: &'static str,
+    /// The names of its values, in the order in which [`Explanation::new`] takes them. The page gets all of them, also
+    /// those for which the text has no placeholder.
+    pub(crate) parameters: &'static [&'static str],
     pub(crate) text: [&'static str; 2],
     pub(crate) importance: Importance,
     pub(crate) rule: Option<&'static Rule>,
@@ -83,17 +88,18 @@ impl Explanation {
         Self { captions: captions.iter().copied().cloned().collect(), ..self }
     }
 
-    /// The values of the placeholders.
-    fn values(&self, language: Language) -> impl Iterator<Item = &str> {
+    /// The values of the placeholders, each after its name.
+    fn values(&self, language: Language) -> impl Iterator<Item = (&'static str, &str)> {
         let captions = self.captions.iter().map(move |caption| language.choose(caption.texts()));
-        self.values.iter().map(String::as_str).chain(captions)
+        let values = self.values.iter().map(String::as_str).chain(captions);
+        self.sentence.parameters.iter().copied().zip(values)
     }
 
     /// The sentence with its values.
     pub(crate) fn text(&self, language: Language) -> String {
         let mut text = language.choose(self.sentence.text).to_owned();
-        for (index, value) in self.values(language).enumerate() {
-            text = text.replace(&format!("{{{index}}}"), value);
+        for (name, value) in self.values(language) {
+            text = text.replace(&format!("{{{name}}}"), value);
         }
         text
     }
@@ -103,10 +109,13 @@ impl Explanation {
         let rule = self.sentence.rule;
         let rule =
             rule.map(|rule| json!({ "source": rule.source, "says": language.choose(rule.text) }));
+        let values = self.values(language).map(|(name, value)| (name.to_owned(), value.into()));
         json!({
             "says": self.text(language),
             "name": self.sentence.name,
-            "values": self.values(language).collect::<Vec<_>>(),
+            "template": language.choose(self.sentence.text),
+            "values": values.collect::<Map<String, Value>>(),
+            "read": self.captions.iter().find_map(read_values),
             "weight": self.sentence.importance as u8,
             "rule": rule,
             "code": self.sentence.code,

@@ -1,11 +1,18 @@
 //! What has happened up to a step, for figures that draw more than one moment: the clients' requests and responses, and
 //! the nodes' crashes, roles and votes.
 
-use clusters::Caption;
+use clusters::{Caption, CaptionData};
+use history_checker::queue::TakenTask;
 use kernel::NodeId;
 use serde_json::{Value, json};
 
-use crate::{client_view::ClientView, explanation::Language, responder::to_us, timeline::Timeline};
+use crate::{
+    client_view::{ClientView, outcome_name, read_values},
+    contents::display_text,
+    explanation::Language,
+    responder::to_us,
+    timeline::Timeline,
+};
 
 /// How many of the latest requests are listed.
 const REQUESTS_MAX: usize = 40;
@@ -33,12 +40,12 @@ struct Request {
 impl Requests {
     /// Adds the request that a client has just sent.
     pub(crate) fn begin(&mut self, step: usize, client: usize, view: &ClientView) {
-        if let Some([call, _]) = &view.caption {
+        if let Some(caption) = &view.caption {
             self.sent.push(Request {
                 step,
                 client,
                 node: view.node,
-                call: call.clone(),
+                call: caption.call.clone(),
                 end: None,
             });
         }
@@ -77,13 +84,13 @@ pub(crate) fn list_requests(timeline: &Timeline, step: usize, language: Language
     let describe = |request: &Request| {
         let end = request.end.as_ref().filter(|(ended, _)| *ended <= step);
         let end = end.and_then(|(ended, view)| {
-            let ((trace, outcome), [_, result]) =
-                view.last_result.as_ref().zip(view.caption.as_ref())?;
+            let result = &view.caption.as_ref()?.result;
             Some(json!({
                 "at": to_us(timeline.steps[*ended].at_ns),
-                "outcome": outcome,
+                "outcome": outcome_name(view.outcome()?),
                 "result": language.choose(result.texts()),
-                "trace": trace,
+                "read": read_values(result),
+                "taken": list_taken_tasks(result),
             }))
         });
         json!({
@@ -95,6 +102,13 @@ pub(crate) fn list_requests(timeline: &Timeline, step: usize, language: Language
         })
     };
     requests[count.saturating_sub(REQUESTS_MAX)..count].iter().map(describe).collect()
+}
+
+/// The tasks that a response has given to a worker.
+fn list_taken_tasks(response: &Caption) -> Vec<Value> {
+    let CaptionData::Taken(tasks) = response.data() else { return Vec::new() };
+    let describe = |task: &TakenTask| json!({ "id": task.number, "name": display_text(&task.delivery.task), "token": task.delivery.token });
+    tasks.iter().map(describe).collect()
 }
 
 /// Each change of a node's process, role, term or vote up to a step, node by node.

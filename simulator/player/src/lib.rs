@@ -13,10 +13,14 @@
 //! - `observed_cluster` runs production nodes and logs their inputs, their effects and the reasons for their decisions;
 //!   `hash_table` and `leaderless` do the same for nodes without Raft.
 //! - `recording` replays the last inputs of a running cluster instead of a scenario.
+//! - `faults` explains faults and actions.
 //! - `story` has the guided stories with their questions.
 //! - `difference` compares a run that has a known bug with the correct one.
 //! - `violations` describes broken guarantees for readers, and `panics` finds the event at which a program panicked.
 //! - `contents` lists what a node has stored; `source` finds the code of a function.
+//!
+//! Texts are only displayed. Whatever the player or its page decides by is a typed field of an event, and a named field
+//! of the JSON, whose types `page/moment.js` declares.
 //!
 //! The simulation is that of `archipel sim`, and what the reader does is an action of the scenario. An action in the
 //! past creates a new scenario, which runs from its beginning. So the text of a scenario describes the whole run, and
@@ -27,6 +31,7 @@ mod contents;
 mod difference;
 mod explain;
 mod explanation;
+mod faults;
 mod hash_table;
 mod history;
 mod leaderless;

@@ -3,7 +3,7 @@
 
 use std::{cell::RefCell, collections::BTreeMap, mem, rc::Rc};
 
-use clusters::{Caption, RaftCluster, RaftNode, System, trace::Lane};
+use clusters::{Caption, ClientCaption, RaftCluster, RaftNode, System, trace::Lane};
 use engine::{
     Boot, CallOf, ClientRequest, Freshness, InputOf, Observer, OperatorChange, ResponseOf,
     Settings, SimulatedSystem, TablesDisk, TraceEvent,
@@ -44,6 +44,17 @@ impl EventLog {
         if let Some(events) = &self.0 {
             events.borrow_mut().push(make_event());
         }
+    }
+
+    /// A function that logs the captions of a system without Raft.
+    pub(crate) fn caption_listener(&self) -> Box<dyn Fn(ClientCaption)> {
+        let event_log = self.clone();
+        Box::new(move |caption| {
+            event_log.push(|| match caption {
+                ClientCaption::Call(call) => LoggedEvent::CallMade(SentCall { call, serial: None }),
+                ClientCaption::Response(response) => LoggedEvent::ResponseDecoded(response),
+            });
+        })
     }
 
     /// Removes and returns all events.

@@ -3,7 +3,7 @@
 use std::{cell::RefCell, collections::BTreeMap, mem, rc::Rc};
 
 use clusters::{
-    Chat, FoundBug, Kv, Market, Scenario, System, SystemKind, WorkQueue, catch_panic,
+    Chat, FoundBug, Kv, Market, Scenario, System, SystemKind, WorkQueue, WrittenValue, catch_panic,
     page::PageRecorder,
 };
 use engine::{Finding, Observer, Simulation};
@@ -93,6 +93,8 @@ pub(crate) trait ScenarioRun: Playable {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wording {
     pub(crate) printer: Printer,
+    /// Decodes a command of the log, as [`System::written_value`] does.
+    pub(crate) written_value: fn(&[u8]) -> Option<WrittenValue>,
     pub(crate) node_starts: &'static Sentence,
     pub(crate) node_stops: &'static Sentence,
 }
@@ -139,6 +141,7 @@ impl<S: System> Playable for Cluster<S> {
     fn wording(&self) -> Wording {
         Wording {
             printer: S::PRINTER,
+            written_value: S::written_value,
             node_starts: &sentences::NODE_STARTS,
             node_stops: &sentences::NODE_CRASHES,
         }

@@ -24,13 +24,13 @@
 
 use clusters::{Scenario, trace::Lane};
 use engine::{ScheduledAction, SendOutcome};
-use kernel::NodeId;
+use kernel::{EntryKind, NodeId};
 use mutants::{MUTANTS, Mutant};
 use raft::PeerStatus;
 use serde_json::{Map, Value, json};
 
 use crate::{
-    client_view::ClientView,
+    client_view::{ClientView, LastResult, OperationCaption, outcome_name, read_values},
     difference::describe_difference,
     excerpt,
     explanation::{Importance, Language},
@@ -299,7 +299,8 @@ fn moment(
         .take_while(|message| message.sent_ns <= step.at_ns)
         .filter(|message| message.end_ns.is_none_or(|end_ns| end_ns > step.at_ns));
     let links = timeline.faulty_links.at(step_number).into_iter().flatten();
-    let links = links.map(|(from, to, fault)| json!([from.0, to.0, fault]));
+    let links =
+        links.map(|(from, to, fault)| json!({ "from": from.0, "to": to.0, "fault": fault }));
     let contents_of = contents_of.or_else(|| timeline.leader_at(step_number)).unwrap_or(NodeId(1));
     let tables = player.contents_at(contents_of, step_number);
     let tables = tables.iter().map(|table| table.to_json(language));
@@ -366,7 +367,6 @@ fn node(id: u64, view: Option<&NodeView>) -> Value {
         let next = peer.next.0;
         json!({ "id": id.0, "matched": matched, "next": next })
     };
-    let entry = |EntryView { index, term, text }: &EntryView| json!([index.0, term.0, &**text]);
     json!({
         "id": id,
         "state": state.name(),
@@ -386,16 +386,27 @@ fn node(id: u64, view: Option<&NodeView>) -> Value {
     })
 }
 
+fn entry(EntryView { index, term, kind, text, write }: &EntryView) -> Value {
+    let kind = match kind {
+        EntryKind::Command => "command",
+        EntryKind::Noop => "no-op",
+        EntryKind::Tick | EntryKind::Configuration | EntryKind::Format => "internal",
+    };
+    let write = write.as_ref().map(|write| json!({ "key": write.key, "value": write.value }));
+    json!({ "index": index.0, "term": term.0, "kind": kind, "text": &**text, "write": write })
+}
+
 fn client(id: usize, view: Option<&ClientView>, language: Language) -> Value {
     let idle = ClientView::default();
     let ClientView { operation, node, last_result, caption } = view.unwrap_or(&idle);
-    let caption = caption.as_ref();
+    let told = |result: &LastResult| json!({ "text": result.text, "outcome": outcome_name(result.outcome) });
+    let describe = |OperationCaption { call, result }: &OperationCaption| json!({ "call": language.choose(call.texts()), "result": language.choose(result.texts()), "read": read_values(result) });
     json!({
         "id": id,
         "wants": operation,
         "asks": node.map(|node| node.0),
-        "told": last_result.as_ref().map(|(text, outcome)| json!([text, outcome])),
-        "caption": caption.map(|parts| parts.each_ref().map(|part| language.choose(part.texts()))),
+        "told": last_result.as_ref().map(told),
+        "caption": caption.as_ref().map(describe),
     })
 }
 
@@ -405,17 +416,17 @@ fn message(message: &MessageInFlight) -> Value {
         SendOutcome::Lost => "lost",
         SendOutcome::Cut => "cut",
     };
-    json!([
-        message.id,
-        message.from.0,
-        message.to.0,
-        message.kind,
-        message.text,
-        to_us(message.sent_ns),
-        message.end_ns.map(to_us),
-        fate,
-        message.answer
-    ])
+    json!({
+        "id": message.id,
+        "from": message.from.0,
+        "to": message.to.0,
+        "kind": message.kind,
+        "text": message.text,
+        "sent": to_us(message.sent_ns),
+        "end": message.end_ns.map(to_us),
+        "fate": fate,
+        "answer": message.answer,
+    })
 }
 
 /// A step with its most important sentence, or with the first line of its trace if it has none.
@@ -426,9 +437,9 @@ fn summary(step_number: usize, step: &Step, language: Language) -> Value {
         |explanation| explanation.text(language),
     );
     let lane = match step.lane {
-        Lane::Node(node) => json!(["node", node.0]),
-        Lane::Client(client) => json!(["client", client]),
-        Lane::Environment => json!(["world", 0]),
+        Lane::Node(node) => json!({ "kind": "node", "id": node.0 }),
+        Lane::Client(client) => json!({ "kind": "client", "id": client }),
+        Lane::Environment => json!({ "kind": "world" }),
     };
     json!({
         "step": step_number,

@@ -12,17 +12,21 @@ use std::{
 };
 
 use clusters::{
-    Caption,
+    Caption, WrittenValue,
     trace::{Lane, TraceFormatter, without_padding},
 };
-use engine::{SendOutcome, TraceEvent};
-use kernel::{Entry, EntryKind, Index, NodeId, Record, Role, Session, Term};
+use engine::{
+    FaultChange, LogIntegrity, MessageAction, NodeAction, OperationResult, ScriptedAction,
+    SendOutcome, TraceEvent,
+};
+use kernel::{Effect, Entry, EntryKind, Index, Input, NodeId, Record, Role, Session, Term};
 use raft::PeerStatus;
 
 use crate::{
-    client_view::{ClientView, SentCall},
+    client_view::{ClientView, LastResult, OperationCaption, SentCall},
     explain,
     explanation::{Explanation, Importance},
+    faults::{explain_any_fault, explain_change},
     hash_table,
     history::Requests,
     leaderless,
@@ -151,7 +155,10 @@ pub(crate) struct NodeView {
 pub(crate) struct EntryView {
     pub(crate) index: Index,
     pub(crate) term: Term,
+    pub(crate) kind: EntryKind,
     pub(crate) text: Rc<str>,
+    /// What its command writes, if it is a plain write of the key/value store.
+    pub(crate) write: Option<Rc<WrittenValue>>,
 }
 
 /// A message on its way from one node to another.
@@ -226,12 +233,11 @@ impl Timeline {
         if new_step.explanations.is_empty() && new_step.trace_lines.is_empty() {
             return changed_nodes;
         }
-        let NewStep { mut explanations, trace_lines, lane, .. } = new_step;
+        let NewStep { mut explanations, trace_lines, lane, has_timer_fired, .. } = new_step;
         let lane = lane.unwrap_or(Lane::Environment);
         if let (true, Lane::Node(node)) = (explanations.is_empty(), lane) {
-            let is_timeout = trace_lines.iter().any(|line| line.contains(" timeout"));
             let sentence =
-                if is_timeout { &sentences::TIMER_FIRES } else { &sentences::HANDLES_EVENT };
+                if has_timer_fired { &sentences::TIMER_FIRES } else { &sentences::HANDLES_EVENT };
             explanations.push(Explanation::new(sentence, &[&node]));
         }
         let first_in_flight = self.first_in_flight;
@@ -299,12 +305,16 @@ impl Timeline {
     fn add_input(&mut self, handled: &HandledInput, new_step: &mut NewStep) {
         let node = handled.after.me.node;
         new_step.lane.get_or_insert(Lane::Node(node));
+        // A timeout to which the node does not react is not shown.
+        let is_visible = |effect: &Effect<_>| !matches!(effect, Effect::AllowFlush { .. });
+        new_step.has_timer_fired |=
+            matches!(handled.input, Input::Timeout) && handled.effects.iter().any(is_visible);
         let describe_entry = |entry: &Entry| new_step.describe_entry(entry);
         let explanations = explain::explain(handled, &describe_entry);
         new_step.explanations.extend(explanations);
         self.explain_retries(handled, new_step);
         let records = handled.effects.iter().filter_map(|effect| match effect {
-            kernel::Effect::Persist { records, .. } => Some(records),
+            Effect::Persist { records, .. } => Some(records),
             _ => None,
         });
         let records: Vec<&Record> = records.flatten().collect();
@@ -320,7 +330,7 @@ impl Timeline {
     fn explain_retries(&mut self, handled: &HandledInput, new_step: &mut NewStep) {
         let node = handled.after.me.node;
         let applied = handled.effects.iter().filter_map(|effect| match effect {
-            kernel::Effect::Apply { entries } => Some(entries),
+            Effect::Apply { entries } => Some(entries),
             _ => None,
         });
         for entry in applied.flatten() {
@@ -363,8 +373,11 @@ impl Timeline {
             | TraceEvent::Started { .. }
             | TraceEvent::Crashed { .. }
             | TraceEvent::ReplicaLost { .. } => self.add_process_event(event, new_step),
-            TraceEvent::FaultBegins { kind, nodes, text, .. } => {
-                self.add_fault(kind, nodes, text, new_step);
+            TraceEvent::FaultBegins { kind, nodes, change, details, .. } => {
+                let explanation = self.add_fault(change, &details.text, new_step);
+                let explanation =
+                    explanation.unwrap_or_else(|| explain_any_fault(kind, nodes, &details.text));
+                new_step.explanations.push(explanation);
             }
             TraceEvent::Invoked { .. }
             | TraceEvent::RequestSent { .. }
@@ -435,14 +448,13 @@ impl Timeline {
     /// Adds the start or the end of a node's process.
     fn add_process_event(&mut self, event: &TraceEvent, new_step: &mut NewStep) {
         let (node, state, explanation) = match event {
-            TraceEvent::Recovered { node, text } => {
-                let explanation = if text.contains("uncertain") {
-                    Explanation::new(&sentences::READS_DAMAGED_LOG, &[&node.node])
-                } else if text.contains("torn") {
-                    Explanation::new(&sentences::READS_TORN_LOG, &[&node.node])
-                } else {
-                    Explanation::new(&sentences::READS_LOG, &[&node.node])
+            TraceEvent::Recovered { node, integrity, .. } => {
+                let sentence = match integrity {
+                    LogIntegrity::Intact => &sentences::READS_LOG,
+                    LogIntegrity::Torn { .. } => &sentences::READS_TORN_LOG,
+                    LogIntegrity::Uncertain { .. } => &sentences::READS_DAMAGED_LOG,
                 };
+                let explanation = Explanation::new(sentence, &[&node.node]);
                 (node.node, ProcessState::Starting, explanation)
             }
             TraceEvent::Started { node } => {
@@ -472,51 +484,62 @@ impl Timeline {
         });
     }
 
-    fn add_fault(&mut self, kind: &str, nodes: &[NodeId], text: &str, new_step: &mut NewStep) {
-        let text = match text.strip_prefix("message ") {
-            Some(id) => {
-                let id = id.parse().unwrap_or_default();
-                if kind == "drop" {
-                    self.lose_messages(new_step.now_ns, |message| message.id == id);
-                }
-                self.describe_message(id)
+    /// Applies what a fault or an action changes in the picture. Returns its explanation, if it has a special one.
+    fn add_fault(
+        &mut self,
+        change: &FaultChange,
+        details: &str,
+        new_step: &mut NewStep,
+    ) -> Option<Explanation> {
+        match *change {
+            FaultChange::Action(ScriptedAction::Message(MessageAction::Drop, id)) => {
+                self.lose_messages(new_step.now_ns, |message| message.id == id);
             }
-            None if matches!(kind, "cut" | "slow" | "lossy" | "heal") => self.describe_links(text),
-            None => text.to_owned(),
-        };
-        let stale_read =
-            if kind == "stale-read" { self.add_stale_read(nodes, &text, new_step) } else { None };
-        let explanation = stale_read.unwrap_or_else(|| explain::explain_fault(kind, nodes, &text));
-        new_step.explanations.push(explanation);
-        if let ("pause" | "resume", [node]) = (kind, nodes) {
-            let state = if kind == "pause" { ProcessState::Paused } else { ProcessState::Up };
-            self.update_node(*node, new_step.step, |view| {
-                if matches!(view.state, ProcessState::Up | ProcessState::Paused) {
-                    view.state = state;
-                }
-            });
+            FaultChange::Action(ScriptedAction::Node(NodeAction::Pause, node))
+            | FaultChange::Pause(node) => {
+                self.set_running_process(node, ProcessState::Paused, new_step);
+            }
+            FaultChange::Action(ScriptedAction::Node(NodeAction::Resume, node)) => {
+                self.set_running_process(node, ProcessState::Up, new_step);
+            }
+            FaultChange::StaleRead { client, node, ref result } => {
+                return self.add_stale_read(client, node, result, new_step);
+            }
+            _ => {}
         }
+        explain_change(change, details, self)
+    }
+
+    /// Pauses or resumes a process, unless it is down or still starts.
+    fn set_running_process(&mut self, node: NodeId, state: ProcessState, new_step: &NewStep) {
+        self.update_node(node, new_step.step, |view| {
+            if matches!(view.state, ProcessState::Up | ProcessState::Paused) {
+                view.state = state;
+            }
+        });
     }
 
     /// Explains that a node has responded with a value that may be stale. The value becomes the client's last result,
     /// unless the client is still waiting for another response.
     fn add_stale_read(
         &mut self,
-        nodes: &[NodeId],
-        text: &str,
+        client: usize,
+        node: NodeId,
+        result: &str,
         new_step: &mut NewStep,
     ) -> Option<Explanation> {
         let (SentCall { call, .. }, response) =
             new_step.call.take().zip(new_step.response.take())?;
-        let explanation = Explanation::new(&sentences::ACTION_READ_STALE_VALUE, &[nodes.first()?])
+        let explanation = Explanation::new(&sentences::ACTION_READ_STALE_VALUE, &[&node, &client])
             .with_captions(&[&call, &response]);
-        let (client, result) = text.strip_prefix("client ")?.split_once(", ")?;
-        let client = client.parse().ok()?;
         let view = ClientView {
-            node: nodes.first().copied(),
-            last_result: Some((clean_text(result), "done")),
-            caption: Some([call, response]),
-            ..ClientView::default()
+            operation: None,
+            node: Some(node),
+            last_result: Some(LastResult {
+                text: clean_text(result),
+                outcome: OperationResult::Done,
+            }),
+            caption: Some(OperationCaption { call, result: response }),
         };
         self.requests.begin(new_step.step, client, &view);
         self.requests.end(new_step.step, client, &view);
@@ -525,31 +548,6 @@ impl Timeline {
             track.set(new_step.step, Rc::new(ClientView { node: None, ..view }));
         }
         Some(explanation)
-    }
-
-    /// `Vote 2 → 3`
-    fn describe_message(&self, id: u64) -> String {
-        let position = self.messages.binary_search_by_key(&id, |message| message.id);
-        position.map_or_else(
-            |_| id.to_string(),
-            |position| {
-                let MessageInFlight { from, to, kind, .. } = &self.messages[position];
-                format!("{kind} {from} → {to}")
-            },
-        )
-    }
-
-    /// `1 ↔ 2`, `1 → 2`, `1 ↔ 2 3 4 5`
-    fn describe_links(&self, selection: &str) -> String {
-        if let Some((from, to)) = selection.split_once("to") {
-            return format!("{from} → {to}");
-        }
-        if let Some((one, other)) = selection.split_once('-') {
-            return format!("{one} ↔ {other}");
-        }
-        let nodes = (1..=self.nodes.len()).map(|node| node.to_string());
-        let others = nodes.filter(|node| node != selection);
-        format!("{selection} ↔ {}", others.collect::<Vec<_>>().join(" "))
     }
 
     fn add_client_event(&mut self, event: &TraceEvent, new_step: &mut NewStep) {
@@ -563,8 +561,8 @@ impl Timeline {
         let track = track_at(&mut self.clients, *client);
         let mut view = track.last().map_or_else(Default::default, |view| ClientView::clone(view));
         match event {
-            TraceEvent::Invoked { text, .. } => {
-                view.begin_operation(text);
+            TraceEvent::Invoked { operation, .. } => {
+                view.begin_operation(operation);
             }
             TraceEvent::RequestSent { node, .. } => {
                 new_step.explanations.push(view.send_request(*client, *node, new_step.call.take()));
@@ -595,6 +593,8 @@ struct NewStep {
     response: Option<Caption>,
     /// The answer in the message that is about to be sent.
     answer: Option<bool>,
+    /// True if a node has reacted to a timeout.
+    has_timer_fired: bool,
 }
 
 impl NewStep {
@@ -609,6 +609,7 @@ impl NewStep {
             call: None,
             response: None,
             answer: None,
+            has_timer_fired: false,
         }
     }
 
@@ -630,10 +631,14 @@ impl NewStep {
     }
 
     fn entry_view(&self, entry: &Entry) -> EntryView {
+        let is_command = entry.kind() == EntryKind::Command;
+        let write = if is_command { (self.wording.written_value)(entry.data()) } else { None };
         EntryView {
             index: entry.index(),
             term: entry.term(),
+            kind: entry.kind(),
             text: self.describe_entry(entry).into(),
+            write: write.map(Rc::new),
         }
     }
 }

@@ -131,6 +131,8 @@ impl Diagram<'_> {
         self.departures
             .extend(numbers.iter().take(GROUP_MESSAGES_MAX).map(|number| (*number, row)));
         self.add_row(step, Some(first.from), &text);
+        let message = json!({ "kind": first.kind, "text": first.text() });
+        self.rows.last_mut().expect("it was just added")["message"] = message;
     }
 
     fn add_step(&mut self, number: usize) {

@@ -1,4 +1,4 @@
-//! What the page draws at a step, as JSON.
+//! What the page draws at a step, as JSON. `simulator/player/page/moment.js` declares its types.
 
 use serde_json::{Value, json};
 
@@ -43,8 +43,9 @@ pub(super) fn moment(timeline: &Timeline, number: usize) -> Value {
     let messages = &report.trace.messages;
     let step = &steps[number];
     let input = step.event.input();
-    let line = |number: usize| {
-        format!("{} → {}  {}", messages[number].from, messages[number].to, messages[number].body)
+    let exchanged = |number: usize| {
+        let SentMessage { from, to, body, .. } = &messages[number];
+        json!({ "from": from.to_string(), "to": to.to_string(), "body": body })
     };
     let first = timeline.landed_ns.partition_point(|ns| *ns <= step.at_ns);
     let flights = (first..step.sent.end).filter_map(|number| flight(timeline, number, step.at_ns));
@@ -58,10 +59,12 @@ pub(super) fn moment(timeline: &Timeline, number: usize) -> Value {
     moment["nodes"] = (0..report.options.node_count).map(|id| node(timeline, id, number)).collect();
     moment["clients"] = (0..client_count).map(|id| client(timeline, id, number)).collect();
     moment["flights"] = flights.take(MESSAGES_MAX).collect();
-    moment["links"] = links.map(|(from, to, fault)| json!([from, to, fault.name()])).collect();
+    moment["links"] = links
+        .map(|(from, to, fault)| json!({ "from": from, "to": to, "fault": fault.name() }))
+        .collect();
     moment["told"] = json!([]);
-    moment["lines"] =
-        input.into_iter().chain(step.sent.clone()).take(MESSAGES_MAX).map(line).collect();
+    moment["exchanged"] =
+        input.into_iter().chain(step.sent.clone()).take(MESSAGES_MAX).map(exchanged).collect();
     moment["stderr"] = json!(step.log);
     moment
 }
@@ -82,7 +85,16 @@ fn flight(timeline: &Timeline, number: usize, now_ns: u64) -> Option<Value> {
     if end_ns <= now_ns || from == to {
         return None;
     }
-    Some(json!([number, from, to, kind, message.text(), to_us(*sent_ns), to_us(end_ns), fate]))
+    Some(json!({
+        "id": number,
+        "from": from,
+        "to": to,
+        "kind": kind,
+        "text": message.text(),
+        "sent": to_us(*sent_ns),
+        "end": to_us(end_ns),
+        "fate": fate,
+    }))
 }
 
 /// The state that a node shows at a step, and its previous state if this step has changed it.
@@ -124,8 +136,8 @@ fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
     })
 }
 
-/// The last entries of the `log` that a node shows, each as `[index, term, text]`. The node may show an entry as a bare
-/// term, or as an object with a `term`.
+/// The last entries of the `log` that a node shows. The node may show an entry as a bare term, or as an object with a
+/// `term`.
 fn raft_log(shown: &Value) -> Option<Vec<Value>> {
     let entries = shown["log"].as_array()?;
     let first_index = shown["first_index"].as_u64().unwrap_or(1);
@@ -133,7 +145,7 @@ fn raft_log(shown: &Value) -> Option<Vec<Value>> {
         let text = if entry["op"].is_null() { String::new() } else { abbreviate(&entry["op"], 16) };
         let index = first_index.saturating_add(offset as u64);
         let term = entry.as_u64().or_else(|| entry["term"].as_u64())?;
-        Some(json!([index, term, text]))
+        Some(json!({ "index": index, "term": term, "text": text }))
     };
     entries.iter().enumerate().skip(entries.len().saturating_sub(ENTRIES_MAX)).map(entry).collect()
 }
@@ -162,7 +174,7 @@ fn client(timeline: &Timeline, id: usize, step: usize) -> Value {
         "name": name,
         "wants": (!has_ended).then_some(&request),
         "asks": operation.node,
-        "told": has_ended.then(|| json!([format!("{request}: {name} {outcome}"), class])),
-        "caption": [operation.kind(), if *has_ended { result.as_str() } else { "…" }],
+        "told": has_ended.then(|| json!({ "text": format!("{request}: {name} {outcome}"), "outcome": class })),
+        "caption": { "call": operation.kind(), "result": if *has_ended { result.as_str() } else { "…" } },
     })
 }

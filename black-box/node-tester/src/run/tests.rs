@@ -414,16 +414,19 @@ fn the_player_can_add_faults_to_a_run_but_a_url_cannot_choose_the_program() {
     assert_eq!(changed["lab"], json!({ "before": { "count": 0 }, "shown": { "count": 1 } }));
     assert_eq!(adding["flights"].as_array().unwrap().len(), 2);
 
-    let action = format!("drop:{},cut:0to1,pause:2,repair-disk:0", adding["flights"][0][0]);
+    let action = format!("drop:{},cut:0to1,pause:2,repair-disk:0", adding["flights"][0]["id"]);
     let scenario =
         ask(json!({ "ask": "action", "step": adding["step"], "action": action }))["scenario"]
             .clone();
     assert_eq!(ask(json!({ "ask": "open", "scenario": scenario }))["scenario"], scenario);
-    assert_eq!(ask(json!({ "ask": "moment", "step": adding["step"] }))["flights"][0][7], "lost");
+    assert_eq!(
+        ask(json!({ "ask": "moment", "step": adding["step"] }))["flights"][0]["fate"],
+        "lost"
+    );
     let later = ask(json!({ "ask": "moment", "us": 5e6 }));
     assert_eq!(
         (&later["links"], &later["nodes"][2]["state"]),
-        (&json!([[0, 1, "cut"]]), &json!("paused"))
+        (&json!([{ "from": 0, "to": 1, "fault": "cut" }]), &json!("paused"))
     );
     assert!(ask(json!({ "ask": "whole" }))["found"].is_string());
 

@@ -6,7 +6,9 @@ use std::{
 };
 
 use bootstrap::{AdmissionOwner, StartId, founder_id};
-use engine::{Fault, LinkAction, Observer, OpenNetwork, Settings, TraceEvent};
+use engine::{
+    Fault, FaultChange, LinkAction, LogIntegrity, Observer, OpenNetwork, Settings, TraceEvent,
+};
 use kernel::{
     Bytes, ClusterId, DiskId, Incarnation, Instant, Member, Membership, NodeId, PeerId, Rng, Role,
 };
@@ -125,7 +127,7 @@ impl Machines {
         let incarnation = Incarnation(process.folder.incarnation.start_count());
         let node = PeerId { node: machine, incarnation };
         self.network.join(machine, process);
-        self.report(&TraceEvent::Recovered { node, text });
+        self.report(&TraceEvent::Recovered { node, integrity: LogIntegrity::Intact, text });
         self.report(&TraceEvent::Started { node });
     }
 
@@ -148,9 +150,15 @@ impl Machines {
             links.partition(|(from, to)| side.contains(from) != side.contains(to));
         self.network.act_on_links(LinkAction::Heal, &healed);
         self.network.act_on_links(LinkAction::Cut, &cut);
-        let text = "in place of the last one".into();
+        let details = "in place of the last one".to_owned().into();
         let kind = Fault::Split.name();
-        self.report(&TraceEvent::FaultBegins { fault, kind, nodes: side.to_vec(), text });
+        self.report(&TraceEvent::FaultBegins {
+            fault,
+            kind,
+            nodes: side.to_vec(),
+            change: FaultChange::Other,
+            details,
+        });
     }
 
     /// Kills a machine. Returns false if it was already down.

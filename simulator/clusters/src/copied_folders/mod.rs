@@ -12,7 +12,7 @@ mod oracle;
 
 use std::collections::BTreeMap;
 
-use engine::{Counters, Fault, Finding, Observer, Settings, TraceEvent};
+use engine::{Counters, Fault, FaultChange, Finding, Observer, Settings, TraceEvent};
 use kernel::{NodeId, Rng};
 
 use crate::{
@@ -196,6 +196,12 @@ impl Trial {
 
     fn report(&mut self, kind: &'static str, machine: NodeId, text: String) {
         let fault = self.drawn_faults;
-        self.machines.report(&TraceEvent::FaultBegins { fault, kind, nodes: vec![machine], text });
+        self.machines.report(&TraceEvent::FaultBegins {
+            fault,
+            kind,
+            nodes: vec![machine],
+            change: FaultChange::Other,
+            details: text.into(),
+        });
     }
 }

@@ -52,12 +52,7 @@ impl Trial {
         let Some(stopped) = self.honest_node(node) else {
             return;
         };
-        self.reporter.report_fault(
-            self.now_ns(),
-            NodeAction::Kill.name(),
-            vec![node],
-            String::new(),
-        );
+        self.reporter.report_action(self.now_ns(), ScriptedAction::Node(NodeAction::Kill, node));
         self.reporter.report_crash(self.now_ns(), stopped);
         self.drop_requests(|request| request.node == stopped);
         self.population.remove_node(stopped.endpoint);
@@ -69,12 +64,7 @@ impl Trial {
         if !self.is_stopped(node) {
             return;
         }
-        self.reporter.report_fault(
-            self.now_ns(),
-            NodeAction::Start.name(),
-            vec![node],
-            String::new(),
-        );
+        self.reporter.report_action(self.now_ns(), ScriptedAction::Node(NodeAction::Start, node));
         let started = self.population.restart_node(endpoint);
         self.reporter.report_start(self.now_ns(), started);
     }
@@ -86,20 +76,13 @@ impl Trial {
             address(from).zip(address(to))
         };
         let links: Vec<_> = selection.links(&nodes).into_iter().filter_map(addresses).collect();
-        let nodes_named = ScriptedAction::Links(action, selection).nodes();
-        self.reporter.report_fault(
-            self.now_ns(),
-            action.name(),
-            nodes_named,
-            selection.to_string(),
-        );
+        self.reporter.report_action(self.now_ns(), ScriptedAction::Links(action, selection));
         self.population.network_mut().act_on_links(action, &links);
     }
 
     fn do_to_message(&mut self, action: MessageAction, message: u64) {
         if self.population.network_mut().act_on_message(action, message) {
-            let text = format!("message {message}");
-            self.reporter.report_fault(self.now_ns(), action.name(), Vec::new(), text);
+            self.reporter.report_action(self.now_ns(), ScriptedAction::Message(action, message));
         }
     }
 

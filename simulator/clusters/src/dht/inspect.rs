@@ -4,10 +4,13 @@ use dht::{Dht, Id};
 use kernel::{Endpoint, NodeId};
 
 use super::{print, reporter::HandledInput, trial::Trial};
+use crate::caption::{CaptionListener, ClientCaption};
 
 impl Trial {
     /// Starts to record the inputs of nodes, for [`Trial::take_handled_inputs`], and to report each datagram.
-    pub fn record_details(&mut self) {
+    /// `on_caption` gets the caption of each call and response.
+    pub fn record_details(&mut self, on_caption: Box<dyn Fn(ClientCaption)>) {
+        self.reporter.record_captions(CaptionListener(on_caption));
         self.population.network_mut().record_events(true);
         self.reporter.record_inputs();
     }

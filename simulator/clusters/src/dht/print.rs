@@ -7,6 +7,8 @@ use dht::{
 };
 use kernel::{Datagram, Endpoint};
 
+use crate::caption::{Caption, CaptionData};
+
 /// The first digits of an id, which are enough to distinguish it.
 #[must_use]
 pub fn short_id(id: Id) -> String {
@@ -37,6 +39,13 @@ pub(super) fn describe_outcome(outcome: Option<&Outcome>) -> String {
         Some(Outcome::Stored { copies, .. }) => format!("{copies} copies"),
         Some(other) => format!("{other:?}"),
     }
+}
+
+/// The outcome of a request as a caption, which has the same words in both languages.
+pub(super) fn caption_outcome(outcome: &Outcome) -> Caption {
+    let caption = Caption::new(["{0}"; 2], &[&describe_outcome(Some(outcome))]);
+    let Outcome::Found(item) = outcome else { return caption };
+    caption.with_data(CaptionData::Read(item.iter().map(value_number).collect()))
 }
 
 /// The kind of a datagram, and its content. `name_of` returns the number of a node.

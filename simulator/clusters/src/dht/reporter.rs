@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dht::{Outcome, Request, contact::Contact};
 use engine::{
-    Finding, MessageSource, NetworkEvent, NodeAction, Observer, OperationResult, Settings,
-    TraceEvent,
+    FaultChange, FaultDetails, Finding, MessageSource, NetworkEvent, NodeAction, Observer,
+    OperationResult, ScriptedAction, Settings, TraceEvent,
 };
 use kernel::{Datagram, Effects, Endpoint, Incarnation, Input, NodeId, PeerId};
 
 use super::{population::Population, print};
+use crate::caption::{CaptionListener, ClientCaption};
 
 /// The observer, and the numbers of the nodes.
 pub(super) struct TrialReporter {
@@ -22,6 +23,7 @@ pub(super) struct TrialReporter {
     faults: u64,
     /// The inputs of nodes, if they are recorded.
     handled_inputs: Option<Vec<HandledInput>>,
+    on_caption: Option<CaptionListener>,
 }
 
 /// An input that a node has handled.
@@ -44,6 +46,7 @@ impl TrialReporter {
             last_number: 0,
             faults: 0,
             handled_inputs: None,
+            on_caption: None,
         }
     }
 
@@ -81,7 +84,15 @@ impl TrialReporter {
     /// Reports a fault of a node.
     pub(super) fn report_node_fault(&mut self, at_ns: u64, contact: Contact, kind: &'static str) {
         let node = self.number_of(contact);
-        self.report_fault(at_ns, kind, vec![node], String::new());
+        self.faults += 1;
+        let fault = self.faults;
+        self.report(at_ns, || TraceEvent::FaultBegins {
+            fault,
+            kind,
+            nodes: vec![node],
+            change: FaultChange::Other,
+            details: FaultDetails::default(),
+        });
         if kind == "crash" {
             self.report_crash(at_ns, contact);
         }
@@ -92,20 +103,32 @@ impl TrialReporter {
         self.report(at_ns, || TraceEvent::Crashed { node });
     }
 
-    /// Reports a fault or a scripted action.
-    pub(super) fn report_fault(
-        &mut self,
-        at_ns: u64,
-        kind: &'static str,
-        nodes: Vec<NodeId>,
-        text: String,
-    ) {
-        if kind == NodeAction::Kill.name() {
-            self.stopped.extend(&nodes);
+    /// Reports a scripted action.
+    pub(super) fn report_action(&mut self, at_ns: u64, action: ScriptedAction) {
+        if let ScriptedAction::Node(NodeAction::Kill, node) = action {
+            self.stopped.insert(node);
         }
         self.faults += 1;
         let fault = self.faults;
-        self.report(at_ns, || TraceEvent::FaultBegins { fault, kind, nodes, text });
+        self.report(at_ns, || TraceEvent::FaultBegins {
+            fault,
+            kind: action.name(),
+            nodes: action.nodes(),
+            change: FaultChange::Action(action),
+            details: action.details().into(),
+        });
+    }
+
+    /// Passes the captions of all later calls and responses to a listener.
+    pub(super) fn record_captions(&mut self, listener: CaptionListener) {
+        self.on_caption = Some(listener);
+    }
+
+    /// Reports the caption of the next call or response, if there is a listener.
+    pub(super) fn report_caption(&self, make: impl FnOnce() -> ClientCaption) {
+        if let Some(CaptionListener(on_caption)) = &self.on_caption {
+            on_caption(make());
+        }
     }
 
     /// Reports that a client sends a request to a node.
@@ -117,11 +140,14 @@ impl TrialReporter {
         text: &str,
     ) {
         let node = Some(self.number_of(contact));
-        self.report(at_ns, || TraceEvent::Invoked { client, text: text.to_owned() });
+        self.report(at_ns, || TraceEvent::Invoked { client, operation: text.to_owned().into() });
         self.report(at_ns, || TraceEvent::RequestSent { client, node });
     }
 
     pub(super) fn report_response(&mut self, at_ns: u64, client: usize, outcome: Option<&Outcome>) {
+        if let Some(outcome) = outcome {
+            self.report_caption(|| ClientCaption::Response(print::caption_outcome(outcome)));
+        }
         let result =
             if outcome.is_some() { OperationResult::Done } else { OperationResult::Refused };
         self.report(at_ns, || TraceEvent::OperationEnded {

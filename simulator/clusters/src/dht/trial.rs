@@ -20,7 +20,7 @@ use super::{
     settings,
     steps::TrialStep,
 };
-use crate::Scenario;
+use crate::{Caption, ClientCaption, Scenario};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -167,7 +167,11 @@ impl Trial {
 
     pub(super) fn put(&mut self, client: usize, node: Contact, index: usize, item: Item) {
         self.puts += 1;
-        let description = format!("put {}", print::key_value(index, &item));
+        let key_value = print::key_value(index, &item);
+        self.reporter.report_caption(|| {
+            ClientCaption::Call(Caption::new(["stores {0}", "enregistre {0}"], &[&key_value]))
+        });
+        let description = format!("put {key_value}");
         let request = Request::Put { item, cas: None, republish: true };
         self.send_request(client, node, request, None, &description);
     }
@@ -176,6 +180,12 @@ impl Trial {
         self.gets += 1;
         let target = self.expected.values()[index].target;
         let request = Request::Get { target, salt: Bytes::new() };
+        self.reporter.report_caption(|| {
+            ClientCaption::Call(Caption::new(
+                ["looks up {0}", "cherche {0}"],
+                &[&print::key_name(index)],
+            ))
+        });
         self.send_request(
             client,
             node,

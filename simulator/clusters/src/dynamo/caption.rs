@@ -1,29 +1,11 @@
-//! [`ClientCaption`]: what a client does or gets, in a few words for readers.
+//! Captions for the operations of the clients.
 
-use std::{collections::BTreeSet, fmt};
+use std::collections::BTreeSet;
 
 use dynamo::{Change, Request};
 
 use super::{clients, history::ChangeId};
 use crate::Caption;
-
-/// The caption of a client's request or response.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ClientCaption {
-    /// The request that the client is about to send.
-    Call(Caption),
-    /// The response that the client is about to receive.
-    Response(Caption),
-}
-
-/// Gets each caption.
-pub(super) struct CaptionListener(pub(super) Box<dyn Fn(ClientCaption)>);
-
-impl fmt::Debug for CaptionListener {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("CaptionListener")
-    }
-}
 
 /// For example `writes key0 = 17`. A change writes its own number.
 pub(super) fn caption_call(request: &Request, id: Option<ChangeId>) -> Caption {
@@ -41,13 +23,8 @@ pub(super) fn caption_call(request: &Request, id: Option<ChangeId>) -> Caption {
 
 /// For example `done` or, for a read, the values.
 pub(super) fn caption_response(is_change: bool, shown: &BTreeSet<ChangeId>) -> Caption {
-    let values: Vec<String> = shown.iter().map(ToString::to_string).collect();
-    match &values[..] {
-        _ if is_change => Caption::done(),
-        [] => Caption::new(["no value", "aucune valeur"], &[]),
-        [value] => Caption::new(["{0}"; 2], &[value]),
-        [values @ .., last] => {
-            Caption::new(["{0} and {1}", "{0} et {1}"], &[&values.join(", "), last])
-        }
+    if is_change {
+        return Caption::done();
     }
+    Caption::read(shown.iter().map(ToString::to_string).collect())
 }

@@ -10,12 +10,12 @@ use engine::{ClientSettings, Counters, Finding, OperationResult, Tally, TraceEve
 use kernel::{Bytes, Node, NodeId, Rng, Ticket, Wire};
 
 use super::{
-    SECOND,
-    caption::{self, CaptionListener, ClientCaption},
+    SECOND, caption,
     history::{Acknowledgement, ChangeId, History, SentChange},
     operator::LAST_WRITE_WINS,
     trial::Trial,
 };
+use crate::caption::{CaptionListener, ClientCaption};
 
 /// After this time, a client gives up a request: its node may have crashed.
 const TIMEOUT_NS: u64 = 8 * SECOND;
@@ -307,7 +307,7 @@ impl Trial {
                 Some(id) => format!("change {id} of {}", name(&key)),
                 None => format!("read {}", name(&key)),
             };
-            TraceEvent::Invoked { client: number, text }
+            TraceEvent::Invoked { client: number, operation: text.into() }
         });
         self.network.report(|| TraceEvent::RequestSent { client: number, node: Some(node) });
         let ticket = self.network.request(node, request).expect("the node runs");

@@ -1,7 +1,8 @@
 //! The faults of a run: crashes, partitions, cut links and full disks, and scripted actions.
 
 use engine::{
-    ClientAction, LinkAction, NodeAction, ScheduledAction, ScriptedAction, Settings, TraceEvent,
+    ClientAction, FaultChange, LinkAction, NodeAction, ScheduledAction, ScriptedAction, Settings,
+    TraceEvent,
 };
 use kernel::{NodeId, Rng};
 
@@ -145,19 +146,17 @@ impl Trial {
         }
     }
 
-    fn perform_action(&mut self, action: ScriptedAction) {
-        let kind = action.name();
-        let nodes = action.nodes();
-        match action {
+    fn perform_action(&mut self, scripted: ScriptedAction) {
+        match scripted {
             ScriptedAction::Node(NodeAction::Kill, node) => self.stop(node),
             ScriptedAction::Node(NodeAction::Start, node) => self.start(node),
             ScriptedAction::Links(action, selection) => {
-                self.report_fault(kind, nodes, selection.to_string());
+                self.report_action(scripted, scripted.details());
                 self.network.act_on_links(action, &selection.links(&self.nodes));
             }
             ScriptedAction::Message(action, message) => {
                 if self.network.act_on_message(action, message) {
-                    self.report_fault(kind, nodes, format!("message {message}"));
+                    self.report_action(scripted, scripted.details());
                 }
             }
             ScriptedAction::Client(action, client, node) => {
@@ -170,7 +169,7 @@ impl Trial {
 
     pub(super) fn stop(&mut self, node: NodeId) {
         if self.network.is_running(node) {
-            self.report_fault(NodeAction::Kill.name(), vec![node], String::new());
+            self.report_action(ScriptedAction::Node(NodeAction::Kill, node), String::new());
             self.network.crash(node);
         }
     }
@@ -221,6 +220,24 @@ impl Trial {
 
     pub(super) fn report_fault(&mut self, kind: &'static str, nodes: Vec<NodeId>, text: String) {
         let fault = self.faults.drawn;
-        self.network.report(|| TraceEvent::FaultBegins { fault, kind, nodes, text });
+        self.network.report(|| TraceEvent::FaultBegins {
+            fault,
+            kind,
+            nodes,
+            change: FaultChange::Other,
+            details: text.into(),
+        });
+    }
+
+    /// Reports a scripted action, or a random fault that does the same.
+    pub(super) fn report_action(&mut self, action: ScriptedAction, text: String) {
+        let fault = self.faults.drawn;
+        self.network.report(|| TraceEvent::FaultBegins {
+            fault,
+            kind: action.name(),
+            nodes: action.nodes(),
+            change: FaultChange::Action(action),
+            details: text.into(),
+        });
     }
 }

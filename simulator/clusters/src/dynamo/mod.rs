@@ -38,7 +38,7 @@ mod value_tests;
 
 use engine::{Finding, Observer, Settings};
 
-pub use self::{caption::ClientCaption, trial::Trial};
+pub use self::trial::Trial;
 use crate::{ClientHistory, FoundBug, RunOutcome, Scenario, panics};
 
 pub(crate) use faults::rejection;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use dynamo::{AdminRequest, MemberState, Query, QueryResult, Request, Status};
-use engine::{NodeAction, Tally};
+use engine::{NodeAction, ScriptedAction, Tally};
 use kernel::{Bytes, Member, Membership, Node, NodeId, Rng};
 
 use super::{SECOND, trial::Trial};
@@ -141,9 +141,8 @@ impl Trial {
         self.operator.lost.insert(node);
         let (by, member) = self.add_node();
         self.operator.replaced += 1;
-        self.report_fault(
-            NodeAction::Kill.name(),
-            vec![node],
+        self.report_action(
+            ScriptedAction::Node(NodeAction::Kill, node),
             format!("for ever, node {by} replaces it"),
         );
         self.operator.decisions.push(AdminRequest::Replace { node, by, member });

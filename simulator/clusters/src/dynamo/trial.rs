@@ -19,7 +19,6 @@ use kernel::{Membership, Node, NodeId, ReadView, Rng, StateMachine, Wire};
 use super::{
     NEVER_NS, SECOND, USUAL_REPLICAS,
     backups::Backups,
-    caption::{CaptionListener, ClientCaption},
     clients::{self, Clients},
     faults::Faults,
     growth::{self, HealthyCluster},
@@ -29,7 +28,10 @@ use super::{
     sequences::{self, Sequences},
     shopper::{CART, Shopper},
 };
-use crate::Scenario;
+use crate::{
+    Scenario,
+    caption::{CaptionListener, ClientCaption},
+};
 
 /// How long the cluster may take after the last fault until all keys have moved, replicas are equal and tombstones are
 /// removed.

@@ -2,8 +2,10 @@
 
 use engine::RegisterCall;
 use history_checker::{OpInput, OpOutput};
+use kernel::{Bytes, Wire};
+use kv::Command;
 
-use crate::caption::{Caption, value_text};
+use crate::caption::{Caption, WrittenValue, value_text};
 
 /// For example `writes key1 = 17`.
 pub(crate) fn caption_call(call: &RegisterCall) -> Caption {
@@ -27,8 +29,9 @@ pub(crate) fn caption_call(call: &RegisterCall) -> Caption {
 /// For example `done` or, for a read, the value.
 pub(crate) fn caption_response(call: &RegisterCall, response: &OpOutput) -> Caption {
     match (response, &call.call) {
-        (OpOutput::Found(Some(value)), _) => Caption::new(["{0}"; 2], &[&value_text(value)]),
-        (OpOutput::Found(None), _) => Caption::new(["no value", "aucune valeur"], &[]),
+        (OpOutput::Found(value), _) => {
+            Caption::read(value.iter().map(|value| value_text(value)).collect())
+        }
         (OpOutput::Written | OpOutput::Deleted(true), _) => Caption::done(),
         (OpOutput::Deleted(false), _) => {
             Caption::new(["there was no value", "il n'y avait aucune valeur"], &[])
@@ -39,4 +42,13 @@ pub(crate) fn caption_response(call: &RegisterCall, response: &OpOutput) -> Capt
         }
         (OpOutput::Mismatch, _) => Caption::new(["refused, it exists", "refusé, elle existe"], &[]),
     }
+}
+
+/// What a command of the key/value store writes, if it is a simulated client's plain write.
+pub(super) fn written_value(command: &[u8]) -> Option<WrittenValue> {
+    let Ok(Command::Put { key, value, .. }) = Command::from_bytes(Bytes::copy_from_slice(command))
+    else {
+        return None;
+    };
+    Some(WrittenValue { key: value_text(&key), value: value_text(&value).parse().ok()? })
 }

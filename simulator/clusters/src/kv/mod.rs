@@ -12,7 +12,10 @@ use kernel::{Bytes, ReadView, Rng, Session, Wire};
 use kv::{Command, Expect, KvMachine, Query, Response};
 use raft::{Request, print::Printer};
 
-use crate::{caption::Caption, system::System};
+use crate::{
+    caption::{Caption, WrittenValue},
+    system::System,
+};
 pub(crate) use caption::{caption_call, caption_response};
 use leases::LeaseCheck;
 use permissions::KnownPermissions;
@@ -111,6 +114,10 @@ impl System for Kv {
             other => return Err(format!("{other:?}")),
         };
         if call.fits(&output) { Ok(output) } else { Err(format!("{output:?}")) }
+    }
+
+    fn written_value(command: &[u8]) -> Option<WrittenValue> {
+        caption::written_value(command)
     }
 
     fn caption_call(call: &RegisterCall) -> Caption {

@@ -308,14 +308,16 @@ impl PageRecorder {
 
     fn record_fault(&mut self, at_ns: u64, event: &TraceEvent) {
         match event {
-            TraceEvent::FaultBegins { fault, kind, nodes, text } => self.faults.push(FaultSpan {
-                number: *fault,
-                begin_ns: at_ns,
-                end_ns: None,
-                kind,
-                nodes: nodes.clone(),
-                text: text.clone(),
-            }),
+            TraceEvent::FaultBegins { fault, kind, nodes, details, .. } => {
+                self.faults.push(FaultSpan {
+                    number: *fault,
+                    begin_ns: at_ns,
+                    end_ns: None,
+                    kind,
+                    nodes: nodes.clone(),
+                    text: details.to_string(),
+                });
+            }
             TraceEvent::FaultEnds { fault } => {
                 let span = self.faults.iter_mut().rev().find(|span| span.number == *fault);
                 if let Some(span) = span {
@@ -328,12 +330,12 @@ impl PageRecorder {
 
     fn record_client_event(&mut self, at_ns: u64, event: &TraceEvent) {
         match event {
-            TraceEvent::Invoked { client, text } => {
+            TraceEvent::Invoked { client, operation } => {
                 self.open_operations.insert(*client, self.operations.len());
                 self.operations.push(ClientOperation {
                     client: *client,
                     begin_ns: at_ns,
-                    text: crate::trace::without_padding(text),
+                    text: crate::trace::without_padding(&operation.to_string()),
                     requests: Vec::new(),
                     end: None,
                 });

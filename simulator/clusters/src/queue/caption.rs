@@ -3,7 +3,7 @@
 use history_checker::queue::{QueueInput, QueueOutput, TakenTask};
 
 use super::{request::MILLISECOND, workers::QueueCall};
-use crate::caption::{Caption, REFUSED, join_names, value_text};
+use crate::caption::{Caption, CaptionData, REFUSED, join_names, value_text};
 
 /// How many tasks are listed by name. More are only counted.
 const NAMED_TASKS_MAX: usize = 3;
@@ -78,6 +78,7 @@ pub(super) fn caption_response(call: &QueueCall, response: &QueueOutput) -> Capt
             let name = |task: &TakenTask| task.delivery.task.clone();
             caption_tasks(&tasks.iter().map(name).collect::<Vec<_>>())
                 .unwrap_or_else(|| words(["nothing to do", "rien à faire"]))
+                .with_data(CaptionData::Taken(tasks.clone()))
         }
         QueueOutput::WaitsForRetry { until_ns: None } => {
             words(["it is ready again", "elle est de nouveau prête"])

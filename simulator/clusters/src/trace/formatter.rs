@@ -180,7 +180,7 @@ impl TraceFormatter {
 
     fn format_process_event(&mut self, at_ns: u64, event: &TraceEvent) {
         let (node, text) = match event {
-            TraceEvent::Recovered { node, text } => (
+            TraceEvent::Recovered { node, text, .. } => (
                 node.node,
                 format!("{} recovers as incarnation {}: {text}", node.node, node.incarnation),
             ),
@@ -194,7 +194,8 @@ impl TraceFormatter {
 
     fn format_fault(&mut self, at_ns: u64, event: &TraceEvent) {
         match event {
-            TraceEvent::FaultBegins { fault, kind, nodes, text } => {
+            TraceEvent::FaultBegins { fault, kind, nodes, details, .. } => {
+                let text = details.to_string();
                 let lane =
                     if let [node] = nodes[..] { Lane::Node(node) } else { Lane::Environment };
                 let description = format!("fault {fault}: {kind} of {}", join_nodes(nodes));
@@ -221,8 +222,8 @@ impl TraceFormatter {
 
     fn format_client_event(&mut self, at_ns: u64, event: &TraceEvent) {
         match event {
-            TraceEvent::Invoked { client, text } => {
-                self.operations.insert(*client, without_padding(text));
+            TraceEvent::Invoked { client, operation } => {
+                self.operations.insert(*client, without_padding(&operation.to_string()));
             }
             TraceEvent::RequestSent { client, node } => {
                 let receiver = node.map_or_else(|| "no node".into(), |node| node.to_string());

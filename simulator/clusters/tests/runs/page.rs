@@ -114,7 +114,10 @@ fn a_finding_is_shown_first_and_is_escaped() {
     let term = Term(4);
     recorder
         .observe(2_000, &TraceEvent::RoleChanged { node: me, role, term, leader: Some(NodeId(1)) });
-    recorder.observe(3_000, &TraceEvent::Invoked { client: 0, text: "key1 read".into() });
+    recorder.observe(
+        3_000,
+        &TraceEvent::Invoked { client: 0, operation: "key1 read".to_owned().into() },
+    );
     recorder.observe(3_000, &TraceEvent::RequestSent { client: 0, node: Some(NodeId(1)) });
     let ended = TraceEvent::OperationEnded {
         client: 0,

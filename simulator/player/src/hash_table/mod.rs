@@ -38,7 +38,7 @@ impl HashTable {
     ) -> Self {
         let mut trial = Trial::new(scenario, Some(observer));
         if event_log.is_enabled() {
-            trial.record_details();
+            trial.record_details(event_log.caption_listener());
         }
         for (node, id) in trial.upcoming_nodes() {
             event_log.push(|| {
@@ -100,6 +100,7 @@ impl Playable for HashTable {
         let printer = Printer { command: print::command_label };
         Wording {
             printer,
+            written_value: |_| None,
             node_starts: &sentences::NODE_STARTS,
             node_stops: &sentences::NODE_DISAPPEARS,
         }

@@ -105,7 +105,7 @@ impl LookupState {
                 ContactState::Replied => "answered",
                 ContactState::Failed => "silent",
             };
-            json!([node.0, state, shared_bits])
+            json!({ "id": node.0, "state": state, "sharedBits": shared_bits })
         };
         json!({
             "number": self.number,

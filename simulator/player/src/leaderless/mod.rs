@@ -11,16 +11,12 @@ mod node_state;
 
 use std::{collections::BTreeMap, rc::Rc};
 
-use clusters::{
-    Scenario,
-    dynamo::{ClientCaption, Trial},
-};
+use clusters::{Scenario, dynamo::Trial};
 use engine::{Finding, Observer};
 use kernel::{Input, NodeId};
 use raft::print::{self, Printer};
 
 use crate::{
-    client_view::SentCall,
     observed_cluster::{EventLog, LoggedEvent},
     player::{Playable, ScenarioRun, Wording},
     sentences::{NODE_CRASHES, leaderless as sentences},
@@ -45,15 +41,7 @@ impl LeaderlessStore {
     ) -> Self {
         let mut trial = Trial::new(scenario, Some(observer));
         if event_log.is_enabled() {
-            let captions = event_log.clone();
-            trial.record_details(Box::new(move |caption| {
-                captions.push(|| match caption {
-                    ClientCaption::Call(call) => {
-                        LoggedEvent::CallMade(SentCall { call, serial: None })
-                    }
-                    ClientCaption::Response(response) => LoggedEvent::ResponseDecoded(response),
-                });
-            }));
+            trial.record_details(event_log.caption_listener());
         }
         Self { trial, nodes: BTreeMap::new(), shown_key: 0, event_log: event_log.clone() }
     }
@@ -128,6 +116,11 @@ impl Playable for LeaderlessStore {
     fn wording(&self) -> Wording {
         // No entry of a log is shown, so this printer never gets one.
         let printer = Printer { command: print::command_label };
-        Wording { printer, node_starts: &sentences::NODE_STARTS, node_stops: &NODE_CRASHES }
+        Wording {
+            printer,
+            written_value: |_| None,
+            node_starts: &sentences::NODE_STARTS,
+            node_stops: &NODE_CRASHES,
+        }
     }
 }

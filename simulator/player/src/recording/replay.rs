@@ -6,7 +6,7 @@ use clusters::{RaftNode, catch_panic, trace::Lane};
 use engine::{Finding, SendOutcome, TraceEvent};
 use kernel::{Effect, Input, Instant, Node, NodeId, PeerId};
 use raft::{
-    Message, Request,
+    Message, MessageBody, Request,
     print::{Printer, message_kind},
 };
 use replica::DurabilityGate;
@@ -217,6 +217,9 @@ impl RecordedCluster {
             return;
         }
         // Requests that arrive together are one event.
+        let is_read =
+            |input: &Input<_, _>| matches!(input, Input::Request { request: Request::Read, .. });
+        let mut are_reads = is_read(&input);
         let mut requests = vec![self.describe_request(&input)];
         self.replay_input(index, now, input, true);
         while let Some((_, Event::Input(node, position))) = self.schedule.events.get(self.next)
@@ -227,10 +230,12 @@ impl RecordedCluster {
             let input = input.clone();
             self.next += 1;
             let is_shown = requests.len() < REQUESTS_MAX;
+            // More reads than can be shown are counted, like other requests.
+            are_reads &= is_shown && is_read(&input);
             requests.push(if is_shown { self.describe_request(&input) } else { String::new() });
             self.replay_input(index, now, input, is_shown);
         }
-        self.explain_requests(index, &requests);
+        self.explain_requests(index, &requests, are_reads);
     }
 
     fn describe_request(&self, input: &Input<Message, Request>) -> String {
@@ -242,10 +247,9 @@ impl RecordedCluster {
         }
     }
 
-    fn explain_requests(&self, index: usize, requests: &[String]) {
+    fn explain_requests(&self, index: usize, requests: &[String], are_reads: bool) {
         let number = self.numbers.of(self.recordings[index].me.node);
         let shown = requests[..requests.len().min(REQUESTS_MAX)].join(", ");
-        let are_reads = requests.iter().all(|request| request == "read");
         let explanation = match requests.len() {
             _ if are_reads => Explanation::new(&sentences::RECEIVES_READS, &[&number]),
             1 => Explanation::new(&sentences::RECEIVES_REQUEST, &[&number, &shown]),
@@ -373,7 +377,11 @@ impl RecordedCluster {
         }
         let kind = message_kind(message);
         // Skip old heartbeats, because their steps are not kept.
-        if !self.is_recent() && kind.starts_with("Heartbeat") {
+        let is_heartbeat = matches!(
+            message.body,
+            MessageBody::Heartbeat { .. } | MessageBody::HeartbeatReply { .. }
+        );
+        if is_heartbeat && !self.is_recent() {
             return;
         }
         let id = self.messages;
@@ -428,6 +436,7 @@ impl Playable for RecordedCluster {
     fn wording(&self) -> Wording {
         Wording {
             printer: self.printer,
+            written_value: |_| None,
             node_starts: &sentences::NODE_STARTS,
             node_stops: &sentences::NODE_CRASHES,
         }

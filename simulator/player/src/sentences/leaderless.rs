@@ -34,75 +34,85 @@ rules! {
 }
 
 sentences! {
-    NODE_STARTS: Notable, None, "systems/dynamo/src/node/mod.rs#new",
-        "Node {0} starts. It serves clients as soon as another node has sent a message.",
-        "Le nœud {0} démarre. Il répond aux clients dès qu'un autre nœud lui a envoyé un message.";
+    NODE_STARTS(node): Notable, None, "systems/dynamo/src/node/mod.rs#new",
+        "Node {node} starts. It serves clients as soon as another node has sent a message.",
+        "Le nœud {node} démarre. Il répond aux clients dès qu'un autre nœud lui a envoyé un message.";
 
     // Requests.
-    READS: Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#start_read",
-        "Node {0} reads {1}. It asks the nodes that store this key: {2}.",
-        "Le nœud {0} lit {1}. Il interroge les nœuds qui stockent cette clé : {2}.";
-    FORWARDS: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/forward.rs#forward",
-        "Node {0} does not store {1}. It forwards the write to a node that does: {2}.",
-        "Le nœud {0} ne stocke pas {1}. Il transmet l'écriture à un nœud qui la stocke : {2}.";
-    LOOKS_FOR_REPLICA: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/forward.rs#route_change",
-        "Node {0} does not store {1}. It first checks which of the key's replicas still responds: {2}.",
-        "Le nœud {0} ne stocke pas {1}. Il cherche d'abord lequel des nœuds qui la stockent répond encore : {2}.";
-    WRITES: Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#make_change",
-        "Node {0} writes {1} to its own disk.",
-        "Le nœud {0} écrit {1} sur son propre disque.";
-    SENDS_WRITE: Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#take_own_part",
-        "Node {0} sends the new value of {1} to other nodes: {2}.",
-        "Le nœud {0} envoie la nouvelle valeur de {1} à d'autres nœuds : {2}.";
-    ASKS_OTHERS: TurningPoint, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/coordinate.rs#handle_late",
-        "Some nodes that store {1} have not responded to node {0}. It asks fallback nodes to store the value in their \
-         place: {2}.",
-        "Certains nœuds qui stockent {1} n'ont pas répondu au nœud {0}. Il demande à des nœuds de secours de stocker \
-         la valeur à leur place : {2}.";
-    RESPONDS: TurningPoint, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#respond_to_operation",
-        "Enough nodes have taken part: {1}. Node {0} responds to its client.",
-        "Assez de nœuds ont participé : {1}. Le nœud {0} répond à son client.";
-    HAS_TOO_FEW: TurningPoint, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#end_operation",
-        "Only {1} of the {2} needed nodes have responded to node {0} in time.",
-        "Seuls {1} des {2} nœuds nécessaires ont répondu à temps au nœud {0}.";
+    READS(node, key, others): Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#start_read",
+        "Node {node} reads {key}. It asks the nodes that store this key: {others}.",
+        "Le nœud {node} lit {key}. Il interroge les nœuds qui stockent cette clé : {others}.";
+    FORWARDS(node, key, others): Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/forward.rs#forward",
+        "Node {node} does not store {key}. It forwards the write to a node that does: {others}.",
+        "Le nœud {node} ne stocke pas {key}. Il transmet l'écriture à un nœud qui la stocke : {others}.";
+    LOOKS_FOR_REPLICA(node, key, others):
+        Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/forward.rs#route_change",
+        "Node {node} does not store {key}. It first checks which of the key's replicas still responds: {others}.",
+        "Le nœud {node} ne stocke pas {key}. Il cherche d'abord lequel des nœuds qui la stockent répond encore : \
+         {others}.";
+    WRITES(node, key): Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#make_change",
+        "Node {node} writes {key} to its own disk.", "Le nœud {node} écrit {key} sur son propre disque.";
+    SENDS_WRITE(node, key, others): Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#take_own_part",
+        "Node {node} sends the new value of {key} to other nodes: {others}.",
+        "Le nœud {node} envoie la nouvelle valeur de {key} à d'autres nœuds : {others}.";
+    ASKS_OTHERS(node, key, others):
+        TurningPoint, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/coordinate.rs#handle_late",
+        "Some nodes that store {key} have not responded to node {node}. It asks fallback nodes to store the value in \
+         their place: {others}.",
+        "Certains nœuds qui stockent {key} n'ont pas répondu au nœud {node}. Il demande à des nœuds de secours de \
+         stocker la valeur à leur place : {others}.";
+    RESPONDS(node, others): TurningPoint, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#respond_to_operation",
+        "Enough nodes have taken part: {others}. Node {node} responds to its client.",
+        "Assez de nœuds ont participé : {others}. Le nœud {node} répond à son client.";
+    HAS_TOO_FEW(node, count, needed):
+        TurningPoint, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#end_operation",
+        "Only {count} of the {needed} needed nodes have responded to node {node} in time.",
+        "Seuls {count} des {needed} nœuds nécessaires ont répondu à temps au nœud {node}.";
 
     // What nodes store.
-    STORES: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/coordinate.rs#join_objects",
-        "Node {0} stores the value of {1} that node {2} has sent.",
-        "Le nœud {0} stocke la valeur de {1} que le nœud {2} a envoyée.";
-    KEEPS_HINT: TurningPoint, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/coordinate.rs#join_objects",
-        "Node {0} does not store {1} itself. It keeps the value for nodes that cannot be reached: {2}. This is a hint.",
-        "Le nœud {0} ne stocke pas {1} lui-même. Il garde la valeur pour des nœuds injoignables : {2}. C'est un \
-         « hint ».";
-    HAS_SIBLINGS: TurningPoint, Some(&SIBLINGS), "systems/dynamo/src/value/mod.rs#join",
-        "Node {0} now has several values for {1}: {2}. Their clients had not seen each other's write, so no value \
-         replaces another.",
-        "Le nœud {0} a maintenant plusieurs valeurs pour {1} : {2}. Leurs clients n'avaient pas vu l'écriture de \
-         l'autre : aucune ne remplace une autre.";
-    REPAIRS: TurningPoint, Some(&READ_REPAIR), "systems/dynamo/src/node/coordinate.rs#end_operation",
-        "The read has shown that some nodes have an older version of {1}. Node {0} sends them the newer one: {2}.",
-        "La lecture a montré que certains nœuds ont une version plus ancienne de {1}. Le nœud {0} leur envoie la plus \
-         récente : {2}.";
+    STORES(node, key, peer): Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/coordinate.rs#join_objects",
+        "Node {node} stores the value of {key} that node {peer} has sent.",
+        "Le nœud {node} stocke la valeur de {key} que le nœud {peer} a envoyée.";
+    KEEPS_HINT(node, key, others):
+        TurningPoint, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/coordinate.rs#join_objects",
+        "Node {node} does not store {key} itself. It keeps the value for nodes that cannot be reached: {others}. This \
+         is a hint.",
+        "Le nœud {node} ne stocke pas {key} lui-même. Il garde la valeur pour des nœuds injoignables : {others}. C'est \
+         un « hint ».";
+    HAS_SIBLINGS(node, key, siblings): TurningPoint, Some(&SIBLINGS), "systems/dynamo/src/value/mod.rs#join",
+        "Node {node} now has several values for {key}: {siblings}. Their clients had not seen each other's write, so \
+         no value replaces another.",
+        "Le nœud {node} a maintenant plusieurs valeurs pour {key} : {siblings}. Leurs clients n'avaient pas vu \
+         l'écriture de l'autre : aucune ne remplace une autre.";
+    REPAIRS(node, key, others): TurningPoint, Some(&READ_REPAIR), "systems/dynamo/src/node/coordinate.rs#end_operation",
+        "The read has shown that some nodes have an older version of {key}. Node {node} sends them the newer one: \
+         {others}.",
+        "La lecture a montré que certains nœuds ont une version plus ancienne de {key}. Le nœud {node} leur envoie la \
+         plus récente : {others}.";
 
     // How replicas converge.
-    FINDS_DIFFERENCE: Notable, Some(&ANTI_ENTROPY), "systems/dynamo/src/node/anti_entropy.rs#compare_partitions",
-        "Node {0} and node {1} store the same keys, but their hashes differ. They look for the keys that differ.",
-        "Le nœud {0} et le nœud {1} stockent les mêmes clés, mais leurs empreintes diffèrent. Ils cherchent les clés \
-         en cause.";
-    SENDS_DIFFERENCE: TurningPoint, Some(&ANTI_ENTROPY), "systems/dynamo/src/node/anti_entropy.rs#compare_keys",
-        "Node {0} has a different version of {1} than node {2}, and sends its own.",
-        "Le nœud {0} a une autre version de {1} que le nœud {2}, et lui envoie la sienne.";
-    RETURNS_HINT: TurningPoint, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/hand_off.rs#send_lacking",
-        "Node {0} delivers its hint: it sends {1} to the node that should have it, node {2}.",
-        "Le nœud {0} livre son « hint » : il envoie {1} au nœud qui doit l'avoir, le nœud {2}.";
-    REMOVES_HINT: Notable, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/hand_off.rs#take_hand_off",
-        "All replicas of {1} have received the hint that node {0} kept for them, so node {0} deletes its copy.",
-        "Tous les réplicas de {1} ont reçu le « hint » que le nœud {0} gardait pour eux : le nœud {0} \
-         supprime donc sa copie.";
-    SUSPECTS: Notable, Some(&FAILURE_DETECTION), "systems/dynamo/src/node/members.rs#is_suspected",
-        "Node {0} has not heard from some nodes for three seconds: {1}. It stops sending them requests.",
-        "Le nœud {0} n'a plus de nouvelles de certains nœuds depuis trois secondes : {1}. Il ne les interroge plus.";
-    HEARS_AGAIN: Notable, Some(&FAILURE_DETECTION), "systems/dynamo/src/node/members.rs#hear_from",
-        "Node {0} hears again from nodes that were silent: {1}.",
-        "Le nœud {0} a de nouveau des nouvelles de nœuds qui se taisaient : {1}.";
+    FINDS_DIFFERENCE(node, peer):
+        Notable, Some(&ANTI_ENTROPY), "systems/dynamo/src/node/anti_entropy.rs#compare_partitions",
+        "Node {node} and node {peer} store the same keys, but their hashes differ. They look for the keys that differ.",
+        "Le nœud {node} et le nœud {peer} stockent les mêmes clés, mais leurs empreintes diffèrent. Ils cherchent les \
+         clés en cause.";
+    SENDS_DIFFERENCE(node, key, peer):
+        TurningPoint, Some(&ANTI_ENTROPY), "systems/dynamo/src/node/anti_entropy.rs#compare_keys",
+        "Node {node} has a different version of {key} than node {peer}, and sends its own.",
+        "Le nœud {node} a une autre version de {key} que le nœud {peer}, et lui envoie la sienne.";
+    RETURNS_HINT(node, key, peer):
+        TurningPoint, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/hand_off.rs#send_lacking",
+        "Node {node} delivers its hint: it sends {key} to the node that should have it, node {peer}.",
+        "Le nœud {node} livre son « hint » : il envoie {key} au nœud qui doit l'avoir, le nœud {peer}.";
+    REMOVES_HINT(node, key): Notable, Some(&HINTED_HANDOFF), "systems/dynamo/src/node/hand_off.rs#take_hand_off",
+        "All replicas of {key} have received the hint that node {node} kept for them, so node {node} deletes its copy.",
+        "Tous les réplicas de {key} ont reçu le « hint » que le nœud {node} gardait pour eux : le nœud {node} supprime \
+         donc sa copie.";
+    SUSPECTS(node, others): Notable, Some(&FAILURE_DETECTION), "systems/dynamo/src/node/members.rs#is_suspected",
+        "Node {node} has not heard from some nodes for three seconds: {others}. It stops sending them requests.",
+        "Le nœud {node} n'a plus de nouvelles de certains nœuds depuis trois secondes : {others}. Il ne les interroge \
+         plus.";
+    HEARS_AGAIN(node, others): Notable, Some(&FAILURE_DETECTION), "systems/dynamo/src/node/members.rs#hear_from",
+        "Node {node} hears again from nodes that were silent: {others}.",
+        "Le nœud {node} a de nouveau des nouvelles de nœuds qui se taisaient : {others}.";
 }

@@ -93,9 +93,13 @@ rules! {
 }
 
 macro_rules! sentences {
-    ($($name:ident: $importance:ident, $rule:expr, $code:literal, $english:literal, $french:literal;)*) => {
+    ($(
+        $name:ident($($parameter:ident),*): $importance:ident, $rule:expr, $code:literal,
+        $english:literal, $french:literal;
+    )*) => {
         $(pub(crate) static $name: Sentence = Sentence {
             name: stringify!($name),
+            parameters: &[$(stringify!($parameter)),*],
             text: [$english, $french],
             importance: Importance::$importance,
             rule: $rule,
@@ -112,309 +116,294 @@ pub(crate) mod leaderless;
 
 sentences! {
     // Elections.
-    STARTS_PRE_VOTE: Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#start_pre_vote",
-        "The election timeout of node {0} has expired. It asks the others whether they would vote for it.",
-        "Le délai d'élection du nœud {0} a expiré. Il demande aux autres s'ils voteraient pour lui.";
-    BECOMES_CANDIDATE: Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#campaign",
-        "A majority would vote for node {0}. It becomes a candidate in term {1}, votes for itself and requests the \
-         votes of the others.",
-        "Une majorité voterait pour le nœud {0}. Il devient candidat pour le mandat {1}, vote pour lui-même et demande \
-         leur voix aux autres.";
-    BECOMES_CANDIDATE_BY_TRANSFER: Notable, Some(&PRE_VOTE), "core/raft/src/transfer.rs#on_timeout_now",
-        "The leader transfers its leadership to node {0}, which becomes a candidate in term {1} at once.",
-        "Le leader transfère son rôle au nœud {0}, qui devient aussitôt candidat pour le mandat {1}.";
-    GRANTS_PRE_VOTE: Routine, Some(&PRE_VOTE), "core/raft/src/election.rs#on_pre_vote",
-        "Node {0} would vote for node {1}.",
-        "Le nœud {0} voterait pour le nœud {1}.";
-    GRANTS_VOTE: Notable, Some(&DURABLE_FIRST), "core/raft/src/election.rs#on_vote",
-        "Node {0} votes for node {1} in term {2}. It responds once the vote is on its disk.",
-        "Le nœud {0} vote pour le nœud {1} dans le mandat {2}. Il répond dès que cette voix est sur son disque.";
-    REJECTS_EARLIER_TERM: Notable, Some(&LATER_TERM), "core/raft/src/election.rs#on_earlier_term",
-        "Node {0} does not vote for node {1}: the vote request is from an earlier term, and node {0} is in term {2}.",
-        "Le nœud {0} ne vote pas pour le nœud {1} : la demande date d'un mandat antérieur, et le nœud {0} en est au \
-         mandat {2}.";
-    REJECTS_LEADER_ACTIVE: Notable, Some(&LEADER_ACTIVE), "core/raft/src/election.rs#hears_from_leader",
-        "Node {0} does not support an election of node {1}: it has just heard from a leader.",
-        "Le nœud {0} ne soutient pas l'élection du nœud {1} : il vient de recevoir un message d'un leader.";
-    REJECTS_TERM_HAS_LEADER: Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote",
-        "Node {0} does not vote for node {1}: this term already has a leader.",
-        "Le nœud {0} ne vote pas pour le nœud {1} : ce mandat a déjà un leader.";
-    REJECTS_ALREADY_VOTED: Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote",
-        "Node {0} does not vote for node {1}: it has already voted for node {2} in this term.",
-        "Le nœud {0} ne vote pas pour le nœud {1} : il a déjà voté pour le nœud {2} dans ce mandat.";
-    REJECTS_LOG_UNCERTAIN: Notable, Some(&DAMAGED_LOG), "core/raft/src/election.rs#may_vote",
-        "Node {0} does not vote for node {1}: its own log is damaged, or a snapshot is replacing it.",
-        "Le nœud {0} ne vote pas pour le nœud {1} : son propre journal est endommagé, ou un instantané est en train de \
-         le remplacer.";
-    REJECTS_OUTDATED_LOG: Notable, Some(&UP_TO_DATE_LOG), "core/raft/src/election.rs#on_vote",
-        "Node {0} does not vote for node {1}, because its own log is more up to date. Its last entry is {2} of term \
-         {3}, and the candidate's last entry is {4} of term {5}.",
-        "Le nœud {0} ne vote pas pour le nœud {1}, car son propre journal est plus à jour. Sa dernière entrée est la \
-         {2}, du mandat {3}, et la dernière entrée du candidat est la {4}, du mandat {5}.";
+    STARTS_PRE_VOTE(node, term): Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#start_pre_vote",
+        "The election timeout of node {node} has expired. It asks the others whether they would vote for it.",
+        "Le délai d'élection du nœud {node} a expiré. Il demande aux autres s'ils voteraient pour lui.";
+    BECOMES_CANDIDATE(node, term): Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#campaign",
+        "A majority would vote for node {node}. It becomes a candidate in term {term}, votes for itself and requests \
+         the votes of the others.",
+        "Une majorité voterait pour le nœud {node}. Il devient candidat pour le mandat {term}, vote pour lui-même et \
+         demande leur voix aux autres.";
+    BECOMES_CANDIDATE_BY_TRANSFER(node, term): Notable, Some(&PRE_VOTE), "core/raft/src/transfer.rs#on_timeout_now",
+        "The leader transfers its leadership to node {node}, which becomes a candidate in term {term} at once.",
+        "Le leader transfère son rôle au nœud {node}, qui devient aussitôt candidat pour le mandat {term}.";
+    GRANTS_PRE_VOTE(node, candidate): Routine, Some(&PRE_VOTE), "core/raft/src/election.rs#on_pre_vote",
+        "Node {node} would vote for node {candidate}.", "Le nœud {node} voterait pour le nœud {candidate}.";
+    GRANTS_VOTE(node, candidate, term): Notable, Some(&DURABLE_FIRST), "core/raft/src/election.rs#on_vote",
+        "Node {node} votes for node {candidate} in term {term}. It responds once the vote is on its disk.",
+        "Le nœud {node} vote pour le nœud {candidate} dans le mandat {term}. Il répond dès que cette voix est sur son \
+         disque.";
+    REJECTS_EARLIER_TERM(node, candidate, term):
+        Notable, Some(&LATER_TERM), "core/raft/src/election.rs#on_earlier_term",
+        "Node {node} does not vote for node {candidate}: the vote request is from an earlier term, and node {node} is \
+         in term {term}.",
+        "Le nœud {node} ne vote pas pour le nœud {candidate} : la demande date d'un mandat antérieur, et le nœud \
+         {node} en est au mandat {term}.";
+    REJECTS_LEADER_ACTIVE(node, candidate):
+        Notable, Some(&LEADER_ACTIVE), "core/raft/src/election.rs#hears_from_leader",
+        "Node {node} does not support an election of node {candidate}: it has just heard from a leader.",
+        "Le nœud {node} ne soutient pas l'élection du nœud {candidate} : il vient de recevoir un message d'un leader.";
+    REJECTS_TERM_HAS_LEADER(node, candidate): Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote",
+        "Node {node} does not vote for node {candidate}: this term already has a leader.",
+        "Le nœud {node} ne vote pas pour le nœud {candidate} : ce mandat a déjà un leader.";
+    REJECTS_ALREADY_VOTED(node, candidate, vote): Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote",
+        "Node {node} does not vote for node {candidate}: it has already voted for node {vote} in this term.",
+        "Le nœud {node} ne vote pas pour le nœud {candidate} : il a déjà voté pour le nœud {vote} dans ce mandat.";
+    REJECTS_LOG_UNCERTAIN(node, candidate): Notable, Some(&DAMAGED_LOG), "core/raft/src/election.rs#may_vote",
+        "Node {node} does not vote for node {candidate}: its own log is damaged, or a snapshot is replacing it.",
+        "Le nœud {node} ne vote pas pour le nœud {candidate} : son propre journal est endommagé, ou un instantané est \
+         en train de le remplacer.";
+    REJECTS_OUTDATED_LOG(node, candidate, own_index, own_term, other_index, other_term):
+        Notable, Some(&UP_TO_DATE_LOG), "core/raft/src/election.rs#on_vote",
+        "Node {node} does not vote for node {candidate}, because its own log is more up to date. Its last entry is \
+         {own_index} of term {own_term}, and the candidate's last entry is {other_index} of term {other_term}.",
+        "Le nœud {node} ne vote pas pour le nœud {candidate}, car son propre journal est plus à jour. Sa dernière \
+         entrée est la {own_index}, du mandat {own_term}, et la dernière entrée du candidat est la {other_index}, du \
+         mandat {other_term}.";
     // Behaviour that only a mutant shows.
-    SUPPORTS_DESPITE_LEADER: TurningPoint, Some(&LEADER_ACTIVE), "core/raft/src/election.rs#hears_from_leader",
-        "This is the bug: node {0} supports node {1}, although it has just heard from a leader.",
-        "C'est ici que le bug se voit : le nœud {0} soutient le nœud {1}, alors qu'il vient de recevoir un message \
-         d'un leader.";
-    SUPPORTS_OUTDATED_LOG: TurningPoint, Some(&UP_TO_DATE_LOG), "core/raft/src/election.rs#on_vote",
-        "This is the bug: node {0} supports node {1}, although its own log is more up to date. Its last entry is \
-         {2} of term {3}, and the candidate's last entry is {4} of term {5}.",
-        "C'est ici que le bug se voit : le nœud {0} soutient le nœud {1}, alors que son propre journal est plus à \
-         jour. Sa dernière entrée est la {2}, du mandat {3}, et la dernière entrée du candidat est la {4}, du mandat \
-         {5}.";
-    DECIDES_WRONGLY: TurningPoint, None, "core/raft/src/election.rs#on_vote",
-        "This is the bug: node {0} does not respond to node {1} as correct code would.",
-        "C'est ici que le bug se voit : le nœud {0} ne répond pas au nœud {1} comme le ferait du code correct.";
-    LOSES_ELECTION: Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote_reply",
-        "A majority has rejected node {0}, so it becomes a follower again.",
-        "Une majorité a refusé sa voix au nœud {0} : il redevient suiveur.";
-    STARTS_PRE_VOTE_AGAIN: Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#start_pre_vote",
-        "Node {0} did not win the election of term {1} before its election timeout expired. It asks the others again \
-         whether they would vote for it.",
-        "Le nœud {0} n'a pas gagné l'élection du mandat {1} avant que son délai d'élection expire. Il redemande aux \
-         autres s'ils voteraient pour lui.";
-    BECOMES_LEADER: TurningPoint, Some(&ONE_VOTE), "core/raft/src/leader.rs#become_leader",
-        "A majority has voted for node {0}. It becomes the leader of term {1}, and appends a no-op entry to its log.",
-        "Une majorité a voté pour le nœud {0}. Il devient le leader du mandat {1}, et ajoute une entrée vide (no-op) à \
-         son journal.";
-    FOLLOWS_LEADER: Notable, Some(&ONE_VOTE), "core/raft/src/follower.rs#follow",
-        "Node {0} learns that node {1} is the leader of term {2}, and follows it.",
-        "Le nœud {0} apprend que le nœud {1} est le leader du mandat {2}, et le suit.";
-    STEPS_DOWN_LATER_TERM: TurningPoint, Some(&LATER_TERM), "core/raft/src/election.rs#enter_term",
-        "Node {0} learns of term {1}, and is no longer the leader.",
-        "Le nœud {0} apprend que le mandat {1} a commencé, et n'est plus leader.";
-    STEPS_DOWN_NO_QUORUM: TurningPoint, Some(&CHECK_QUORUM), "core/raft/src/leader.rs#hears_from_quorum",
-        "Node {0} has not heard from a majority for the length of an election timeout. It steps down as leader.",
-        "Le nœud {0} n'a pas reçu de réponse d'une majorité pendant la durée d'un délai d'élection. Il renonce à son \
-         rôle de leader.";
-    STEPS_DOWN_DISK_STALLED: TurningPoint, Some(&CHECK_QUORUM), "core/raft/src/leader.rs#is_disk_stalled",
-        "The disk of node {0} hangs. It steps down as leader, so that another node can take over.",
-        "Le disque du nœud {0} est bloqué. Il renonce à son rôle de leader, pour qu'un autre nœud puisse prendre le \
+    SUPPORTS_DESPITE_LEADER(node, candidate):
+        TurningPoint, Some(&LEADER_ACTIVE), "core/raft/src/election.rs#hears_from_leader",
+        "This is the bug: node {node} supports node {candidate}, although it has just heard from a leader.",
+        "C'est ici que le bug se voit : le nœud {node} soutient le nœud {candidate}, alors qu'il vient de recevoir un \
+         message d'un leader.";
+    SUPPORTS_OUTDATED_LOG(node, candidate, own_index, own_term, other_index, other_term):
+        TurningPoint, Some(&UP_TO_DATE_LOG), "core/raft/src/election.rs#on_vote",
+        "This is the bug: node {node} supports node {candidate}, although its own log is more up to date. Its last \
+         entry is {own_index} of term {own_term}, and the candidate's last entry is {other_index} of term \
+         {other_term}.",
+        "C'est ici que le bug se voit : le nœud {node} soutient le nœud {candidate}, alors que son propre journal est \
+         plus à jour. Sa dernière entrée est la {own_index}, du mandat {own_term}, et la dernière entrée du candidat \
+         est la {other_index}, du mandat {other_term}.";
+    DECIDES_WRONGLY(node, candidate): TurningPoint, None, "core/raft/src/election.rs#on_vote",
+        "This is the bug: node {node} does not respond to node {candidate} as correct code would.",
+        "C'est ici que le bug se voit : le nœud {node} ne répond pas au nœud {candidate} comme le ferait du code \
+         correct.";
+    LOSES_ELECTION(node): Notable, Some(&ONE_VOTE), "core/raft/src/election.rs#on_vote_reply",
+        "A majority has rejected node {node}, so it becomes a follower again.",
+        "Une majorité a refusé sa voix au nœud {node} : il redevient suiveur.";
+    STARTS_PRE_VOTE_AGAIN(node, term): Notable, Some(&PRE_VOTE), "core/raft/src/election.rs#start_pre_vote",
+        "Node {node} did not win the election of term {term} before its election timeout expired. It asks the others \
+         again whether they would vote for it.",
+        "Le nœud {node} n'a pas gagné l'élection du mandat {term} avant que son délai d'élection expire. Il redemande \
+         aux autres s'ils voteraient pour lui.";
+    BECOMES_LEADER(node, term): TurningPoint, Some(&ONE_VOTE), "core/raft/src/leader.rs#become_leader",
+        "A majority has voted for node {node}. It becomes the leader of term {term}, and appends a no-op entry to its \
+         log.",
+        "Une majorité a voté pour le nœud {node}. Il devient le leader du mandat {term}, et ajoute une entrée vide \
+         (no-op) à son journal.";
+    FOLLOWS_LEADER(node, leader, term): Notable, Some(&ONE_VOTE), "core/raft/src/follower.rs#follow",
+        "Node {node} learns that node {leader} is the leader of term {term}, and follows it.",
+        "Le nœud {node} apprend que le nœud {leader} est le leader du mandat {term}, et le suit.";
+    STEPS_DOWN_LATER_TERM(node, term): TurningPoint, Some(&LATER_TERM), "core/raft/src/election.rs#enter_term",
+        "Node {node} learns of term {term}, and is no longer the leader.",
+        "Le nœud {node} apprend que le mandat {term} a commencé, et n'est plus leader.";
+    STEPS_DOWN_NO_QUORUM(node): TurningPoint, Some(&CHECK_QUORUM), "core/raft/src/leader.rs#hears_from_quorum",
+        "Node {node} has not heard from a majority for the length of an election timeout. It steps down as leader.",
+        "Le nœud {node} n'a pas reçu de réponse d'une majorité pendant la durée d'un délai d'élection. Il renonce à \
+         son rôle de leader.";
+    STEPS_DOWN_DISK_STALLED(node): TurningPoint, Some(&CHECK_QUORUM), "core/raft/src/leader.rs#is_disk_stalled",
+        "The disk of node {node} hangs. It steps down as leader, so that another node can take over.",
+        "Le disque du nœud {node} est bloqué. Il renonce à son rôle de leader, pour qu'un autre nœud puisse prendre le \
          relais.";
 
-    RECEIVES_HEARTBEAT: Routine, Some(&LEADER_ACTIVE), "core/raft/src/follower.rs#on_heartbeat",
-        "Node {0} receives a heartbeat from the leader, node {1}, and resets its election timeout.",
-        "Le nœud {0} reçoit un battement de cœur du leader, le nœud {1}, et réinitialise son délai d'élection.";
-    RECEIVES_RESPONSE: Routine, Some(&CHECK_QUORUM), "core/raft/src/replication.rs#record_contact",
-        "Node {0} receives a response from node {1}.",
-        "Le nœud {0} reçoit une réponse du nœud {1}.";
+    RECEIVES_HEARTBEAT(node, leader): Routine, Some(&LEADER_ACTIVE), "core/raft/src/follower.rs#on_heartbeat",
+        "Node {node} receives a heartbeat from the leader, node {leader}, and resets its election timeout.",
+        "Le nœud {node} reçoit un battement de cœur du leader, le nœud {leader}, et réinitialise son délai d'élection.";
+    RECEIVES_RESPONSE(node, sender): Routine, Some(&CHECK_QUORUM), "core/raft/src/replication.rs#record_contact",
+        "Node {node} receives a response from node {sender}.", "Le nœud {node} reçoit une réponse du nœud {sender}.";
 
     // The log.
-    LEADER_APPENDS: Notable, Some(&LOG_MATCHING), "core/raft/src/proposal.rs#propose_requests",
-        "The leader, node {0}, appends entry {1} to its log and sends it to the followers.",
-        "Le leader, le nœud {0}, ajoute l'entrée {1} à son journal et l'envoie aux suiveurs.";
-    FORWARDS_REQUEST: Notable, Some(&LOG_MATCHING), "core/raft/src/proposal.rs#forward_requests",
-        "Node {0} is not the leader, so it forwards the request to node {1}.",
-        "Le nœud {0} n'est pas le leader : il transmet la requête au nœud {1}.";
-    FOLLOWER_APPENDS: Notable, Some(&DURABLE_FIRST), "core/raft/src/follower.rs#on_append",
-        "Node {0} appends entry {1} to its log. It sends an acknowledgement once the entry is on its disk.",
-        "Le nœud {0} ajoute l'entrée {1} à son journal. Il envoie un acquittement dès qu'elle est sur son disque.";
-    DELETES_ENTRIES: TurningPoint, Some(&LOG_MATCHING), "core/raft/src/follower.rs#append_missing",
-        "Node {0} deletes its entries from index {1} on, because the leader has different ones there. They were never \
-         committed.",
-        "Le nœud {0} supprime ses entrées à partir de l'index {1}, car le leader en a d'autres à cet endroit. Elles \
-         n'avaient jamais été validées.";
-    REJECTS_ENTRIES: Notable, Some(&LOG_MATCHING), "core/raft/src/follower.rs#reject_append",
-        "Node {0} rejects the leader's entries: its log does not contain the entry before them, {1} of term {2}.",
-        "Le nœud {0} rejette les entrées du leader : son journal ne contient pas celle qui les précède, la {1} du \
-         mandat {2}.";
-    COMMITS: Notable, Some(&COMMITMENT), "core/raft/src/replication.rs#advance_commit",
-        "A majority has entry {1} on disk, so the leader, node {0}, commits it.",
-        "Une majorité a l'entrée {1} sur disque : le leader, le nœud {0}, la valide.";
-    CANNOT_COMMIT: TurningPoint, Some(&OWN_TERM_ONLY), "core/raft/src/replication.rs#advance_commit",
-        "A majority has entry {1}, but the leader does not commit it: it belongs to an earlier term, and can still be \
-         replaced.",
-        "Une majorité a l'entrée {1}, mais le leader ne la valide pas : elle date d'un mandat antérieur, et peut \
+    LEADER_APPENDS(node, entries): Notable, Some(&LOG_MATCHING), "core/raft/src/proposal.rs#propose_requests",
+        "The leader, node {node}, appends entry {entries} to its log and sends it to the followers.",
+        "Le leader, le nœud {node}, ajoute l'entrée {entries} à son journal et l'envoie aux suiveurs.";
+    FORWARDS_REQUEST(node, leader): Notable, Some(&LOG_MATCHING), "core/raft/src/proposal.rs#forward_requests",
+        "Node {node} is not the leader, so it forwards the request to node {leader}.",
+        "Le nœud {node} n'est pas le leader : il transmet la requête au nœud {leader}.";
+    FOLLOWER_APPENDS(node, entries): Notable, Some(&DURABLE_FIRST), "core/raft/src/follower.rs#on_append",
+        "Node {node} appends entry {entries} to its log. It sends an acknowledgement once the entry is on its disk.",
+        "Le nœud {node} ajoute l'entrée {entries} à son journal. Il envoie un acquittement dès qu'elle est sur son \
+         disque.";
+    DELETES_ENTRIES(node, index): TurningPoint, Some(&LOG_MATCHING), "core/raft/src/follower.rs#append_missing",
+        "Node {node} deletes its entries from index {index} on, because the leader has different ones there. They were \
+         never committed.",
+        "Le nœud {node} supprime ses entrées à partir de l'index {index}, car le leader en a d'autres à cet endroit. \
+         Elles n'avaient jamais été validées.";
+    REJECTS_ENTRIES(node, index, term): Notable, Some(&LOG_MATCHING), "core/raft/src/follower.rs#reject_append",
+        "Node {node} rejects the leader's entries: its log does not contain the entry before them, {index} of term \
+         {term}.",
+        "Le nœud {node} rejette les entrées du leader : son journal ne contient pas celle qui les précède, la {index} \
+         du mandat {term}.";
+    COMMITS(node, index): Notable, Some(&COMMITMENT), "core/raft/src/replication.rs#advance_commit",
+        "A majority has entry {index} on disk, so the leader, node {node}, commits it.",
+        "Une majorité a l'entrée {index} sur disque : le leader, le nœud {node}, la valide.";
+    CANNOT_COMMIT(node, index): TurningPoint, Some(&OWN_TERM_ONLY), "core/raft/src/replication.rs#advance_commit",
+        "A majority has entry {index}, but the leader does not commit it: it belongs to an earlier term, and can still \
+         be replaced.",
+        "Une majorité a l'entrée {index}, mais le leader ne la valide pas : elle date d'un mandat antérieur, et peut \
          encore être remplacée.";
-    APPLIES: Routine, Some(&APPLY_COMMITTED), "core/raft/src/commitment.rs#apply_committed",
-        "Node {0} applies entry {1}.",
-        "Le nœud {0} applique l'entrée {1}.";
-    RECOGNIZES_RETRY: Notable, Some(&IDEMPOTENCY_KEY), "core/replica/src/sessions.rs#check_duplicate",
-        "Entry {1} is a retry: node {0} has already applied request #{2}. It changes nothing, and returns the first \
-         response again.",
-        "L'entrée {1} est une nouvelle tentative : le nœud {0} a déjà appliqué la requête #{2}. Il ne change rien, et \
-         renvoie la première réponse.";
-    VOTES_AGAIN: TurningPoint, Some(&DAMAGED_LOG), "core/raft/src/node.rs#clear_uncertain_tail",
-        "Node {0} has recovered every entry that it may have acknowledged, so it can vote again.",
-        "Le nœud {0} a retrouvé toutes les entrées qu'il avait pu acquitter : il peut de nouveau voter.";
+    APPLIES(node, entries): Routine, Some(&APPLY_COMMITTED), "core/raft/src/commitment.rs#apply_committed",
+        "Node {node} applies entry {entries}.", "Le nœud {node} applique l'entrée {entries}.";
+    RECOGNIZES_RETRY(node, index, serial):
+        Notable, Some(&IDEMPOTENCY_KEY), "core/replica/src/sessions.rs#check_duplicate",
+        "Entry {index} is a retry: node {node} has already applied request #{serial}. It changes nothing, and returns \
+         the first response again.",
+        "L'entrée {index} est une nouvelle tentative : le nœud {node} a déjà appliqué la requête #{serial}. Il ne \
+         change rien, et renvoie la première réponse.";
+    VOTES_AGAIN(node): TurningPoint, Some(&DAMAGED_LOG), "core/raft/src/node.rs#clear_uncertain_tail",
+        "Node {node} has recovered every entry that it may have acknowledged, so it can vote again.",
+        "Le nœud {node} a retrouvé toutes les entrées qu'il avait pu acquitter : il peut de nouveau voter.";
 
     // Requests of clients.
-    CONFIRMS_READ_INDEX: Notable, Some(&READ_INDEX), "core/raft/src/read.rs#finish_reads",
-        "Node {0} treats the leader as confirmed, and responds to the read once it has applied entry {1}.",
-        "Le nœud {0} tient le leader pour confirmé, et répond à la lecture dès qu'il a appliqué l'entrée {1}.";
-    REFUSES_REQUEST: Notable, Some(&ONE_OUTCOME), "core/raft/src/proposal.rs#expire_tickets",
-        "Node {0} refuses a request: {1}.",
-        "Le nœud {0} refuse une requête : {1}.";
-    OUTCOME_UNKNOWN: Notable, Some(&ONE_OUTCOME), "core/raft/src/proposal.rs#expire_tickets",
-        "Node {0} cannot tell whether a request has taken or will take effect.",
-        "Le nœud {0} ne peut pas savoir si une requête a pris effet ou le fera.";
-    CLIENT_SENDS_REQUEST: Notable, None, "",
-        "Client {0} {3}: it sends its request{2} to node {1}.",
-        "Le client {0} {3} : il envoie sa requête{2} au nœud {1}.";
-    CLIENT_FINDS_NO_NODE: Notable, None, "",
-        "Client {0} finds no node to which it could send its request.",
-        "Le client {0} ne trouve aucun nœud auquel envoyer sa requête.";
-    CLIENT_GETS_RESPONSE: Notable, None, "",
-        "Client {0} {1}, and gets the response: {2}.",
-        "Le client {0} {1}, et reçoit la réponse : {2}.";
-    CLIENT_IS_REFUSED: Notable, Some(&ONE_OUTCOME), "",
-        "Client {0} {1}, but the request is refused: it did not take effect, and never will.",
-        "Le client {0} {1}, mais la requête est refusée : elle n'a pas pris effet, et ne le fera jamais.";
-    CLIENT_GETS_UNKNOWN: TurningPoint, Some(&ONE_OUTCOME), "",
-        "Client {0} {1}, but cannot know whether the request took effect.",
-        "Le client {0} {1}, mais ne peut pas savoir si la requête a pris effet.";
+    CONFIRMS_READ_INDEX(node, index): Notable, Some(&READ_INDEX), "core/raft/src/read.rs#finish_reads",
+        "Node {node} treats the leader as confirmed, and responds to the read once it has applied entry {index}.",
+        "Le nœud {node} tient le leader pour confirmé, et répond à la lecture dès qu'il a appliqué l'entrée {index}.";
+    REFUSES_REQUEST(node, reason): Notable, Some(&ONE_OUTCOME), "core/raft/src/proposal.rs#expire_tickets",
+        "Node {node} refuses a request: {reason}.", "Le nœud {node} refuse une requête : {reason}.";
+    OUTCOME_UNKNOWN(node): Notable, Some(&ONE_OUTCOME), "core/raft/src/proposal.rs#expire_tickets",
+        "Node {node} cannot tell whether a request has taken or will take effect.",
+        "Le nœud {node} ne peut pas savoir si une requête a pris effet ou le fera.";
+    CLIENT_SENDS_REQUEST(client, node, serial, call): Notable, None, "",
+        "Client {client} {call}: it sends its request{serial} to node {node}.",
+        "Le client {client} {call} : il envoie sa requête{serial} au nœud {node}.";
+    CLIENT_FINDS_NO_NODE(client): Notable, None, "",
+        "Client {client} finds no node to which it could send its request.",
+        "Le client {client} ne trouve aucun nœud auquel envoyer sa requête.";
+    CLIENT_GETS_RESPONSE(client, call, result): Notable, None, "",
+        "Client {client} {call}, and gets the response: {result}.",
+        "Le client {client} {call}, et reçoit la réponse : {result}.";
+    CLIENT_IS_REFUSED(client, call, result): Notable, Some(&ONE_OUTCOME), "",
+        "Client {client} {call}, but the request is refused: it did not take effect, and never will.",
+        "Le client {client} {call}, mais la requête est refusée : elle n'a pas pris effet, et ne le fera jamais.";
+    CLIENT_GETS_UNKNOWN(client, call, result): TurningPoint, Some(&ONE_OUTCOME), "",
+        "Client {client} {call}, but cannot know whether the request took effect.",
+        "Le client {client} {call}, mais ne peut pas savoir si la requête a pris effet.";
 
     // Events without other sentences.
-    TIMER_FIRES: Routine, None, "core/raft/src/node.rs#on_timeout",
-        "A timer of node {0} fires.",
-        "Un minuteur du nœud {0} se déclenche.";
-    HANDLES_EVENT: Routine, None, "core/raft/src/node.rs#handle",
-        "Node {0} handles an event.",
-        "Le nœud {0} traite un événement.";
-    CLUSTER_STARTS: Notable, None, "",
-        "A cluster of {0} nodes starts.",
-        "Un cluster de {0} nœuds démarre.";
+    TIMER_FIRES(node): Routine, None, "core/raft/src/node.rs#on_timeout",
+        "A timer of node {node} fires.", "Un minuteur du nœud {node} se déclenche.";
+    HANDLES_EVENT(node): Routine, None, "core/raft/src/node.rs#handle",
+        "Node {node} handles an event.", "Le nœud {node} traite un événement.";
+    CLUSTER_STARTS(count): Notable, None, "",
+        "A cluster of {count} nodes starts.", "Un cluster de {count} nœuds démarre.";
 
     // Recordings of a running cluster.
-    RECORDING_BEGINS: Notable, None, "",
+    RECORDING_BEGINS(): Notable, None, "",
         "The recording begins here.", "L'enregistrement commence ici.";
-    NODE_RECORDING_BEGINS: Notable, None, "",
-        "The recording of node {0} begins here.", "L'enregistrement du nœud {0} commence ici.";
-    RECORDING_ENDS: TurningPoint, None, "",
-        "The recording of node {0} ends here, before those of the others.",
-        "L'enregistrement du nœud {0} s'arrête ici, avant ceux des autres.";
-    UNRECORDED_NODE_SENDS: Routine, None, "",
-        "Node {0} sends a message to node {1}. Only the recording of node {1} shows it.",
-        "Le nœud {0} envoie un message au nœud {1}. Seul l'enregistrement du nœud {1} le montre.";
-    NODE_IS_SILENT: TurningPoint, None, "",
-        "No message from node {0} arrives after this one. Its process has ended or hangs, or it is cut off from the \
+    NODE_RECORDING_BEGINS(node): Notable, None, "",
+        "The recording of node {node} begins here.", "L'enregistrement du nœud {node} commence ici.";
+    RECORDING_ENDS(node): TurningPoint, None, "",
+        "The recording of node {node} ends here, before those of the others.",
+        "L'enregistrement du nœud {node} s'arrête ici, avant ceux des autres.";
+    UNRECORDED_NODE_SENDS(node, receiver): Routine, None, "",
+        "Node {node} sends a message to node {receiver}. Only the recording of node {receiver} shows it.",
+        "Le nœud {node} envoie un message au nœud {receiver}. Seul l'enregistrement du nœud {receiver} le montre.";
+    NODE_IS_SILENT(node): TurningPoint, None, "",
+        "No message from node {node} arrives after this one. Its process has ended or hangs, or it is cut off from the \
          others.",
-        "Plus aucun message du nœud {0} n'arrive après celui-ci. Son processus est arrêté ou bloqué, ou il est coupé \
-         des autres.";
-    PROCESS_ENDS: TurningPoint, None, "",
-        "This is the last message from node {0} before its process ends. The node is restarted later.",
-        "C'est le dernier message du nœud {0} avant l'arrêt de son processus. Le nœud redémarre plus tard.";
-    UNRECORDED_NODE_RESTARTS: TurningPoint, None, "",
-        "Node {0} has restarted, and sends messages again.",
-        "Le nœud {0} a redémarré, et envoie de nouveau des messages.";
-    NODE_BREAKS_INVARIANT: TurningPoint, None, "",
-        "Node {0} breaks one of its own invariants, and stops: {1}.",
-        "Le nœud {0} viole l'un de ses propres invariants, et s'arrête : {1}.";
-    RECEIVES_REQUEST: Notable, None, "core/raft/src/node.rs#handle",
-        "A client sends a request to node {0}: {1}.", "Un client envoie une requête au nœud {0} : {1}.";
-    RECEIVES_REQUESTS: Notable, None, "core/raft/src/node.rs#handle",
-        "Clients send {1} requests to node {0}: {2}.", "Des clients envoient {1} requêtes au nœud {0} : {2}.";
-    RECEIVES_READS: Routine, None, "core/raft/src/read.rs#finish_reads",
-        "A client reads from node {0}.", "Un client lit auprès du nœud {0}.";
+        "Plus aucun message du nœud {node} n'arrive après celui-ci. Son processus est arrêté ou bloqué, ou il est \
+         coupé des autres.";
+    PROCESS_ENDS(node): TurningPoint, None, "",
+        "This is the last message from node {node} before its process ends. The node is restarted later.",
+        "C'est le dernier message du nœud {node} avant l'arrêt de son processus. Le nœud redémarre plus tard.";
+    UNRECORDED_NODE_RESTARTS(node): TurningPoint, None, "",
+        "Node {node} has restarted, and sends messages again.",
+        "Le nœud {node} a redémarré, et envoie de nouveau des messages.";
+    NODE_BREAKS_INVARIANT(node, invariant): TurningPoint, None, "",
+        "Node {node} breaks one of its own invariants, and stops: {invariant}.",
+        "Le nœud {node} viole l'un de ses propres invariants, et s'arrête : {invariant}.";
+    RECEIVES_REQUEST(node, request): Notable, None, "core/raft/src/node.rs#handle",
+        "A client sends a request to node {node}: {request}.",
+        "Un client envoie une requête au nœud {node} : {request}.";
+    RECEIVES_REQUESTS(node, count, requests): Notable, None, "core/raft/src/node.rs#handle",
+        "Clients send {count} requests to node {node}: {requests}.",
+        "Des clients envoient {count} requêtes au nœud {node} : {requests}.";
+    RECEIVES_READS(node): Routine, None, "core/raft/src/read.rs#finish_reads",
+        "A client reads from node {node}.", "Un client lit auprès du nœud {node}.";
 
     // Processes.
-    NODE_CRASHES: TurningPoint, Some(&DURABLE_FIRST), "",
-        "Node {0} is down. It may have lost writes that were not flushed to disk yet.",
-        "Le nœud {0} est en panne. Il a peut-être perdu des écritures qui n'étaient pas encore sur son disque.";
-    READS_LOG: Notable, None, "core/log/src/recovery.rs#finish",
-        "Node {0} reads its log from disk.",
-        "Le nœud {0} relit son journal sur son disque.";
-    READS_TORN_LOG: TurningPoint, Some(&DURABLE_FIRST), "core/log/src/recovery.rs#finish",
-        "Node {0} reads its log from disk. The last write is incomplete (a torn write). It was never acknowledged, so \
-         the node removes it.",
-        "Le nœud {0} relit son journal sur son disque. La dernière écriture est incomplète. Elle n'a jamais été \
+    NODE_CRASHES(node): TurningPoint, Some(&DURABLE_FIRST), "",
+        "Node {node} is down. It may have lost writes that were not flushed to disk yet.",
+        "Le nœud {node} est en panne. Il a peut-être perdu des écritures qui n'étaient pas encore sur son disque.";
+    READS_LOG(node): Notable, None, "core/log/src/recovery.rs#finish",
+        "Node {node} reads its log from disk.", "Le nœud {node} relit son journal sur son disque.";
+    READS_TORN_LOG(node): TurningPoint, Some(&DURABLE_FIRST), "core/log/src/recovery.rs#finish",
+        "Node {node} reads its log from disk. The last write is incomplete (a torn write). It was never acknowledged, \
+         so the node removes it.",
+        "Le nœud {node} relit son journal sur son disque. La dernière écriture est incomplète. Elle n'a jamais été \
          acquittée : le nœud la supprime.";
-    READS_DAMAGED_LOG: TurningPoint, Some(&DAMAGED_LOG), "core/log/src/recovery.rs#finish",
-        "Node {0} reads its log from disk, and the end of it is damaged. The node may have lost entries that it has \
+    READS_DAMAGED_LOG(node): TurningPoint, Some(&DAMAGED_LOG), "core/log/src/recovery.rs#finish",
+        "Node {node} reads its log from disk, and the end of it is damaged. The node may have lost entries that it has \
          acknowledged, so it does not vote for now.",
-        "Le nœud {0} relit son journal sur son disque, et la fin en est endommagée. Il a peut-être perdu des entrées \
-         qu'il a acquittées : pour l'instant, il ne vote pas.";
-    NODE_STARTS: Notable, None, "",
-        "Node {0} has started, and waits for a leader.",
-        "Le nœud {0} a démarré, et attend un leader.";
-    LOG_LOST: TurningPoint, Some(&DAMAGED_LOG), "core/log/src/recovery.rs#finish",
-        "Node {0} cannot start: its log is too damaged.",
-        "Le nœud {0} ne peut pas démarrer : son journal est trop endommagé.";
-    FINDING: TurningPoint, None, "",
-        "The cluster has broken a guarantee: {0}.", "Le cluster a violé une garantie : {0}.";
+        "Le nœud {node} relit son journal sur son disque, et la fin en est endommagée. Il a peut-être perdu des \
+         entrées qu'il a acquittées : pour l'instant, il ne vote pas.";
+    NODE_STARTS(node): Notable, None, "",
+        "Node {node} has started, and waits for a leader.", "Le nœud {node} a démarré, et attend un leader.";
+    LOG_LOST(node): TurningPoint, Some(&DAMAGED_LOG), "core/log/src/recovery.rs#finish",
+        "Node {node} cannot start: its log is too damaged.",
+        "Le nœud {node} ne peut pas démarrer : son journal est trop endommagé.";
+    FINDING(guarantee): TurningPoint, None, "",
+        "The cluster has broken a guarantee: {guarantee}.", "Le cluster a violé une garantie : {guarantee}.";
 
     // Actions and faults. These sentences do not say who acted, because an action may come from the reader or from a
     // figure's scenario.
-    ACTION_CUT_POWER: TurningPoint, None, "", "Node {0} loses power.", "Le courant du nœud {0} est coupé.";
-    ACTION_START_NODE: TurningPoint, None, "", "Node {0} starts.", "Le nœud {0} démarre.";
-    ACTION_PAUSE_NODE: TurningPoint, None, "",
-        "Node {0} is paused. The node itself does not notice.",
-        "Le nœud {0} est suspendu. Lui-même ne s'en rend pas compte.";
-    ACTION_RESUME_NODE: TurningPoint, None, "", "Node {0} resumes.", "Le nœud {0} reprend là où il en était.";
-    ACTION_EXPIRE_TIMEOUT: TurningPoint, None, "",
-        "The election timeout of node {0} is cut short.",
-        "Le délai d'élection du nœud {0} est écourté.";
-    ACTION_CRASH_IN_WRITE: TurningPoint, None, "",
-        "The power will fail during the next disk write of node {0}.",
-        "Le courant sera coupé pendant la prochaine écriture du nœud {0} sur son disque.";
-    ACTION_FAIL_WRITE: TurningPoint, None, "",
-        "The next disk write of node {0} will fail.",
-        "La prochaine écriture du nœud {0} sur son disque échouera.";
-    ACTION_DELAY_TIMER: TurningPoint, None, "",
-        "The timer of node {0} fires a second late, unless it is reset first.",
-        "Le minuteur du nœud {0} se déclenche avec une seconde de retard, sauf s'il est réinitialisé avant.";
-    ACTION_DELAY_WRITES: TurningPoint, None, "",
-        "The disk writes in progress on node {0} finish a second late.",
-        "Les écritures en cours sur le disque du nœud {0} se terminent avec une seconde de retard.";
-    ACTION_STALL_DISK: TurningPoint, None, "",
-        "The disk of node {0} hangs for ten seconds.",
-        "Le disque du nœud {0} est bloqué pendant dix secondes.";
-    ACTION_FILL_DISK: TurningPoint, None, "",
-        "The disk of node {0} is full.", "Le disque du nœud {0} est plein.";
-    ACTION_REPAIR_DISK: TurningPoint, None, "",
-        "The disk of node {0} works again, and has free space.",
-        "Le disque du nœud {0} fonctionne de nouveau, et a de l'espace libre.";
-    ACTION_FLIP_BIT: TurningPoint, None, "",
-        "A bit flips in the last data that node {0} wrote to disk.",
-        "Un bit s'inverse dans les dernières données que le nœud {0} a écrites sur son disque.";
-    ACTION_CUT_LINKS: TurningPoint, None, "", "The network is cut: {0}.", "Le réseau est coupé : {0}.";
-    ACTION_DELAY_LINKS: TurningPoint, None, "",
-        "Messages on {0} take 100 ms longer.",
-        "Les messages sur {0} mettent 100 ms de plus.";
-    ACTION_MAKE_LINKS_LOSSY: TurningPoint, None, "",
-        "Half of the messages on {0} are lost.", "La moitié des messages sur {0} se perdent.";
-    ACTION_HEAL_LINKS: TurningPoint, None, "", "The network is healed: {0}.", "Le réseau est rétabli : {0}.";
-    ACTION_DELAY_MESSAGE: TurningPoint, None, "",
-        "{0} is delayed by a second.", "{0} est retardé d'une seconde.";
-    ACTION_DELIVER_MESSAGE: TurningPoint, None, "", "{0} is delivered now.", "{0} est livré maintenant.";
-    ACTION_DROP_MESSAGE: TurningPoint, None, "", "{0} is lost.", "{0} est perdu.";
-    ACTION_READ_STALE_VALUE: TurningPoint, Some(&STALE_READ), "",
-        "A client {1} and accepts a stale value, so node {0} responds at once: {2}.",
-        "Un client {1} et accepte une valeur périmée. Le nœud {0} lui répond donc aussitôt : {2}.";
-    OPERATOR_REPLACES_NODE: TurningPoint, Some(&DAMAGED_LOG), "",
-        "An operator replaces the lost node with a new one, node {0}.",
-        "Un opérateur remplace le nœud perdu par un nouveau, le nœud {0}.";
-    OPERATOR_CHANGES_MEMBERS: Notable, None, "",
-        "The operator sends the next membership change to node {0}: {1}.",
-        "L'opérateur envoie le prochain changement de composition du cluster au nœud {0} : {1}.";
-    FAULT_OCCURS: TurningPoint, None, "", "A fault occurs: {0}.", "Une panne survient : {0}.";
-}
-
-/// The sentence for an action, by the action's name in a trace.
-pub(crate) fn of_action(name: &str) -> Option<&'static Sentence> {
-    Some(match name {
-        "kill" => &ACTION_CUT_POWER,
-        "start" => &ACTION_START_NODE,
-        "pause" => &ACTION_PAUSE_NODE,
-        "resume" => &ACTION_RESUME_NODE,
-        "expire-timer" => &ACTION_EXPIRE_TIMEOUT,
-        "torn-write" => &ACTION_CRASH_IN_WRITE,
-        "fail-write" => &ACTION_FAIL_WRITE,
-        "delay-timer" => &ACTION_DELAY_TIMER,
-        "delay-writes" => &ACTION_DELAY_WRITES,
-        "stall-disk" => &ACTION_STALL_DISK,
-        "fill-disk" => &ACTION_FILL_DISK,
-        "repair-disk" => &ACTION_REPAIR_DISK,
-        "flip-bit" => &ACTION_FLIP_BIT,
-        "cut" => &ACTION_CUT_LINKS,
-        "slow" => &ACTION_DELAY_LINKS,
-        "lossy" => &ACTION_MAKE_LINKS_LOSSY,
-        "heal" => &ACTION_HEAL_LINKS,
-        "delay" => &ACTION_DELAY_MESSAGE,
-        "deliver" => &ACTION_DELIVER_MESSAGE,
-        "drop" => &ACTION_DROP_MESSAGE,
-        _ => return None,
-    })
+    ACTION_CUT_POWER(node): TurningPoint, None, "",
+        "Node {node} loses power.", "Le courant du nœud {node} est coupé.";
+    ACTION_START_NODE(node): TurningPoint, None, "",
+        "Node {node} starts.", "Le nœud {node} démarre.";
+    ACTION_PAUSE_NODE(node): TurningPoint, None, "",
+        "Node {node} is paused. The node itself does not notice.",
+        "Le nœud {node} est suspendu. Lui-même ne s'en rend pas compte.";
+    ACTION_RESUME_NODE(node): TurningPoint, None, "",
+        "Node {node} resumes.", "Le nœud {node} reprend là où il en était.";
+    ACTION_EXPIRE_TIMEOUT(node): TurningPoint, None, "",
+        "The election timeout of node {node} is cut short.", "Le délai d'élection du nœud {node} est écourté.";
+    ACTION_CRASH_IN_WRITE(node): TurningPoint, None, "",
+        "The power will fail during the next disk write of node {node}.",
+        "Le courant sera coupé pendant la prochaine écriture du nœud {node} sur son disque.";
+    ACTION_FAIL_WRITE(node): TurningPoint, None, "",
+        "The next disk write of node {node} will fail.",
+        "La prochaine écriture du nœud {node} sur son disque échouera.";
+    ACTION_DELAY_TIMER(node): TurningPoint, None, "",
+        "The timer of node {node} fires a second late, unless it is reset first.",
+        "Le minuteur du nœud {node} se déclenche avec une seconde de retard, sauf s'il est réinitialisé avant.";
+    ACTION_DELAY_WRITES(node): TurningPoint, None, "",
+        "The disk writes in progress on node {node} finish a second late.",
+        "Les écritures en cours sur le disque du nœud {node} se terminent avec une seconde de retard.";
+    ACTION_STALL_DISK(node): TurningPoint, None, "",
+        "The disk of node {node} hangs for ten seconds.", "Le disque du nœud {node} est bloqué pendant dix secondes.";
+    ACTION_FILL_DISK(node): TurningPoint, None, "",
+        "The disk of node {node} is full.", "Le disque du nœud {node} est plein.";
+    ACTION_REPAIR_DISK(node): TurningPoint, None, "",
+        "The disk of node {node} works again, and has free space.",
+        "Le disque du nœud {node} fonctionne de nouveau, et a de l'espace libre.";
+    ACTION_FLIP_BIT(node): TurningPoint, None, "",
+        "A bit flips in the last data that node {node} wrote to disk.",
+        "Un bit s'inverse dans les dernières données que le nœud {node} a écrites sur son disque.";
+    ACTION_CUT_LINKS(links): TurningPoint, None, "",
+        "The network is cut: {links}.", "Le réseau est coupé : {links}.";
+    ACTION_DELAY_LINKS(links): TurningPoint, None, "",
+        "Messages on {links} take 100 ms longer.", "Les messages sur {links} mettent 100 ms de plus.";
+    ACTION_MAKE_LINKS_LOSSY(links): TurningPoint, None, "",
+        "Half of the messages on {links} are lost.", "La moitié des messages sur {links} se perdent.";
+    ACTION_HEAL_LINKS(links): TurningPoint, None, "",
+        "The network is healed: {links}.", "Le réseau est rétabli : {links}.";
+    ACTION_DELAY_MESSAGE(message, kind, route): TurningPoint, None, "",
+        "{message} is delayed by a second.", "{message} est retardé d'une seconde.";
+    ACTION_DELIVER_MESSAGE(message, kind, route): TurningPoint, None, "",
+        "{message} is delivered now.", "{message} est livré maintenant.";
+    ACTION_DROP_MESSAGE(message, kind, route): TurningPoint, None, "",
+        "{message} is lost.", "{message} est perdu.";
+    ACTION_READ_STALE_VALUE(node, client, call, result): TurningPoint, Some(&STALE_READ), "",
+        "A client {call} and accepts a stale value, so node {node} responds at once: {result}.",
+        "Un client {call} et accepte une valeur périmée. Le nœud {node} lui répond donc aussitôt : {result}.";
+    OPERATOR_REPLACES_NODE(node): TurningPoint, Some(&DAMAGED_LOG), "",
+        "An operator replaces the lost node with a new one, node {node}.",
+        "Un opérateur remplace le nœud perdu par un nouveau, le nœud {node}.";
+    OPERATOR_CHANGES_MEMBERS(node, change): Notable, None, "",
+        "The operator sends the next membership change to node {node}: {change}.",
+        "L'opérateur envoie le prochain changement de composition du cluster au nœud {node} : {change}.";
+    FAULT_OCCURS(fault): TurningPoint, None, "",
+        "A fault occurs: {fault}.", "Une panne survient : {fault}.";
 }
 
 #[cfg(test)]
@@ -429,17 +418,32 @@ mod tests {
         SENTENCES.iter().chain(hash_table::SENTENCES).chain(leaderless::SENTENCES).copied()
     }
 
+    /// The names between braces in a text, in alphabetical order.
+    fn placeholders(text: &str) -> Vec<&str> {
+        let mut names: Vec<&str> =
+            text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0)).collect();
+        names.sort_unstable();
+        names
+    }
+
+    fn assert_has_values(sentence: &Sentence, text: &str) {
+        for name in placeholders(text) {
+            assert!(sentence.parameters.contains(&name), "{} has no value `{name}`", sentence.name);
+        }
+    }
+
     #[test]
-    fn figures_reword_only_sentences_that_exist() {
-        let texts = include_str!("../../page/view-texts.js");
-        let names = texts.lines().filter_map(|line| Some(line.trim().split_once(": ")?.0));
-        let is_constant = |name: &&str| {
+    fn figures_reword_only_sentences_that_exist_with_the_values_that_they_have() {
+        let texts = include_str!("../../page/view-texts.js").replace(":\n      \"", ": \"");
+        let is_constant = |(name, _): &(&str, &str)| {
             name.chars().all(|character| character.is_ascii_uppercase() || character == '_')
         };
-        let names: Vec<&str> = names.filter(is_constant).collect();
-        assert!(names.len() > 40, "{names:?}");
-        for name in names {
-            assert!(sentences().any(|sentence| sentence.name == name), "{name}");
+        let fields = texts.lines().filter_map(|line| line.trim().split_once(": "));
+        let rewordings: Vec<(&str, &str)> = fields.filter(is_constant).collect();
+        assert!(rewordings.len() > 40, "{rewordings:?}");
+        for (name, text) in rewordings {
+            let sentence = sentences().find(|sentence| sentence.name == name).expect(name);
+            assert_has_values(sentence, text);
         }
     }
 
@@ -460,10 +464,11 @@ mod tests {
     }
 
     #[test]
-    fn both_languages_have_the_same_number_of_placeholders() {
+    fn both_languages_have_the_same_placeholders_and_each_has_a_value() {
         for sentence in sentences() {
-            let placeholders = sentence.text.map(|text| text.matches('{').count());
-            assert_eq!(placeholders[0], placeholders[1], "{}", sentence.text[0]);
+            let [english, french] = sentence.text;
+            assert_eq!(placeholders(english), placeholders(french), "{english}");
+            assert_has_values(sentence, english);
         }
     }
 

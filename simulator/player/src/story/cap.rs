@@ -1,5 +1,6 @@
 //! The same partition in a leader-based store and in a leaderless store, and what the CAP theorem says about both.
 
+use engine::OperationResult;
 use kernel::NodeId;
 
 use super::{Choices, INTRODUCTION, Part, Story, immediately, part_run::PartRun};
@@ -155,7 +156,7 @@ fn partition(action: &str) -> Vec<String> {
 }
 
 fn is_confirmed(run: &PartRun<'_>, client: usize) -> bool {
-    run.client(client).last_result.as_ref().is_some_and(|(_, outcome)| *outcome == "done")
+    run.client(client).outcome() == Some(OperationResult::Done)
 }
 
 fn have_both_ended(run: &PartRun<'_>) -> bool {

@@ -69,10 +69,7 @@ pub(super) static STORY: Story = Story {
             ],
             choices: Choices::Texts(&[["Once", "Une fois"], ["Twice", "Deux fois"]], 0),
             actions: no_actions,
-            is_question_ready: |run| {
-                run.trace_lines()
-                    .any(|line| line.contains("client 0 sends to") && line.contains("serial 1"))
-            },
+            is_question_ready: |run| run.has_sent_request(),
             has_ended: |run| run.client(0).operation.is_none() && run.has_recognized_retry(),
             answer: |run| usize::from(!run.has_recognized_retry()),
             explanation: [

@@ -141,16 +141,20 @@ impl<'a> PartRun<'a> {
         self.has_explained(&sentences::RECOGNIZES_RETRY)
     }
 
+    /// True if a client has sent a request, or a retry.
+    pub(crate) fn has_sent_request(&self) -> bool {
+        self.has_explained(&sentences::CLIENT_SENDS_REQUEST)
+    }
+
+    /// True if a client has got the response to a stale read.
+    pub(crate) fn has_read_stale_value(&self) -> bool {
+        self.has_explained(&sentences::ACTION_READ_STALE_VALUE)
+    }
+
     /// True if a step of this part has this explanation.
     fn has_explained(&self, sentence: &'static Sentence) -> bool {
         let steps = &self.timeline.steps[self.first + 1..=self.last];
         let mut explanations = steps.iter().flat_map(|step| &step.explanations);
         explanations.any(|explanation| std::ptr::eq(explanation.sentence, sentence))
-    }
-
-    /// The lines of the trace since the part began.
-    pub(crate) fn trace_lines(&self) -> impl Iterator<Item = &'a str> + use<'a> {
-        let steps = &self.timeline.steps[self.first + 1..=self.last];
-        steps.iter().flat_map(|step| &step.trace_lines).map(String::as_str)
     }
 }

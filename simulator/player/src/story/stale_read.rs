@@ -1,8 +1,10 @@
 //! A stale read: the client decides whether it accepts a stale value.
 
+use engine::OperationResult;
 use kernel::NodeId;
 
 use super::{Choices, INTRODUCTION, Part, Story, immediately, part_run::PartRun};
+use crate::client_view::read_values;
 
 pub(super) static STORY: Story = Story {
     id: "stale-read",
@@ -49,14 +51,7 @@ pub(super) static STORY: Story = Story {
             },
             is_question_ready: immediately,
             has_ended: |run| run.elapsed_ms() > 160 && run.client(0).operation.is_none(),
-            answer: |run| {
-                usize::from(
-                    run.client(0)
-                        .last_result
-                        .as_ref()
-                        .is_none_or(|(_, outcome)| *outcome != "done"),
-                )
-            },
+            answer: |run| usize::from(run.client(0).outcome() != Some(OperationResult::Done)),
             explanation: [
                 "A majority has it on disk, so it is committed. The third node still has the first value, and does not \
                  know about the second one.",
@@ -80,24 +75,8 @@ pub(super) static STORY: Story = Story {
             ),
             actions: |run| vec![format!("40:stale-read:1@{}", isolated_node(run))],
             is_question_ready: |run| run.elapsed_ms() < 40,
-            has_ended: |run| run.trace_lines().any(|line| line.contains("stale-read")),
-            answer: |run| {
-                let [first, second] = [isolated_node(run), run.leader()].map(|node| {
-                    let entries = run.node(node).log.iter();
-                    let mut values = entries.filter_map(|entry| entry.text.strip_prefix("key0="));
-                    values.next_back().unwrap_or("no value").to_owned()
-                });
-                let read = run.trace_lines().find(|line| line.contains("stale-read"));
-                let contains =
-                    |value: &str| read.is_some_and(|line| line.contains(&format!("found {value}")));
-                if contains(&second) {
-                    1
-                } else if contains(&first) {
-                    0
-                } else {
-                    2
-                }
-            },
+            has_ended: |run| run.has_read_stale_value(),
+            answer: result_of_read,
             explanation: [
                 "The node responds at once with the value that it has. Stale reads are fast, and work without a \
                  connection to the other nodes. They are good enough for the number of visitors of a page, but not for \
@@ -125,11 +104,7 @@ pub(super) static STORY: Story = Story {
             actions: |run| vec![format!("0:read:1@{}", isolated_node(run))],
             is_question_ready: immediately,
             has_ended: |run| run.elapsed_ms() > 10 && run.client(1).operation.is_none(),
-            answer: |run| match &run.client(1).last_result {
-                Some((_, "refused")) => 2,
-                Some((text, _)) => usize::from(text.contains("found 2")),
-                None => usize::MAX,
-            },
+            answer: result_of_read,
             explanation: [
                 "The node must ask the leader for the commit index (the read index). It cannot reach the leader, so it \
                  waits, and then returns an error. That is better than a wrong value.",
@@ -139,6 +114,17 @@ pub(super) static STORY: Story = Story {
         },
     ],
 };
+
+/// The choice that says what client 1 has got: the first value, the second value, or an error.
+fn result_of_read(run: &PartRun<'_>) -> usize {
+    let client = run.client(1);
+    if client.outcome() == Some(OperationResult::Refused) {
+        return 2;
+    }
+    let read = client.caption.as_ref().and_then(|caption| read_values(&caption.result));
+    let mut writes = run.node(run.leader()).log.iter().filter_map(|entry| entry.write.as_ref());
+    writes.position(|write| read == Some(&[write.value.to_string()])).unwrap_or(usize::MAX)
+}
 
 /// The node that is cut off, which has the shortest log.
 fn isolated_node(run: &PartRun<'_>) -> NodeId {

@@ -28,9 +28,9 @@ fn run_clients(scenario: &str, until_ms: u64, language: &str) -> Vec<Value> {
 /// What a client has done, with the results: `reads key0: 1`.
 fn captions_of(client: usize, steps: &[Value]) -> Vec<String> {
     let text = |clients: &Value| {
-        let caption = clients[client]["caption"].as_array()?;
-        let parts: Vec<&str> = caption.iter().filter_map(Value::as_str).collect();
-        (!WAITING.contains(&parts[1])).then(|| parts.join(": "))
+        let caption = &clients[client]["caption"];
+        let (call, result) = caption["call"].as_str().zip(caption["result"].as_str())?;
+        (!WAITING.contains(&result)).then(|| format!("{call}: {result}"))
     };
     let mut captions: Vec<String> = steps.iter().filter_map(text).collect();
     captions.dedup();
@@ -160,14 +160,17 @@ fn a_client_without_a_response_does_not_know_the_outcome() {
     let scenario = "--seed 7 --no-faults --nodes 3 --spares 0 --clients 2 --think-time 100s --sessions-percent 0 \
                     --actions 1000:write:0@1,1005:power-cut:1";
     for (language, caption) in [
-        ("en", json!(["writes key0 = 1", "outcome unknown"])),
-        ("fr", json!(["écrit key0 = 1", "issue inconnue"])),
+        ("en", json!({ "call": "writes key0 = 1", "result": "outcome unknown", "read": null })),
+        ("fr", json!({ "call": "écrit key0 = 1", "result": "issue inconnue", "read": null })),
     ] {
         let steps = run_clients(scenario, 1_010, language);
         let client = &steps.last().expect("a run has steps")[0];
         assert_eq!(client["caption"], caption);
         // The field `told` has the texts of the trace, separately from the caption.
-        assert_eq!(client["told"], json!(["key0 write 1: unknown", "unknown"]));
+        assert_eq!(
+            client["told"],
+            json!({ "text": "key0 write 1: unknown", "outcome": "unknown" })
+        );
     }
 }
 
@@ -182,10 +185,14 @@ fn a_message_says_in_a_field_whether_it_accepts_or_rejects() {
         request(&mut responder, &json!({ "ask": "moment", "us": 400_000, "history": 400 }));
     let mut answers = Vec::new();
     for message in moment["history"]["messages"].as_array().expect("a list") {
-        let [kind, text] = [3, 4].map(|field| message[field].as_str().expect("a text"));
+        let [kind, text] = ["kind", "text"].map(|field| message[field].as_str().expect("a text"));
         let is_response = ["PreVoteReply", "VoteReply", "AppendReply"].contains(&kind);
-        assert_eq!(message[8].as_bool(), is_response.then(|| !text.contains("rejected")), "{text}");
-        answers.extend(message[8].as_bool());
+        assert_eq!(
+            message["answer"].as_bool(),
+            is_response.then(|| !text.contains("rejected")),
+            "{text}"
+        );
+        answers.extend(message["answer"].as_bool());
     }
     assert!(answers.contains(&true) && answers.contains(&false), "{answers:?}");
 }

@@ -96,7 +96,11 @@ fn a_stale_read_is_the_last_result_of_its_client() {
     request(&mut responder, &json!({ "ask": "open", "scenario": scenario }));
     request(&mut responder, &json!({ "ask": "run", "until": 1_600_000, "events": 1_000_000 }));
     let moment = request(&mut responder, &json!({ "ask": "moment", "us": 1_600_000 }));
-    assert_eq!(moment["clients"][1]["told"], json!(["key0 read: found 1", "done"]));
+    assert_eq!(
+        moment["clients"][1]["told"],
+        json!({ "text": "key0 read: found 1", "outcome": "done" })
+    );
+    assert_eq!(moment["clients"][1]["caption"]["read"], json!(["1"]));
 }
 
 /// Clients of the chat do what the action says, even if nobody has opened a room.
@@ -108,7 +112,7 @@ fn an_idle_chat_client_writes_and_reads_on_request() {
     request(&mut responder, &json!({ "ask": "open", "scenario": scenario }));
     request(&mut responder, &json!({ "ask": "run", "until": 1_600_000, "events": 1_000_000 }));
     let moment = request(&mut responder, &json!({ "ask": "moment", "us": 1_600_000 }));
-    let captions = [&moment["clients"][0]["caption"][1], &moment["clients"][1]["caption"][1]];
+    let captions = [0, 1].map(|client| &moment["clients"][client]["caption"]["result"]);
     assert_eq!(captions, ["done, message 2", "“t1, t2”"]);
 }
 
