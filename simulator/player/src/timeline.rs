@@ -58,6 +58,8 @@ pub(crate) struct Timeline {
     in_flight: BTreeMap<u64, usize>,
     /// The entry with which each node first applied a numbered request of a client.
     applied_requests: BTreeMap<(NodeId, Session), Index>,
+    /// The node of each random pause that has not ended, by the id of its fault.
+    random_pauses: BTreeMap<u64, NodeId>,
     trace: TraceFormatter,
     /// Events below this importance do not become steps. Later steps still show their consequences.
     pub(crate) least_importance: Importance,
@@ -373,11 +375,19 @@ impl Timeline {
             | TraceEvent::Started { .. }
             | TraceEvent::Crashed { .. }
             | TraceEvent::ReplicaLost { .. } => self.add_process_event(event, new_step),
-            TraceEvent::FaultBegins { kind, nodes, change, details, .. } => {
+            TraceEvent::FaultBegins { fault, kind, nodes, change, details } => {
+                if let FaultChange::Pause(node) = change {
+                    self.random_pauses.insert(*fault, *node);
+                }
                 let explanation = self.add_fault(change, &details.text, new_step);
                 let explanation =
                     explanation.unwrap_or_else(|| explain_any_fault(kind, nodes, &details.text));
                 new_step.explanations.push(explanation);
+            }
+            TraceEvent::FaultEnds { fault } => {
+                if let Some(node) = self.random_pauses.remove(fault) {
+                    self.set_running_process(node, ProcessState::Up, new_step);
+                }
             }
             TraceEvent::Invoked { .. }
             | TraceEvent::RequestSent { .. }
@@ -394,7 +404,6 @@ impl Timeline {
             | TraceEvent::EffectEmitted { .. }
             | TraceEvent::RoleChanged { .. }
             | TraceEvent::Applied { .. }
-            | TraceEvent::FaultEnds { .. }
             | TraceEvent::RetryPlanned { .. }
             | TraceEvent::Healed => {}
         }

@@ -5,6 +5,7 @@ mod mutants;
 mod repeatable_runs;
 mod split_votes;
 mod stories;
+mod typed_fields;
 
 use archipel_player::PlayResponder;
 use serde_json::Value;
