@@ -107,7 +107,10 @@ pub(crate) fn list_requests(timeline: &Timeline, step: usize, language: Language
 /// The tasks that a response has given to a worker.
 fn list_taken_tasks(response: &Caption) -> Vec<Value> {
     let CaptionData::Taken(tasks) = response.data() else { return Vec::new() };
-    let describe = |task: &TakenTask| json!({ "id": task.number, "name": display_text(&task.delivery.task), "token": task.delivery.token });
+    let describe = |TakenTask { number, delivery, .. }: &TakenTask| {
+        let name = display_text(&delivery.task);
+        json!({ "id": number, "name": name, "token": delivery.token })
+    };
     tasks.iter().map(describe).collect()
 }
 

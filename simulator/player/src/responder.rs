@@ -400,7 +400,13 @@ fn client(id: usize, view: Option<&ClientView>, language: Language) -> Value {
     let idle = ClientView::default();
     let ClientView { operation, node, last_result, caption } = view.unwrap_or(&idle);
     let told = |result: &LastResult| json!({ "text": result.text, "outcome": outcome_name(result.outcome) });
-    let describe = |OperationCaption { call, result }: &OperationCaption| json!({ "call": language.choose(call.texts()), "result": language.choose(result.texts()), "read": read_values(result) });
+    let describe = |OperationCaption { call, result }: &OperationCaption| {
+        json!({
+            "call": language.choose(call.texts()),
+            "result": language.choose(result.texts()),
+            "read": read_values(result),
+        })
+    };
     json!({
         "id": id,
         "wants": operation,
