@@ -3,6 +3,7 @@
 // While it is live, it draws only the latest rows. Scrolling back, choosing a message or losing a write freezes it: it
 // then draws a snapshot, as far back as the learner scrolls, while the system and its history go on.
 
+import { Sequence } from "../../../simulator/player/page/sequence.js";
 import { settings } from "./connection.js";
 import { areLinked } from "./controls.js";
 import { drawDetails } from "./details.js";
@@ -14,7 +15,6 @@ import { drawBanners, findOutcomes, showOutcomes } from "./outcomes.js";
 import { outputPanel } from "./output.js";
 import { say, showChildren } from "./parts.js";
 import { filterRows, findRowsOf, joinRows, messagesOf, toDiagram } from "./rows.js";
-import { Sequence } from "./sequence.js";
 
 /** @import { Process } from "./controls.js" */
 /** @import { HistoryRow, Message } from "./history.js" */

@@ -1,25 +1,17 @@
 // Shows the nodes, the state that each program shows, who hears whom, and the rules that a node has broken.
 
+import { Picture } from "../../../servers/cluster-page/page/picture.js";
 import { settings } from "./connection.js";
 import { element } from "./elements.js";
 import { events, noteEvent } from "./events.js";
-import { say, table, toBody, toText } from "./parts.js";
-import { Picture } from "./picture.js";
+import { ROLES, say, table, toBody, toText } from "./parts.js";
 import { drawState, explainLogs, logLegend, uncommitted } from "./state.js";
 
 /** @typedef {{ connected: boolean, heard?: boolean, hears?: unknown, state?: unknown }} Peer */
 /** @typedef {{ node: string, state: unknown, peers: Record<string, Peer>, violations?: { text: string }[] }} Status */
 /** @typedef {{ name: string, state: unknown, isReachable: boolean, hears: unknown[] | null }} Member */
-/** @typedef {Parameters<Picture["show"]>[0]["nodes"][number]} Shape */
+/** @typedef {{ name: string, kind: string, role: string, text: string, term?: number, termName?: string }} Shape */
 /** @typedef {{ kind: string, text: string, sign?: string, isReversed?: boolean }} Link */
-
-export const ROLES = new Map([
-  ["leader", "leader"],
-  ["candidate", say("candidate", "candidat")],
-  ["follower", say("follower", "suiveur")],
-  ["primary", say("primary", "primaire")],
-  ["backup", say("backup", "secondaire")],
-]);
 
 const findings = element("div", { id: "findings", role: "status" });
 const picture = drawPicture();

@@ -20,6 +20,14 @@ export const isFrench = header.language(settings.language === "fr" ? "fr" : navi
 /** @type {(english: string, french: string) => string} */
 export const say = (english, french) => (isFrench ? french : english);
 
+export const ROLES = new Map([
+  ["leader", "leader"],
+  ["candidate", say("candidate", "candidat")],
+  ["follower", say("follower", "suiveur")],
+  ["primary", say("primary", "primaire")],
+  ["backup", say("backup", "secondaire")],
+]);
+
 /** A node that runs gives up a request after 5 seconds. */
 const REQUEST_TIMEOUT_MS = 10_000;
 const TEXT_LENGTH_MAX = 400;

@@ -1,12 +1,11 @@
 // Filters the rows of the history, and turns them into the rows and arrows that the player's sequence diagram draws.
 
 import { formatTime, nameOf, record } from "./history.js";
-import { ROLES } from "./nodes.js";
 import { describeEvent, describeSuspects, isFailure } from "./notes.js";
-import { say } from "./parts.js";
+import { ROLES, say } from "./parts.js";
 
 /** @import { Change, Group, HistoryRow, Message, Removal } from "./history.js" */
-/** @import { Arrow, Change as DrawnChange, RichText, Row } from "./sequence.js" */
+/** @import { Arrow, Change as DrawnChange, RichText, Row } from "../../../simulator/player/page/sequence.js" */
 /** @typedef {{ by: "subject" | "changes" | "process" | "kind", name: string } | null} Filter Null lets all pass. */
 /** @typedef {HistoryRow & { messages?: Message[], until?: number }} JoinedRow A broadcast, and its last time. */
 /**

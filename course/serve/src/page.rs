@@ -12,6 +12,9 @@ use node_tester::language::Language;
 use serde_json::{Value, json};
 
 const PATH: &str = "/page/";
+/// The scripts import the modules of other pages by their paths in the repository, such as
+/// `../../../simulator/player/page/sequence.js`. A browser resolves these paths to the following folders.
+const SHARED_PATHS: [&str; 2] = ["/simulator/player/page/", "/servers/cluster-page/page/"];
 /// No other page may embed this page, to prevent clickjacking: a visitor could be tricked into a click that sends a
 /// request.
 const POLICY: &str = "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -36,6 +39,7 @@ const FILES: &[PageFile] = files! {
     "demo.js": "javascript";
     "details.js": "javascript";
     "diagram.js": "javascript";
+    "elements.js": "javascript";
     "exchanges.js": "javascript";
     "heads.js": "javascript";
     "labels.js": "javascript";
@@ -93,6 +97,11 @@ impl Page {
             let redirect = ApiResponse::empty(StatusCode::TEMPORARY_REDIRECT);
             return Some(redirect.header(LOCATION, HeaderValue::from_static(PATH)));
         }
+        if let Some(name) = SHARED_PATHS.iter().find_map(|folder| path.strip_prefix(folder)) {
+            return Some(
+                self.file_response(self.shared_files.iter().find(|file| file.name == name)?),
+            );
+        }
         let name = match path.strip_prefix(PATH)? {
             "settings" => {
                 let requests = self.system.requests.as_ref();
@@ -110,15 +119,18 @@ impl Page {
             name => name,
         };
         let file = FILES.iter().chain(self.shared_files).find(|file| file.name == name)?;
+        Some(self.file_response(file))
+    }
+
+    fn file_response(&self, file: &PageFile) -> ApiResponse {
         let nodes: Vec<String> = self.origins("http").chain(self.origins("ws")).collect();
         let nodes = nodes.join(" ");
         let policy = format!("{POLICY}; frame-src 'self' {nodes}; connect-src 'self' {nodes}");
         let policy = HeaderValue::from_str(policy.trim_end()).expect("origins are ASCII");
-        let response = ApiResponse::file(file.content_type, file.bytes)
+        ApiResponse::file(file.content_type, file.bytes)
             .header(CACHE_CONTROL, HeaderValue::from_static("no-cache"))
             .header(CONTENT_SECURITY_POLICY, policy)
-            .header(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        Some(response)
+            .header(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"))
     }
 }
 
