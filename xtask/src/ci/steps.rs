@@ -100,7 +100,7 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
     // This step is not in the first lane, because it waits for an installation, during which the tests can be built.
-    Step { name: "scripts", holds: "linters and type checkers accept all Python, TypeScript, JavaScript and Go",
+    Step { name: "scripts", holds: "linters and type checkers accept all scripts, and the pages' unit tests pass",
         levels: BOTH, lane: Builds, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
     Step { name: TOOLS, holds: "third-party programs are installed",
         levels: BOTH, lane: Builds, after: &[], needs: nothing, work: Check(install_all) },

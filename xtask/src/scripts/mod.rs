@@ -1,31 +1,19 @@
 //! Checks Python, TypeScript and JavaScript: all files with ruff and Biome, and non-test files with mypy and tsc in
-//! strict mode. Files that predate these checks are on an exemption list, which can only shrink. [`go`] checks the
-//! programs in Go.
+//! strict mode. [`javascript`] also runs the unit tests of the pages, [`go`] checks the programs in Go, and [`exempt`]
+//! lists the files that are older than these checks.
 
+mod exempt;
 pub(crate) mod go;
+mod javascript;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    env,
-    path::Path,
-    process::Command,
-};
+use std::{collections::BTreeMap, env, path::Path, process::Command};
 
-use crate::{conda, files, foreign, output_of, projects, python, succeed::succeed};
-
-const EXEMPT: &str = include_str!("../../exempt-scripts.txt");
-/// Only files in this version of the list can be exempt. It lists the scripts of commit 0e31c52c, under their present
-/// paths.
-const LONGEST_LIST: &str = "f955c01:xtask/exempt-scripts.txt";
+use crate::{files, foreign, projects, python, succeed::succeed};
 
 const FROM_PYPI: &[&str] = &["ruff==0.17.8", "mypy==2.5.0", projects::WEBSOCKETS];
-const FROM_CONDA_FORGE: &[&str] = &["biome=2.4.10", "typescript=5.9.3"];
 
 const PYTHON: &[&str] = &["py", "pyi"];
 const JAVASCRIPT: &[&str] = &["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx"];
-
-const TSC_OPTIONS: &str = "--strict --noEmit --allowJs --checkJs --allowImportingTsExtensions --pretty false \
-                           --target es2023 --module preserve --moduleDetection force";
 
 /// Installs the programs, and the types that the projects need, if they are missing.
 ///
@@ -34,8 +22,7 @@ const TSC_OPTIONS: &str = "--strict --noEmit --allowJs --checkJs --allowImportin
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     python::install(root, "python-checks", &[FROM_PYPI, foreign::DATABASES].concat())?;
     go::install(root)?;
-    projects::unpack_node_modules(root)?;
-    conda::install(root, "javascript-checks", FROM_CONDA_FORGE)
+    javascript::install(root)
 }
 
 /// Checks the list of exempt files, and all other files.
@@ -44,63 +31,38 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// The programs that have reported something.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let present = files::source_files(root)?;
-    let mut git = Command::new("git");
-    git.args(["show", LONGEST_LIST]).current_dir(root);
-    let exempt = exempt_files(EXEMPT, &present, &output_of(&mut git)?)?;
-    let checked = present.iter().map(String::as_str).filter(|path| !exempt.contains(path));
-    check_files(root, root, &checked.collect::<Vec<&str>>())
+    let exempt = exempt::files(&present)?;
+    let (exempt, checked): (Vec<&str>, Vec<&str>) =
+        present.iter().map(String::as_str).partition(|path| exempt.contains(path));
+    check_files(&Checks { root, folder: root }, &checked, &exempt)
 }
 
-/// The paths in the list. Each must exist now, and be among the lines of `old`.
-fn exempt_files<'a>(
-    list: &'a str,
-    present: &[String],
-    old: &str,
-) -> Result<BTreeSet<&'a str>, String> {
-    let paths: BTreeSet<&str> = list.lines().filter(|line| !line.starts_with('#')).collect();
-    for path in &paths {
-        if !present.iter().any(|file| file == path) {
-            return Err(format!(
-                "{path} no longer exists: remove it from xtask/exempt-scripts.txt"
-            ));
-        }
-        if !old.lines().any(|file| file == *path) {
-            return Err(format!("{path} is a new file: remove it from xtask/exempt-scripts.txt"));
-        }
-    }
-    Ok(paths)
-}
+/// Runs each checker on those of `paths` that are written in its languages.
+fn check_files(checks: &Checks<'_>, paths: &[&str], exempt: &[&str]) -> Result<(), String> {
+    let python = with_extension(paths, PYTHON);
+    let scripts = with_extension(paths, JAVASCRIPT);
+    let exempt_scripts = with_extension(exempt, JAVASCRIPT);
+    let in_go = with_extension(paths, &["go"]);
+    println!("{} files in Python, {} in TypeScript or JavaScript", python.len(), scripts.len());
 
-/// Runs each checker on those files below `folder` that are written in its languages.
-fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String> {
-    let with_extension = |extensions: &[&str]| -> Vec<&str> {
-        let matches =
-            |path: &&str| path.rsplit_once('.').is_some_and(|(_, end)| extensions.contains(&end));
-        paths.iter().copied().filter(matches).collect()
-    };
-    let python = with_extension(PYTHON);
-    let javascript = with_extension(JAVASCRIPT);
-    println!("{} files in Python, {} in TypeScript or JavaScript", python.len(), javascript.len());
-    let in_go = with_extension(&["go"]);
-    let checks = Checks { root, folder };
-    // Other scripts also run in browsers, where Node's types would be wrong.
-    let (servers, others): (Vec<&str>, Vec<&str>) = without_tests(&javascript)
-        .into_iter()
-        .partition(|path| path.starts_with("course/projects/") || path.starts_with("examples/"));
-    let types = projects::node_modules(root).join("@types");
-    let with_node = ["--skipLibCheck", "--types", "node", "--typeRoots", &types.to_string_lossy()];
     let results = [
         ("ruff", checks.ruff(&python)),
         ("mypy", checks.mypy(&without_tests(&python))),
-        ("Biome", checks.biome(&javascript)),
-        ("tsc", checks.tsc(&others, &[])),
-        ("tsc with Node's types", checks.tsc(&servers, &with_node)),
-        ("gofmt", go::is_formatted(&checks, &in_go)),
-        ("go vet", go::vet(&checks, &in_go)?),
+        ("Biome", javascript::lint(checks, &scripts, &exempt_scripts)?),
+        ("tsc", javascript::check_types(checks, &without_tests(&scripts), &exempt_scripts)?),
+        ("node --test", javascript::test(checks, &scripts)),
+        ("gofmt", go::is_formatted(checks, &in_go)),
+        ("go vet", go::vet(checks, &in_go)?),
     ];
     let failed: Vec<&str> =
         results.iter().filter(|(_, passed)| !passed).map(|(name, _)| *name).collect();
     if failed.is_empty() { Ok(()) } else { Err(format!("findings of {}", failed.join(", "))) }
+}
+
+fn with_extension<'a>(paths: &[&'a str], extensions: &[&str]) -> Vec<&'a str> {
+    let matches =
+        |path: &&str| path.rsplit_once('.').is_some_and(|(_, end)| extensions.contains(&end));
+    paths.iter().copied().filter(matches).collect()
 }
 
 fn without_tests<'a>(paths: &[&'a str]) -> Vec<&'a str> {
@@ -114,6 +76,7 @@ fn without_tests<'a>(paths: &[&'a str]) -> Vec<&'a str> {
 /// The linters and type checkers. Each prints its findings and returns true if there were none.
 struct Checks<'a> {
     root: &'a Path,
+    /// The folder with the files and their configurations. Only in tests is it not the root.
     folder: &'a Path,
 }
 
@@ -141,34 +104,6 @@ impl Checks<'_> {
         folders.values().filter(fails).count() == 0
     }
 
-    fn biome(&self, paths: &[&str]) -> bool {
-        let mut biome = self.command("javascript-checks", "biome");
-        paths.is_empty() || passes(biome.args(["lint", "--error-on-warnings"]).args(paths))
-    }
-
-    /// tsc also checks what the files import, so its findings in exempt files are left out.
-    fn tsc(&self, paths: &[&str], options: &[&str]) -> bool {
-        if paths.is_empty() {
-            return true;
-        }
-        let mut tsc = self.command("javascript-checks", "tsc");
-        let output =
-            match tsc.args(TSC_OPTIONS.split_whitespace()).args(options).args(paths).output() {
-                Ok(output) if output.status.success() => return true,
-                Ok(output) if !output.stdout.is_empty() => output.stdout,
-                failure => {
-                    println!("tsc did not run: {failure:?}");
-                    return false;
-                }
-            };
-        let is_exempt =
-            |line: &str| EXEMPT.lines().any(|path| line.split('(').next() == Some(path));
-        let output = String::from_utf8_lossy(&output);
-        // An indented line continues a finding.
-        let findings = output.lines().filter(|line| !line.starts_with(' ') && !is_exempt(line));
-        findings.inspect(|line| println!("{line}")).count() == 0
-    }
-
     fn command(&self, environment: &str, program: &str) -> Command {
         let environment = python::folder(self.root, environment);
         let programs = environment.join("bin");
@@ -186,42 +121,60 @@ fn passes(command: &mut Command) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use harness::Folder;
 
-    use super::{check_files, exempt_files};
-    use crate::{files::write_if_changed, workspace_root};
+    use super::{Checks, check_files, exempt};
+    use crate::{files, files::write_if_changed, workspace_root};
 
-    #[test]
-    fn only_old_files_that_still_exist_can_be_exempt() {
-        let present = ["old.py".to_owned(), "new.py".to_owned()];
-        let exempt = |list| exempt_files(list, &present, "old.py\ngone.py\n");
-        assert_eq!(exempt("# Why.\nold.py\n"), Ok(["old.py"].into()));
-        assert!(exempt("new.py\n").is_err_and(|error| error.contains("is a new file")));
-        assert!(exempt("gone.py\n").is_err_and(|error| error.contains("no longer exists")));
+    const CONFIGURATIONS: [&str; 4] = [
+        "biome.json",
+        "tsconfig.json",
+        ".config/tsconfig.browser.json",
+        ".config/tsconfig.node.json",
+    ];
+    const TYPED: &str = "export const same = (x: number): number => x;\n";
+    const UNTYPED: &str = "export const same = (x) => x;\n";
+
+    /// Checks files in a folder that has the configurations of the repository. Files on the list stay exempt, and
+    /// `also_exempt` joins them.
+    fn check_with(texts: &[(&str, &str)], also_exempt: &[&str]) -> Result<(), String> {
+        let root = workspace_root();
+        let folder = Folder::new("scripts");
+        for path in CONFIGURATIONS {
+            write_if_changed(&folder.join(path), &fs::read(root.join(path)).unwrap())?;
+        }
+        // tsc rejects a project without files.
+        for (path, text) in
+            [("course/one.ts", TYPED), ("examples/one.ts", TYPED)].iter().chain(texts)
+        {
+            write_if_changed(&folder.join(path), text.as_bytes())?;
+        }
+        let mut exempt = Vec::from_iter(exempt::files(&files::source_files(&root)?)?);
+        exempt.extend(also_exempt);
+        let paths: Vec<&str> =
+            texts.iter().map(|(path, _)| *path).filter(|path| !exempt.contains(path)).collect();
+        check_files(&Checks { root: &root, folder: &folder }, &paths, &exempt)
+    }
+
+    fn check(texts: &[(&str, &str)]) -> Result<(), String> {
+        check_with(texts, &[])
     }
 
     #[test]
     #[ignore = "needs the linters: `cargo xtask ci --only chores` runs it"]
     fn all_files_are_linted_and_only_sources_need_types() {
-        let folder = Folder::new("scripts");
-        let check = |files: &[(&str, &str)]| {
-            for (path, text) in files {
-                write_if_changed(&folder.join(path), text.as_bytes()).expect("there is room");
-            }
-            let paths: Vec<&str> = files.iter().map(|(path, _)| *path).collect();
-            check_files(&workspace_root(), &folder, &paths)
-        };
         let python = "def same(x):\n    return x\n";
-        let javascript = "export const same = (x) => x;\n";
         let clean = [
             ("one/node.py", "def same(x: int) -> int:\n    return x\n"),
             ("two/node.py", "ONE: int = 1\n"),
-            ("node.ts", "export const same = (x: number): number => x;\n"),
+            ("course/node.ts", TYPED),
             ("tests/node.py", python),
-            ("node.test.js", javascript),
+            ("course/node.test.js", UNTYPED),
         ];
         assert_eq!(check(&clean), Ok(()));
-        let untyped = [("node.py", python), ("node.js", javascript)];
+        let untyped = [("node.py", python), ("course/node.js", UNTYPED)];
         assert_eq!(check(&untyped), Err("findings of mypy, tsc".to_owned()));
         let server = |port| {
             format!(
@@ -230,11 +183,26 @@ mod tests {
         };
         assert_eq!(check(&[("course/projects/a.ts", &server("Number(process.env.PORT)"))]), Ok(()));
         assert!(check(&[("course/projects/a.ts", &server("process.env.PORT"))]).is_err());
-        let careless = [("tests/node.py", "import os\n"), ("node.test.js", "debugger;\n")];
-        assert_eq!(check(&careless), Err("findings of ruff, Biome".to_owned()));
+        let careless = [
+            ("tests/node.py", "import os\n"),
+            ("course/node.test.js", "debugger;\nthrow new Error();\n"),
+        ];
+        assert_eq!(check(&careless), Err("findings of ruff, Biome, node --test".to_owned()));
         let go = |line| format!("package main\n\nfunc main() {{\n{line}\n}}\n");
         assert_eq!(check(&[("a.go", &go("\tprintln()")), ("b.go", &go("\tprint()"))]), Ok(()));
         let careless = go("return; println()");
         assert_eq!(check(&[("a.go", &careless)]), Err("findings of gofmt, go vet".to_owned()));
+    }
+
+    #[test]
+    #[ignore = "needs the linters: `cargo xtask ci --only chores` runs it"]
+    fn the_configurations_of_editors_leave_out_the_exempt_files_and_no_others() {
+        let outside = check(&[("elsewhere/node.js", UNTYPED)]).unwrap_err();
+        assert!(
+            outside.starts_with("no project of tsconfig.json contains elsewhere/node.js"),
+            "{outside}"
+        );
+        let unlisted = check_with(&[], &["course/old.js"]).unwrap_err();
+        assert!(unlisted.ends_with("differ in `!course/old.js`"), "{unlisted}");
     }
 }
