@@ -14,13 +14,19 @@
 use std::{future::pending, sync::Arc};
 
 use bytes::Bytes;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit},
+    task::spawn_blocking,
+};
 
 /// The largest message of the second reserve, in bytes.
 const SMALL_MESSAGE_BYTES_MAX: usize = 64 << 10;
 
 /// The maximum number of concurrent long-running reads. It is limited because each may produce a long response.
 const LONG_READS_MAX: usize = 2;
+
+/// The maximum number of concurrent reads of a page, each of which may hold a few megabytes.
+const PAGE_READS_MAX: usize = 16;
 
 /// How much of a request may arrive while it waits for memory, in bytes: the flow-control window of an HTTP/2 stream.
 pub const UNREAD_BYTES_MAX: u32 = 128 << 10;
@@ -35,6 +41,7 @@ pub struct MemoryPool {
     waiting_slots: Semaphore,
     unread_bytes_max: u32,
     long_reads: Semaphore,
+    page_reads: Arc<Semaphore>,
 }
 
 #[derive(Debug)]
@@ -63,12 +70,27 @@ impl MemoryPool {
             waiting_slots: Semaphore::new((unread_bytes_max / UNREAD_BYTES_MAX) as usize),
             unread_bytes_max,
             long_reads: Semaphore::new(LONG_READS_MAX),
+            page_reads: Arc::new(Semaphore::new(PAGE_READS_MAX)),
         })
     }
 
     /// Waits for a turn to run a long read, which takes memory before the size of its response is known.
     pub async fn begin_long_read(&self) -> SemaphorePermit<'_> {
         self.long_reads.acquire().await.expect("a pool is never closed")
+    }
+
+    /// Reads a page of about a megabyte on a blocking thread, because it may be on disk. A page has no permit before it
+    /// is a response, so only a few are read at a time. The caller must build the response without waiting in between.
+    pub async fn read_page<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let turn =
+            Arc::clone(&self.page_reads).acquire_owned().await.expect("a pool is never closed");
+        // The thread owns the turn, because it continues if the request is cancelled.
+        let (page, _turn) =
+            spawn_blocking(move || (read(), turn)).await.expect("a read does not panic");
+        page
     }
 
     /// The size up to which a long read may build its response without a permit, in bytes.

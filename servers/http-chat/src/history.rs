@@ -37,7 +37,7 @@ async fn run_query(
         }
         _ => system_access::chat::run_query(&view, &query),
     };
-    tokio::task::spawn_blocking(read).await.expect("a read does not panic")
+    server.response_memory.read_page(read).await
 }
 
 pub(crate) async fn rooms(

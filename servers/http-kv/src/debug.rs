@@ -29,7 +29,7 @@ pub(super) async fn debug(
     let applied = view.meta().applied;
     let query = Query::List { prefix: Bytes::new(), after: None, limit: PAGE_ITEMS_MAX };
     let query = query.by(caller(server, request).await?);
-    let page = read_page(view, query).await?;
+    let page = read_page(server, view, query).await?;
     let mut pairs = Map::new();
     for item in &page.items {
         pairs.insert(text(&item.key), Value::from(text(&item.value)));

@@ -47,7 +47,7 @@ pub(super) async fn history(
             compacted,
         }))
     };
-    let read = tokio::task::spawn_blocking(read).await.expect("reading does not panic");
+    let read = server.response_memory.read_page(read).await;
     read.map_err(|error| outcome::storage_error(&error))
 }
 

@@ -38,7 +38,7 @@ pub(super) async fn list(
     };
     let query = Query::List { prefix: query.prefix.unwrap_or_default().into(), after, limit };
     let query = query.by(caller(server, request).await?);
-    let page = read_page(read_view(server, request).await?, query).await?;
+    let page = read_page(server, read_view(server, request).await?, query).await?;
     let last = if page.more { page.items.last().map(|item| &*item.key) } else { None };
     let after = last.map(text);
     let after_base64 = last.and_then(base64_if_binary);
@@ -51,10 +51,12 @@ pub(super) async fn list(
 }
 
 /// Reads the page that a list query asks for.
-pub(super) async fn read_page(view: ReadView, query: Query) -> Result<Page, ApiError> {
-    // A long read may wait for the disk, so it runs on a blocking thread.
-    let read = tokio::task::spawn_blocking(move || run_query(&view, &query));
-    match read.await.expect("reading a page does not panic")? {
+pub(super) async fn read_page(
+    server: &NodeServer,
+    view: ReadView,
+    query: Query,
+) -> Result<Page, ApiError> {
+    match server.response_memory.read_page(move || run_query(&view, &query)).await? {
         kv::Response::Page { items, more } => Ok(Page { items, more }),
         response => Err(response_error(&response)),
     }

@@ -25,7 +25,7 @@ pub(super) async fn list(
     };
     let view = read_view(server, request).await?;
     let now = service(server).cluster_time(&view);
-    let (tasks, more) = match run_query(view, query).await? {
+    let (tasks, more) = match run_query(server, view, query).await? {
         Response::Page { tasks, more } => (tasks, more),
         response => return Err(unexpected_response(&response)),
     };
@@ -103,7 +103,7 @@ pub(super) async fn retry(
 
 async fn count_dead_letters(server: &QueueServer, queue: &bytes::Bytes) -> Result<u64, ApiError> {
     let view = service(server).read_view().await.map_err(|error| super::read_error(&error))?;
-    match run_query(view, Query::Queue { queue: queue.clone() }).await? {
+    match run_query(server, view, Query::Queue { queue: queue.clone() }).await? {
         Response::Queue(stats) => Ok(stats.counts.buried),
         Response::Missing => Ok(0),
         response => Err(unexpected_response(&response)),

@@ -93,7 +93,7 @@ async fn may_lack_proof(server: &QueueServer, task: TaskId) -> Result<bool, ApiE
         return Ok(false);
     };
     let view = service(server).read_view().await.map_err(|error| read_error(&error))?;
-    Ok(match run_query(view, Query::Get { task }).await? {
+    Ok(match run_query(server, view, Query::Get { task }).await? {
         Response::Found(details) => {
             matches!(details.task.state, State::Reserved { since, .. } if since <= until)
         }

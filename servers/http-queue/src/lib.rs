@@ -132,9 +132,12 @@ async fn execute(
 }
 
 /// Runs a query on a blocking thread, because a page of tasks may have to be read from disk.
-async fn run_query(view: ReadView, query: Query) -> Result<Response, ApiError> {
-    let response = tokio::task::spawn_blocking(move || query.respond(&view));
-    let result = response.await.expect("a read does not panic");
+async fn run_query(
+    server: &QueueServer,
+    view: ReadView,
+    query: Query,
+) -> Result<Response, ApiError> {
+    let result = server.response_memory.read_page(move || query.respond(&view)).await;
     into_result(result.map_err(|fault| outcome::storage_error(&fault))?)
 }
 

@@ -116,7 +116,7 @@ fn queue_of_new_task(request: &ApiRequest) -> Bytes {
 /// The queue of a task; none if the task does not exist.
 async fn queue_of_task(server: &QueueServer, task: TaskId) -> Result<Vec<Bytes>, ApiError> {
     let view = service(server).read_view().await.map_err(|error| read_error(&error))?;
-    match run_query(view, Query::Get { task }).await? {
+    match run_query(server, view, Query::Get { task }).await? {
         Response::Found(details) => Ok(vec![details.task.queue]),
         _ => Ok(Vec::new()),
     }

@@ -117,7 +117,7 @@ fn wall_ms(moment: &Moment, now_ms: u64) -> Result<u64, ApiError> {
 /// The retry policy of a queue, for tasks that do not set their own.
 async fn queue_retry(server: &QueueServer, queue: Bytes) -> Result<Retry, ApiError> {
     let view = service(server).local_view().await.map_err(|error| read_error(&error))?;
-    match run_query(view, Query::Queue { queue }).await? {
+    match run_query(server, view, Query::Queue { queue }).await? {
         Response::Queue(report) => Ok(report.settings.retry),
         _ => Ok(Retry::default()),
     }

@@ -33,7 +33,7 @@ pub(super) async fn list(
         limit: u32::try_from(limit).expect("a page's limit is small"),
     };
     let view = read_view(server, request).await?;
-    match run_query(view.clone(), query).await? {
+    match run_query(server, view.clone(), query).await? {
         Response::Names { mut names, more } => {
             let end = names.iter().position(|name| !name.starts_with(prefix.as_bytes()));
             let more = more && end.is_none();
@@ -99,7 +99,7 @@ pub(super) async fn get(
     let queue = fields::bytes(&request.path_parameter);
     let oldest =
         queue::oldest_ready(&view, &queue).map_err(|fault| outcome::storage_error(&fault))?;
-    match run_query(view, Query::Queue { queue }).await? {
+    match run_query(server, view, Query::Queue { queue }).await? {
         Response::Queue(stats) => {
             let pause_left_ms =
                 stats.paused_until.map(|until| until.0.saturating_sub(now.0) / NS_PER_MS);

@@ -18,7 +18,7 @@ pub(super) async fn stats(
         None => Query::Totals,
         Some(_) => Query::Queue { queue: fields::queue_parameter(request) },
     };
-    let counts = match run_query(view, query).await? {
+    let counts = match run_query(server, view, query).await? {
         Response::Totals { counts, .. } => counts,
         Response::Queue(stats) => stats.counts,
         // A queue exists only while it has tasks or settings.

@@ -19,7 +19,7 @@ pub(super) async fn get(
     let task = task_id(request)?;
     let view = read_view(server, request).await?;
     let now = service(server).cluster_time(&view);
-    match run_query(view, Query::Get { task }).await? {
+    match run_query(server, view, Query::Get { task }).await? {
         Response::Found(details) => Ok(response::ApiResponse::ok(&json::task(&details, now))),
         Response::Missing => Err(no_such_task(task)),
         response => Err(unexpected_response(&response)),
@@ -45,7 +45,7 @@ pub(super) async fn peek(
     let view = read_view(server, request).await?;
     let now = service(server).cluster_time(&view);
     let query = Query::Peek { queue: fields::queue_parameter(request), state: waiting_state };
-    match run_query(view, query).await? {
+    match run_query(server, view, query).await? {
         Response::Found(details) => Ok(response::ApiResponse::ok(&json::task(&details, now))),
         Response::Missing => {
             let message = format!("No task of this queue is {state}.");

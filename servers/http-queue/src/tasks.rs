@@ -27,7 +27,7 @@ pub(super) async fn list(
     let view = read_view(server, request).await?;
     let now = service(server).cluster_time(&view);
     let read = move || list_tasks(&view, &queue, state, from, limit);
-    let page = tokio::task::spawn_blocking(read).await.expect("a read does not panic");
+    let page = server.response_memory.read_page(read).await;
     let page = page.map_err(|fault| outcome::storage_error(&fault))?;
     let tasks = page.tasks.iter().map(|details| json::task(details, now)).collect();
     let after = page.next.map(|ListPosition(first, second)| format!("{first}-{second}"));

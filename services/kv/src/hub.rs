@@ -20,7 +20,7 @@ use kv::{
     events::{events_since, is_removed, revision},
 };
 use service::{LocalNode, Thread};
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
 use crate::{
     memory_budget::{MemoryBudget, Permit},
@@ -29,6 +29,9 @@ use crate::{
 
 /// About how many changes are read at once.
 pub(super) const EVENTS_AT_ONCE: usize = 512;
+
+/// The most long polls that read at a time, because each may hold a few megabytes.
+const POLL_READS_MAX: usize = 16;
 
 /// A change of a key. All watches that it matches share it.
 #[derive(Debug)]
@@ -130,6 +133,8 @@ pub struct WatchHub {
     pub(super) memory: MemoryBudget,
     /// The most memory for the changes of one revision with their previous pairs, in bytes.
     pub(super) revision_bytes_max: usize,
+    /// The turns of long polls to read a page. One change wakes all of them at once.
+    pub(super) poll_reads: Semaphore,
     table: Mutex<WatcherTable>,
     /// Wakes the hub when its first watch has joined.
     joined: Notify,
@@ -151,6 +156,7 @@ impl WatchHub {
             node,
             memory: MemoryBudget::new(bytes_max),
             revision_bytes_max: response_bytes_max.unwrap_or(usize::MAX),
+            poll_reads: Semaphore::new(POLL_READS_MAX),
             table: Mutex::default(),
             joined: Notify::new(),
             streams: AtomicU64::new(0),

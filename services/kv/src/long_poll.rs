@@ -7,7 +7,7 @@ use kv::{
     Event, WatchFilter,
     events::{compact_revision, events_since, revision},
 };
-use service::{LocalNode, RequestError, RequestFailure};
+use service::{RequestError, RequestFailure};
 use tokio::sync::oneshot;
 
 use crate::{WatchHub, change_waiter::ChangeWaiter};
@@ -24,7 +24,7 @@ pub struct LongPoll {
     filter: WatchFilter,
     /// When the request ends without changes.
     deadline: Instant,
-    node: LocalNode,
+    hub: Arc<WatchHub>,
     waiter: ChangeWaiter,
 }
 
@@ -44,13 +44,7 @@ impl LongPoll {
     /// permissions, so that it notices all later permission changes.
     #[must_use]
     pub fn new(hub: &Arc<WatchHub>, filter: WatchFilter, deadline: Instant) -> Self {
-        Self {
-            through: 0,
-            filter,
-            deadline,
-            node: hub.node.clone(),
-            waiter: ChangeWaiter::new(hub),
-        }
+        Self { through: 0, filter, deadline, hub: Arc::clone(hub), waiter: ChangeWaiter::new(hub) }
     }
 
     /// Reads the next changes in `view`. If there are none, waits until new changes may be available.
@@ -69,22 +63,24 @@ impl LongPoll {
             drop(view);
             Vec::new()
         };
-        if !events.is_empty() || self.node.now() >= self.deadline {
+        if !events.is_empty() || self.hub.node.now() >= self.deadline {
             return Ok(PollStep::Changes(events));
         }
         if self.through >= current {
             self.through =
                 self.waiter.wait(&self.filter, self.through, Some(self.deadline)).await?;
         }
-        Ok(PollStep::Continue(self.node.local_view().await?))
+        Ok(PollStep::Continue(self.hub.node.local_view().await?))
     }
 
     /// Reads the changes as blocking work, because there may be enough of them to delay other tasks.
     async fn read(&mut self, view: ReadView) -> Result<Vec<Event>, RequestFailure> {
         let from = self.through + 1;
-        let count = self.node.capacity(EVENTS_PER_READ);
+        let count = self.hub.node.capacity(EVENTS_PER_READ);
+        let _turn = self.hub.poll_reads.acquire().await.expect("the semaphore is never closed");
         let (sender, found) = oneshot::channel();
-        self.node
+        self.hub
+            .node
             .run_blocking(Box::new(move || drop(sender.send(events_since(&view, from, count)))))
             .await;
         let mut found = found.await.map_err(|_| RequestError::Stopped)??;
