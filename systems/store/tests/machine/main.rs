@@ -10,6 +10,7 @@ mod functions;
 mod hot_nodes;
 mod large_collections;
 mod large_databases;
+mod largest_calls;
 mod memory_ceilings;
 mod memory_limits;
 mod model;

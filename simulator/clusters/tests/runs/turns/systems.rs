@@ -163,7 +163,7 @@ fn every_command_of_the_key_value_store_stays_within_a_turn() {
         }),
         Command::Compact { revision: 450 },
         Command::CompactPast { revision: 451 },
-        Command::Ceiling(kernel::MemoryCeiling { node: kernel::NodeId(1), bytes: Some(1 << 30) }),
+        Command::Ceiling(kernel::MemoryCeiling { node: NodeId(1), bytes: Some(1 << 30) }),
         Command::Grant { lease: LeaseId::NONE, seconds: kv::LEASE_SECONDS_MAX },
         Command::Revoke { lease: LeaseId(1) },
         Command::KeepAlive { lease: LeaseId(1) },
