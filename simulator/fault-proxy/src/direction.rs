@@ -1,6 +1,7 @@
 //! One direction of a link, with its open connections.
 
 use std::{
+    collections::BTreeMap,
     io::{self, ErrorKind, Read, Write},
     net::{Shutdown, SocketAddr, TcpStream},
     sync::{
@@ -14,7 +15,7 @@ use std::{
 
 use rustix::net::sockopt::set_socket_linger;
 
-use crate::{Fate, Inspector, Tap};
+use crate::{Blackhole, Fate, Inspector, Tap};
 
 /// The maximum size of a piece: the data that is read and forwarded in one step.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -26,8 +27,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A proxied connection: the socket from the sending node, and the socket to the receiving node.
 #[derive(Debug)]
 struct Connection {
-    sender: TcpStream,
-    receiver: TcpStream,
+    sender: Arc<TcpStream>,
+    receiver: Arc<TcpStream>,
 }
 
 /// The state for forwarding one half of a connection: either its requests or its responses.
@@ -50,9 +51,9 @@ enum End {
 }
 
 /// What a fault has done to a piece of data or to a new connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Impact {
-    /// The data or connection was blocked by a cut link.
+    /// The data, connection or packet was blocked by a cut link.
     Stopped,
     /// The data was delayed.
     Delayed,
@@ -66,9 +67,8 @@ pub enum Impact {
 pub struct Direction {
     /// True while all traffic is blocked.
     is_cut: AtomicBool,
-    cut_since: Mutex<Option<Instant>>,
-    /// One counter for each kind of [`Impact`].
-    impact_counts: [AtomicU64; 3],
+    pub(crate) blackhole: Blackhole,
+    impact_counts: Mutex<BTreeMap<Impact, u64>>,
     /// True once the link has been shut down and forwards no new connections.
     is_removed: AtomicBool,
     delay_us: AtomicU64,
@@ -102,20 +102,24 @@ impl Direction {
         // Holding the lock prevents a lost wakeup between the change and the notification.
         let _connections = self.connections();
         self.is_cut.store(is_cut, Ordering::Relaxed);
-        let mut since = self.cut_since.lock().unwrap_or_else(PoisonError::into_inner);
-        *since = is_cut.then(|| since.unwrap_or_else(Instant::now));
+        if !is_cut {
+            self.blackhole.deactivate();
+        }
         self.restored.notify_all();
     }
 
-    /// Returns true if the link has been cut for at least `duration`. The caller must then refuse its new connection,
-    /// which is counted as [`Impact::Stopped`].
-    pub fn refuse_if_cut_for(&self, duration: Duration) -> bool {
-        let since = *self.cut_since.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_refused = since.is_some_and(|since| since.elapsed() >= duration);
-        if is_refused {
-            self.record(Impact::Stopped);
+    /// If the direction is cut, makes its sockets drop packets until it is restored.
+    pub(crate) fn drop_packets(&self) {
+        // Holding the lock prevents the direction from being restored between the test and the change.
+        let _connections = self.connections();
+        if self.is_cut() {
+            self.blackhole.activate();
         }
-        is_refused
+    }
+
+    /// True while the direction is cut and its proxies ignore attempts to connect.
+    pub fn is_dropping_packets(&self) -> bool {
+        self.blackhole.is_active()
     }
 
     /// Accounts for a datagram, which does not go through a proxy. Returns false if the caller must drop the datagram.
@@ -129,11 +133,16 @@ impl Direction {
     }
 
     fn record(&self, impact: Impact) {
-        self.impact_counts[impact as usize].fetch_add(1, Ordering::Relaxed);
+        *self.impact_counts().entry(impact).or_default() += 1;
     }
 
     pub(crate) fn impact_count(&self, impact: Impact) -> u64 {
-        self.impact_counts[impact as usize].load(Ordering::Relaxed)
+        let dropped = if impact == Impact::Stopped { self.blackhole.dropped_count() } else { 0 };
+        self.impact_counts().get(&impact).copied().unwrap_or_default() + dropped
+    }
+
+    fn impact_counts(&self) -> MutexGuard<'_, BTreeMap<Impact, u64>> {
+        self.impact_counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sets the one-way delay of existing and new connections.
@@ -193,6 +202,12 @@ impl Direction {
     /// # Errors
     /// If the receiver cannot be reached.
     pub(crate) fn forward(&self, sender: TcpStream, to: SocketAddr) -> io::Result<()> {
+        let sender = Arc::new(sender);
+        // A listener that several directions share accepts connections throughout a cut. Their sockets keep receiving
+        // packets while they wait, or the proxy would fill up with connections that their sender has closed.
+        if self.blackhole.has_listener() {
+            self.blackhole.add_stream(&sender);
+        }
         let Some(early) = self.count_as_open(|| self.wait_for_link(&sender)) else {
             return Ok(());
         };
@@ -201,7 +216,7 @@ impl Direction {
         }
 
         thread::sleep(self.delay());
-        let receiver = TcpStream::connect(to)?;
+        let receiver = Arc::new(TcpStream::connect(to)?);
         sender.set_nodelay(true)?;
         receiver.set_nodelay(true)?;
         self.carry(Connection { sender, receiver }, &early);
@@ -218,10 +233,13 @@ impl Direction {
         drop(connections);
 
         let Connection { sender, receiver } = &*connection;
+        self.blackhole.add_stream(sender);
+        self.blackhole.add_stream(receiver);
+
         let awaits_response = &AtomicBool::new(false);
         let is_silent = &AtomicBool::new(false);
         let inspector = self.tap.get().map(|tap| tap.open());
-        let carry_one_way = |from, to: &TcpStream, is_response: bool| {
+        let carry_one_way = |from: &TcpStream, to: &TcpStream, is_response: bool| {
             let way =
                 Way { is_response, awaits_response, is_silent, inspector: inspector.as_deref() };
             let end =
@@ -434,7 +452,8 @@ mod tests {
         let (mut node1, sender) = pair();
         let (receiver, mut node2) = pair();
         let forwarding = Arc::clone(&direction);
-        thread::spawn(move || forwarding.carry(Connection { sender, receiver }, &[]));
+        let connection = Connection { sender: sender.into(), receiver: receiver.into() };
+        thread::spawn(move || forwarding.carry(connection, &[]));
         let mut buffer = [0; 3];
         node1.write_all(b"one").unwrap();
         node2.read_exact(&mut buffer).unwrap();

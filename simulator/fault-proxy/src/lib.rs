@@ -1,11 +1,15 @@
 //! A proxy for the connections between nodes on one machine, which can cut or delay them, and lose responses.
 //!
-//! A cut link neither forwards nor refuses anything, like an unplugged cable. Each connection uses two threads, which
-//! is cheaper than an event loop because a message then needs only one read and one write.
+//! A cut link neither forwards nor refuses anything, and delivers the data that it has held back as soon as it is
+//! restored. [`Network::drop_packets`] also hides the nodes from each other's TCP, like an unplugged cable.
+//!
+//! Each connection uses two threads, which is cheaper than an event loop because a message then needs only one read and
+//! one write.
 //!
 //! Each port and each [`Network`] carries a limited number of connections at a time. Further connections wait in the
 //! listen backlog, as at a busy server. Closing them instead would make a node with a reconnection bug open even more.
 
+mod blackhole;
 mod direction;
 mod limit;
 mod network;
@@ -20,6 +24,8 @@ use std::{
     time::Duration,
 };
 
+use blackhole::Blackhole;
+pub use blackhole::can_drop_packets;
 pub use direction::{Direction, Impact};
 use limit::ConnectionLimit;
 pub use network::{ExcessConnections, Network};
@@ -33,6 +39,9 @@ const PORT_CONNECTIONS_MAX: usize = 400;
 /// The timeout of the connection that wakes the accepting thread. With a full backlog, connecting could block for
 /// minutes.
 const WAKE_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// Returns the direction of a connection at a port that several senders share.
+type ChooseDirection = Arc<dyn Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync>;
 
 /// A proxy port that forwards through a [`Direction`]. Dropping the link closes its connections.
 #[derive(Debug)]
@@ -59,7 +68,7 @@ impl Link {
     /// # Errors
     /// If there is no free port.
     pub fn open_with(to: u16, direction: Arc<Direction>) -> io::Result<Self> {
-        Self::listen(loopback(0), loopback(to), direction, None, |_| None)
+        Self::listen(loopback(0), loopback(to), direction, None, None)
     }
 
     /// Opens a link from a given port of this machine to any address.
@@ -67,7 +76,7 @@ impl Link {
     /// # Errors
     /// If the port is in use.
     pub fn open_at(port: u16, to: SocketAddr) -> io::Result<Self> {
-        Self::listen(loopback(port), to, Arc::default(), None, |_| None)
+        Self::listen(loopback(port), to, Arc::default(), None, None)
     }
 
     /// Opens a link that shares a network's connection limit. A connection uses `direction` unless `choose` returns a
@@ -76,7 +85,7 @@ impl Link {
         to: u16,
         direction: Arc<Direction>,
         network_limit: &Arc<ConnectionLimit>,
-        choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
+        choose: Option<ChooseDirection>,
     ) -> io::Result<Self> {
         Self::listen(loopback(0), loopback(to), direction, Some(Arc::clone(network_limit)), choose)
     }
@@ -86,16 +95,18 @@ impl Link {
         to: SocketAddr,
         direction: Arc<Direction>,
         network_limit: Option<Arc<ConnectionLimit>>,
-        choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
+        choose: Option<ChooseDirection>,
     ) -> io::Result<Self> {
-        let listener = TcpListener::bind(address)?;
+        let listener = Arc::new(TcpListener::bind(address)?);
+        if choose.is_none() {
+            direction.blackhole.add_listener(&listener)?;
+        }
         let address = listener.local_addr()?;
         let limit = ConnectionLimit::new(PORT_CONNECTIONS_MAX);
         let limits: Vec<_> = [Arc::clone(&limit)].into_iter().chain(network_limit).collect();
         let link = Self { port: address.port(), direction, address, limit };
 
         let direction = Arc::clone(&link.direction);
-        let choose = Arc::new(choose);
         thread::Builder::new().spawn(move || {
             for sender in listener.incoming().take_while(|_| !direction.is_removed()) {
                 let Ok(sender) = sender else {
@@ -107,11 +118,12 @@ impl Link {
                 let permits = limits.iter().map(|limit| limit.acquire(|| direction.is_removed()));
                 let Some(permits) = permits.collect::<Option<Vec<_>>>() else { return };
                 let direction = Arc::clone(&direction);
-                let choose = Arc::clone(&choose);
+                let choose = choose.clone();
                 // If the thread cannot be started, the connection is closed and the sender may retry.
                 let _ = thread::Builder::new().spawn(move || {
                     let _permits = permits;
-                    choose(&sender).unwrap_or(direction).forward(sender, to)
+                    let chosen = choose.and_then(|choose| choose(&sender));
+                    chosen.unwrap_or(direction).forward(sender, to)
                 });
             }
         })?;

@@ -1,8 +1,8 @@
 //! [`Network`]: the proxies between all nodes of a cluster. Nodes are identified by index.
 
-use std::{fmt, io, net::TcpStream, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, fmt, io, net::TcpStream, sync::Arc, time::Duration};
 
-use crate::{ConnectionLimit, Direction, Impact, Link, Routes, Tap};
+use crate::{ConnectionLimit, Direction, Impact, Link, Routes, Tap, blackhole, can_drop_packets};
 
 /// The connection limit of a network. Each connection uses two threads, and some Macs allow only 2,048 threads per
 /// process.
@@ -118,14 +118,15 @@ impl Network {
                 // `take` leaves a fresh direction for the node's connections to itself, which no fault affects.
                 let unknown = std::mem::take(&mut column[to]);
                 let choose = move |stream: &TcpStream| column.get(find_sender(stream)?).cloned();
-                let link = Link::open_in_network(*port, unknown, &self.limit, choose)?;
+                let link =
+                    Link::open_in_network(*port, unknown, &self.limit, Some(Arc::new(choose)))?;
                 reached.iter_mut().for_each(|row| row[to] = link.port);
                 self.links.push(link);
                 continue;
             }
             for (from, direction) in column.into_iter().enumerate().filter(|(from, _)| *from != to)
             {
-                let link = Link::open_in_network(*port, direction, &self.limit, |_| None)?;
+                let link = Link::open_in_network(*port, direction, &self.limit, None)?;
                 reached[from][to] = link.port;
                 self.links.push(link);
             }
@@ -182,6 +183,30 @@ impl Network {
         self.directions[from][to].set_cut(true);
         // A connection from an unknown sender might come from `from`, so it must be cut too.
         self.directions[to][to].set_cut(true);
+    }
+
+    /// Makes the links that are cut drop packets until they are restored, if [`can_drop_packets`] is true. The nodes'
+    /// keepalive and timeouts of TCP then fire. With one proxy for each node, new connections are still accepted.
+    ///
+    /// Call this repeatedly during a cut. A connection begins to drop packets only once its node has acknowledged what
+    /// the proxy sent before the cut, and each call counts the dropped packets as [`Impact::Stopped`].
+    pub fn drop_packets(&self) {
+        if can_drop_packets() {
+            self.between(|_, _| true).for_each(Direction::drop_packets);
+        }
+    }
+
+    /// How long TCP's backoff still delays the packets that were dropped, or `None` if no node has to retransmit any.
+    /// The backoff doubles with each attempt, so it can be about as long as the cut was, up to two minutes.
+    #[must_use]
+    pub fn time_until_retransmission(&self) -> Option<Duration> {
+        let directions = self.between(|_, _| true);
+        let endpoints: BTreeSet<_> =
+            directions.flat_map(|direction| direction.blackhole.affected_endpoints()).collect();
+        if endpoints.is_empty() {
+            return None;
+        }
+        blackhole::time_until_retransmission(&endpoints)
     }
 
     /// Delays everything to and from a node.

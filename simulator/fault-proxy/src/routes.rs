@@ -59,7 +59,7 @@ impl Routes {
         };
         let direction = Arc::clone(&self.directions[from][to]);
         let limit = Some(Arc::clone(&self.limit));
-        let link = Link::listen((loopback, 0).into(), destination, direction, limit, |_| None)?;
+        let link = Link::listen((loopback, 0).into(), destination, direction, limit, None)?;
         Ok(entry.insert(link).address)
     }
 

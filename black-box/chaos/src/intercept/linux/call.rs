@@ -71,6 +71,17 @@ impl Call {
         !matches!(seccompy::check_validity(self.listener, &self.notification), Ok(false))
     }
 
+    /// False if the calling thread has been killed. This is more exact than [`Self::is_waiting`], but slower: a killed
+    /// thread counts as waiting until it gets a CPU, by which time its process may have closed its descriptors.
+    pub(crate) fn will_run(&self) -> bool {
+        let status = fs::read(format!("/proc/{}/status", self.thread())).unwrap_or_default();
+        let is_killed = String::from_utf8_lossy(&status)
+            .lines()
+            .filter_map(|line| u64::from_str_radix(line.strip_prefix("SigPnd:")?.trim(), 16).ok())
+            .any(|pending| pending & (1 << (libc::SIGKILL - 1)) != 0);
+        !is_killed && self.is_waiting()
+    }
+
     /// Returns `opened`, a resource that was opened by thread id, if the calling thread is still alive. Otherwise the
     /// id may have been reused, and the resource may belong to another thread.
     fn confirm<T>(&self, opened: T) -> io::Result<T> {

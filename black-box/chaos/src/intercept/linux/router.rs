@@ -13,12 +13,11 @@ use std::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    time::Duration,
 };
 
 use fault_proxy::{Network, Routes};
 use libc::c_long;
-use socket2::Type;
+use socket2::{Socket, Type};
 
 use super::{
     Call, Condition, Response,
@@ -36,10 +35,6 @@ pub(super) const CALLS: [(c_long, Condition); 7] = [
     (libc::SYS_sendmsg, Condition::Always),
     (libc::SYS_sendmmsg, Condition::Always),
 ];
-
-/// Once a link has been cut for this long, new connections fail, as they do on a LAN when ARP times out. Otherwise the
-/// proxy would accept them, and a health check that only connects would never notice the partition.
-const UNREACHABLE_AFTER: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
 pub(super) struct Tables {
@@ -117,7 +112,7 @@ impl Router {
             let is_invalid =
                 matches!(error.raw_os_error(), Some(libc::EBADF | libc::ENOTSOCK | libc::EIO));
             let has_destination = matches!(number, libc::SYS_connect | libc::SYS_sendto);
-            if has_destination && !is_invalid && call.is_waiting() {
+            if has_destination && !is_invalid && call.will_run() {
                 self.note_bypass(
                     node,
                     &format!("has a socket that cannot be intercepted: {error}"),
@@ -158,23 +153,22 @@ impl Router {
             return Err(io::Error::other("the socket is in another network namespace"));
         }
 
+        // Connections to the node itself and to programs outside the cluster are not redirected.
         let tables = self.tables();
-        if !socket_table::is_listening(destination)? {
+        let to = tables.tcp.of(destination).next().filter(|to| *to != from);
+
+        // A refusal cannot cross a cut link, so such a connection goes to the proxy even if its receiver is down.
+        let is_cut = to.is_some_and(|to| self.routes.direction(from, to).is_dropping_packets());
+        if !is_cut && !socket_table::is_listening(destination)? {
             // Nothing listens there, so let the kernel refuse. Holding the lock stops any node from listening in the
             // meantime.
             return Ok(socket.connect(&named.into()).into());
         }
-
-        // Connections to the node itself and to programs outside the cluster are not redirected.
-        let Some(to) = tables.tcp.of(destination).next().filter(|to| *to != from) else {
-            return Ok(Response::Continue);
-        };
         drop(tables);
-        if self.routes.direction(from, to).refuse_if_cut_for(UNREACHABLE_AFTER) {
-            return Ok(Response::Fail(libc::EHOSTUNREACH));
-        }
+
+        let Some(to) = to else { return Ok(Response::Continue) };
         let proxy = self.routes.proxy(from, to, destination)?;
-        Ok(socket.connect(&in_family_of(named, proxy).into()).into())
+        begin_connecting(&socket, in_family_of(named, proxy))
     }
 
     /// Hides the proxy from `getpeername`. Otherwise a node could pass the proxy's address on to a third node.
@@ -190,4 +184,19 @@ impl Router {
         addresses::write(call, in_family_of(peer, destination), buffer, size)?;
         Ok(Response::Return(0))
     }
+}
+
+/// Connects a node's socket without waiting. Over a cut link, waiting would hold up all other calls of the node.
+fn begin_connecting(socket: &Socket, address: SocketAddr) -> io::Result<Response> {
+    if socket.nonblocking()? {
+        return Ok(socket.connect(&address.into()).into());
+    }
+    socket.set_nonblocking(true)?;
+    let result = socket.connect(&address.into());
+    socket.set_nonblocking(false)?;
+
+    // On a socket that is connecting already, the node's own call ignores its address and waits for the result.
+    let code = result.as_ref().err().and_then(io::Error::raw_os_error);
+    let is_pending = matches!(code, Some(libc::EINPROGRESS | libc::EALREADY));
+    Ok(if is_pending { Response::Continue } else { result.into() })
 }

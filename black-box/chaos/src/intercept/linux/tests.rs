@@ -88,18 +88,43 @@ fn ipv4_and_ipv6_connections_are_transparently_redirected_through_a_proxy() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn connect_reports_unreachable_during_a_long_partition_but_refused_at_a_closed_port() {
+fn connect_hangs_during_a_partition_without_holding_up_other_calls_and_is_refused_at_a_closed_port()
+{
     let (network, _, [mut server, mut client]) = start();
     let port = server.ask("s = create_server(('127.0.0.1', 0)); result = s.getsockname()[1]");
     let connect = format!("create_connection(('127.0.0.1', {port})).close()");
     network.partition(&[0]);
-    let probe = format!("for _ in range(600): {connect}; select.select([], [], [], 0.1)");
-    assert_eq!(client.ask(&probe), "EHOSTUNREACH");
+    network.drop_packets();
+    client.run(&format!("peer = ('127.0.0.1', {port}); c = socket(); c.settimeout(None)"));
+    client.run("blocked = threading.Thread(target=c.connect, args=[peer]); blocked.start()");
+    assert!(client.ask("create_connection(peer, 0.5)").contains("timed out"));
+    assert_eq!(client.ask("result = blocked.is_alive()"), "True");
+
     network.heal();
-    client.run(&connect);
+    client.run("blocked.join(); c.send(b'x')");
+    assert_eq!(server.ask("result = s.accept()[0].recv(1)"), "b'x'");
+    assert!(network.passed_bytes(0) > 0);
     server.run("s.close()");
     assert_eq!(client.ask(&connect), "ECONNREFUSED");
     assert_eq!(client.ask(&format!("setdefaulttimeout(None); {connect}")), "ECONNREFUSED");
+
+    network.partition(&[0]);
+    network.drop_packets();
+    assert!(client.ask("create_connection(peer, 0.5)").contains("timed out"));
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
+fn a_kill_during_an_intercepted_call_is_not_reported_as_a_bypass() {
+    let network = Network::on_demand(&[0, 0]);
+    let router = Arc::new(Router::new(&network).unwrap());
+    for _ in 0..100 {
+        let mut node = Node::start(0, &router);
+        node.run("s = socket(type=SOCK_DGRAM); s.bind(('127.0.0.1', 0)); own = s.getsockname()");
+        node.run("send = lambda: [s.sendto(b'x', own) for _ in iter(int, 1)]");
+        node.run("for _ in range(16): threading.Thread(target=send).start()");
+    }
+    assert_eq!(router.bypass(), None);
 }
 
 #[test]
