@@ -14,7 +14,7 @@ use std::{
 use serde_json::Value;
 
 use crate::{
-    conda, cores, fuzz, long,
+    conda, cores, debian, fuzz, long,
     nextest::{self, Tests},
     play, python, release,
     simulate::{SYSTEMS, WITH_SERVICES, simulate},
@@ -230,6 +230,8 @@ fn tests_of_release(root: &Path, filter: &str) -> Result<Command, String> {
     long::needs(root)?;
     play::needs(root)?;
     conda::install(root, "mongodb", &["mongodb=8.3.7"])?;
+    // The partitions of `archipel chaos` are compared with a real packet filter.
+    debian::install(&["nftables"])?;
     let mut tests = nextest::command(root, Tests::All, filter, 1)?;
     tests.args(["--profile", "unhurried"]).env("ARCHIPEL_PROGRAM", release::program(root)?);
     Ok(tests)

@@ -18,7 +18,7 @@ const PROXIES_NOTE: &str = "Interception did not work for these nodes, so they w
 const SUDO_REFUSAL: &str = "no new privileges";
 
 pub(crate) struct Attempts<'a> {
-    pub(crate) scenario: Scenario,
+    pub(crate) scenario: &'a Scenario,
     pub(crate) rng: &'a mut Rng,
     pub(crate) schedule: &'a mut Schedule,
     pub(crate) on_step: &'a mut dyn FnMut(&str),

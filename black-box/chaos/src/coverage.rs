@@ -11,11 +11,11 @@ use crate::{
 /// How the cluster reacted to a fault on the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Other nodes acknowledged writes in the leader's place.
+    /// Other nodes accepted writes in the leader's place.
     Takeover {
         /// The new leader. `None` if every node accepts writes and there is no way to ask which node leads.
         successor: Option<usize>,
-        /// The time from the fault to the first write that another node acknowledged.
+        /// The time from the fault to the first write that another node accepted.
         after: Duration,
     },
     /// The other nodes served without interruption, so the target was not the leader, or the cluster is leaderless.
@@ -44,6 +44,12 @@ pub struct LeaderFault {
     pub ended: Option<Duration>,
     /// How the cluster reacted.
     pub effect: Effect,
+}
+
+impl LeaderFault {
+    pub(crate) const fn has_takeover(&self) -> bool {
+        matches!(self.effect, Effect::Takeover { .. })
+    }
 }
 
 /// The number of requests at one node, by outcome.
@@ -88,40 +94,17 @@ impl ScenarioReport {
     /// Summarizes in one line what was tested, such as "n2 led, and was cut off for 14 s; n3 took over after 11 s".
     #[must_use]
     pub fn tested(&self) -> Option<String> {
-        match self.scenario {
+        match &self.scenario {
             _ if self.operations.is_empty() => None,
             Scenario::NoFault => Some(self.describe_nodes()),
             _ if self.faults.is_empty() => None,
             Scenario::Random => Some(self.describe_random_faults()),
-            Scenario::PowerCut => Some(self.describe_power_cuts()),
+            Scenario::Scripted(_) if self.faults.len() > 1 || self.leader_faults.is_empty() => {
+                Some(self.describe_random_faults())
+            }
+            Scenario::PowerCut | Scenario::PowerCutLater => Some(self.describe_power_cuts()),
             _ => self.describe_leader_faults().or_else(|| self.describe_restart()),
         }
-    }
-
-    /// Returns a warning if a failover was expected but never happened, which makes a pass less meaningful.
-    #[must_use]
-    pub fn caveat(&self) -> Option<String> {
-        let fault = self.leader_faults.last().filter(|fault| fault.effect == Effect::NoTakeover)?;
-        let has_takeover =
-            self.leader_faults.iter().any(|fault| matches!(fault.effect, Effect::Takeover { .. }));
-        if has_takeover || !self.expects_failover {
-            return None;
-        }
-
-        let idle: Vec<usize> =
-            (0..self.nodes.len()).filter(|node| self.outcomes_at(*node).done == 0).collect();
-        let idle = if idle.is_empty() {
-            String::new()
-        } else {
-            format!(", and {} served no request", names(&idle))
-        };
-        let longest =
-            self.leader_faults.iter().max_by_key(|fault| self.duration_of(fault)).unwrap_or(fault);
-        Some(format!(
-            "No node took over while {} {}{idle}.",
-            node_name(longest.node),
-            self.describe_fault(longest)
-        ))
     }
 
     fn duration_of(&self, fault: &LeaderFault) -> Duration {
@@ -129,11 +112,7 @@ impl ScenarioReport {
     }
 
     fn describe_fault(&self, fault: &LeaderFault) -> String {
-        let state = match fault.kind {
-            FaultKind::Partition => "cut off",
-            FaultKind::Pause => "paused",
-            _ => "down",
-        };
+        let state = fault.kind.definition().outage.expect("only an outage is aimed at the leader");
         format!("was {state} for {}", seconds(self.duration_of(fault)))
     }
 
@@ -262,7 +241,7 @@ impl ScenarioReport {
         };
         let times: Vec<Duration> = self.leader_faults.iter().filter_map(time).collect();
         match (times.len(), times.iter().max()) {
-            _ if self.nodes.len() == 1 => format!("faults: {faults}"),
+            _ if self.leader_faults.is_empty() => format!("faults: {faults}"),
             (1, Some(time)) => format!("faults: {faults}; 1 takeover, after {}", seconds(*time)),
             (count, Some(time)) => {
                 format!("faults: {faults}; {count} takeovers, each within {}", seconds(*time))

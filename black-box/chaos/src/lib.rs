@@ -24,6 +24,7 @@ mod cluster;
 mod config;
 mod coverage;
 mod disk;
+mod fault_kind;
 pub mod http;
 mod intercept;
 mod omissions;
@@ -31,6 +32,7 @@ mod recorder;
 mod report;
 mod rule;
 mod scenarios;
+mod script;
 pub mod sentences;
 mod socket_table;
 mod template;
@@ -38,27 +40,35 @@ mod trial;
 mod workloads;
 
 use std::{
+    collections::VecDeque,
     path::Path,
     time::{Duration, Instant},
 };
 
-pub use cluster::{Addresses, Cluster, Unflushed, expand_tabs, log_excerpt};
-pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
+pub use cluster::{Addresses, Cluster, LogLine, Unflushed, expand_tabs, log_excerpt, read_log};
+pub use config::{
+    ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, is_script_name, node_name,
+};
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
 pub use disk::{Loss, LossKind, PowerCut};
+pub use fault_kind::FaultKind;
 pub use history_checker::Consistency;
 pub use intercept::power_cut_obstacle;
 pub use omissions::{Omissions, OmittedFault};
 pub use recorder::{Operation, Outcome};
-pub use report::{Fault, FaultKind, ScenarioReport, ScenarioVerdict, StoryLine, Violation};
+pub use report::{Fault, ScenarioReport, ScenarioVerdict, StoryLine, Violation};
 pub use rule::BrokenRule;
 pub use scenarios::Scenario;
+pub use script::Script;
 pub use template::split_words;
 pub use workloads::CHECKER_LIMITS;
 
 use attempts::Attempts;
 use kernel::Rng;
 use trial::{Pace, Schedule};
+
+const LATER_NOTE: &str = "This power cut came before the files of the first start were flushed. `power-cut-later` \
+    flushes them, and goes on to test the writes.";
 
 /// The user's options for one run.
 #[derive(Clone, Copy, Debug)]
@@ -79,7 +89,7 @@ pub struct Options<'a> {
 /// Receives progress updates during a run.
 pub trait Observer {
     /// Called when a scenario begins a new step.
-    fn on_step(&mut self, scenario: Scenario, step: &str);
+    fn on_step(&mut self, scenario: &Scenario, step: &str);
     /// Called after a scenario has ended and its processes have exited, and for each scenario that is skipped.
     fn on_report(&mut self, report: ScenarioReport);
 }
@@ -94,20 +104,24 @@ pub fn run(
     options: Options<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Omissions, String> {
-    let planned_end = Instant::now() + options.time;
-    let mut rng = Rng::new(options.seed);
+    let mut planned_end = Instant::now() + options.time;
     let deadline =
         options.is_time_limit.then(|| planned_end + config.extra_time() - trial::FINAL_RESERVE);
-    let mut schedule = Schedule { planned_end, deadline, pace: Pace::default() };
+    let mut schedule =
+        Schedule { time: options.time, planned_end, deadline, pace: Pace::default() };
     let mut config = config.clone();
     let mut omissions = Omissions::new(&config, options.scenarios);
     let mut have_all_passed = true;
     let mut reason_to_stop = None;
-    if options.scenarios.contains(&Scenario::PowerCut) && !config.cuts_power() {
+    let is_about_power =
+        |scenario: &Scenario| matches!(scenario, Scenario::PowerCut | Scenario::PowerCutLater);
+    if options.scenarios.iter().any(is_about_power) && !config.faults.contains(&FaultKind::PowerCut)
+    {
         config.faults.push(FaultKind::PowerCut);
     }
 
-    for &scenario in options.scenarios {
+    let mut queue: VecDeque<Scenario> = options.scenarios.iter().cloned().collect();
+    while let Some(scenario) = queue.pop_front() {
         let folder = options.folder.join(scenario.name());
         let reason_to_skip = if scenario == Scenario::Random && !have_all_passed {
             reason_to_stop.or(Some("an earlier scenario did not pass"))
@@ -126,14 +140,31 @@ pub fn run(
 
         schedule.planned_end = planned_end;
         // Both of these scenarios run until their time is up, so the remaining time is split between them.
-        if scenario == Scenario::PowerCut && options.scenarios.contains(&Scenario::Random) {
+        if is_about_power(&scenario) && have_all_passed && queue.contains(&Scenario::Random) {
             schedule.planned_end -= planned_end.saturating_duration_since(Instant::now()) / 2;
         }
 
-        let mut on_step = |step: &str| observer.on_step(scenario, step);
-        let mut attempts =
-            Attempts { scenario, rng: &mut rng, schedule: &mut schedule, on_step: &mut on_step };
-        let report = attempts.run(&mut config, &folder).map_err(|error| expand_tabs(&error))?;
+        // Each scenario starts from the seed, so that it makes the same choices when it is rerun alone.
+        let mut rng = Rng::new(options.seed);
+        let mut on_step = |step: &str| observer.on_step(&scenario, step);
+        let mut attempts = Attempts {
+            scenario: &scenario,
+            rng: &mut rng,
+            schedule: &mut schedule,
+            on_step: &mut on_step,
+        };
+        let mut report = attempts.run(&mut config, &folder).map_err(|error| expand_tabs(&error))?;
+
+        if scenario == Scenario::PowerCut && report.has_lost_first_files && !config.is_trusted {
+            report.notes.push(LATER_NOTE.to_owned());
+            if !queue.contains(&Scenario::PowerCutLater) {
+                queue.push_front(Scenario::PowerCutLater);
+            }
+        }
+        // Without a time limit, a script does not take its time from the scenarios that run until the time is up.
+        if matches!(scenario, Scenario::Scripted(_)) && deadline.is_none() {
+            planned_end += report.time;
+        }
 
         let is_undecided = matches!(report.verdict, ScenarioVerdict::Undecided(_));
         have_all_passed &=

@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn a_listed_fault_is_omitted_until_a_scenario_injects_it() {
-        let mut omissions = of_single_node("faults = ['kill-all', 'delay']", &Scenario::ALL);
+        let mut omissions = of_single_node("faults = ['kill-all', 'delay']", &Scenario::BUILT_IN);
         let delay = OmittedFault { kind: FaultKind::Delay, reason: "it needs more nodes" };
         let mut report = ScenarioReport::not_run(Scenario::Random, "", 1, PathBuf::new());
         report.omitted.push(delay.clone());
@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn a_run_may_inject_no_fault_unless_both_the_file_and_the_scenarios_ask_for_one() {
         assert!(!of_single_node("faults = ['pause']", &[Scenario::NoFault]).has_tested_no_fault);
-        assert!(!of_single_node("faults = []", &Scenario::ALL).has_tested_no_fault);
-        assert!(!of_single_node("", &Scenario::ALL).has_tested_no_fault);
+        assert!(!of_single_node("faults = []", &Scenario::BUILT_IN).has_tested_no_fault);
+        assert!(!of_single_node("", &Scenario::BUILT_IN).has_tested_no_fault);
     }
 }

@@ -51,6 +51,8 @@ pub struct Operation {
     pub(crate) asked: usize,
     /// False while the request is in flight, and if the connection failed or the request timed out.
     pub(crate) is_answered: bool,
+    /// True if the node executed the request, but `confirm` did not report enough copies.
+    pub(crate) is_unconfirmed: bool,
     /// The position of the operation's start in the sequence of all start and end events.
     pub(crate) start_position: usize,
     /// The position of the operation's end in the sequence of all start and end events.
@@ -96,6 +98,11 @@ impl Operation {
     /// True if the operation is a write that the server acknowledged and did not refuse.
     pub(crate) fn is_acknowledged_write(&self) -> bool {
         self.is_write() && self.result().is_some_and(|result| result["refused"] != true)
+    }
+
+    /// True if the operation is a write that the node executed, but that too few replicas confirmed.
+    pub(crate) fn is_unconfirmed_write(&self) -> bool {
+        self.is_write() && self.is_unconfirmed
     }
 
     /// True if this operation ended before `other` began.
@@ -260,6 +267,7 @@ impl Recorder {
             ended: None,
             asked: node,
             is_answered: false,
+            is_unconfirmed: false,
             start_position: self.event_count,
             end_position: None,
         });
@@ -291,6 +299,7 @@ impl Recorder {
                 outcome: Outcome::NotDone,
                 text: format!("not sent: {error}"),
                 is_answered: false,
+                is_unconfirmed: false,
                 doubt: None,
             };
             let arrival = Arrival { index, response, arrived: Instant::now(), is_withheld: false };
@@ -341,6 +350,7 @@ impl Recorder {
         operation.node = response.node;
         operation.outcome = response.outcome;
         operation.is_answered = response.is_answered;
+        operation.is_unconfirmed = response.is_unconfirmed;
         operation.response = response.text;
         operation.doubt = response.doubt;
         operation.ended = Some(arrived.duration_since(self.began));

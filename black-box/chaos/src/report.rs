@@ -9,54 +9,9 @@ use node_tester::{
 };
 
 use crate::{
-    BrokenRule, LeaderFault, Loss, OmittedFault, Operation, Outcome, Scenario, node_name, sentences,
+    BrokenRule, FaultKind, LeaderFault, Loss, OmittedFault, Operation, Outcome, Scenario,
+    node_name, sentences,
 };
-
-/// A kind of fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FaultKind {
-    /// Kills one node, and restarts it later.
-    Kill,
-    /// Kills a majority of the nodes, or all.
-    KillAll,
-    /// Suspends a node's processes for a while.
-    Pause,
-    /// Blocks the traffic between some nodes.
-    Partition,
-    /// Delays the traffic to and from a node.
-    Delay,
-    /// Delivers a request, but drops its response.
-    LoseResponse,
-    /// Kills some nodes or all, and undoes the writes that they have not flushed.
-    PowerCut,
-}
-
-impl FaultKind {
-    /// All kinds of faults.
-    pub const ALL: [Self; 7] = [
-        Self::Kill,
-        Self::KillAll,
-        Self::Pause,
-        Self::Partition,
-        Self::Delay,
-        Self::LoseResponse,
-        Self::PowerCut,
-    ];
-
-    /// The fault's name in `cluster.toml`.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Kill => "kill",
-            Self::KillAll => "kill-all",
-            Self::Pause => "pause",
-            Self::Partition => "partition",
-            Self::Delay => "delay",
-            Self::LoseResponse => "lose-response",
-            Self::PowerCut => "power-cut",
-        }
-    }
-}
 
 /// A fault that was injected.
 #[derive(Clone, Debug)]
@@ -76,6 +31,8 @@ pub struct Fault {
     /// How often faults of this kind had affected traffic when this fault was injected. If the count rises afterwards,
     /// the fault took effect.
     pub(crate) earlier_impact: u64,
+    /// True for a partition that separates `nodes` from all other nodes, as opposed to the cut of a single link.
+    pub(crate) is_isolation: bool,
     /// For a power cut, the files that have lost bytes, each with the index of its node.
     pub losses: Vec<(usize, Loss)>,
 }
@@ -91,6 +48,7 @@ impl Fault {
             ended: None,
             has_effect: true,
             earlier_impact: 0,
+            is_isolation: false,
             losses: Vec::new(),
         }
     }
@@ -146,6 +104,10 @@ pub struct ScenarioReport {
     /// True if the nodes' connections seem to bypass the proxies: partitions had no traffic to block, and the reason is
     /// not that the nodes use UDP.
     pub has_missed_connections: bool,
+    /// True if a node did not come back from its first power cut, which damaged a file that was never flushed.
+    pub(crate) has_lost_first_files: bool,
+    /// What the scenario's partitions could not test on this system, which makes a pass less meaningful.
+    pub caveat: Option<&'static str>,
     /// Remarks that apply regardless of the verdict, such as a fault that could not be injected.
     pub notes: Vec<String>,
     /// The history that was given to the checker. Only the registers workload sets this field.
@@ -191,6 +153,8 @@ impl ScenarioReport {
             leader_faults: Vec::new(),
             expects_failover: false,
             has_missed_connections: false,
+            has_lost_first_files: false,
+            caveat: None,
             notes: Vec::new(),
             history: None,
             folder,
@@ -243,6 +207,15 @@ impl ScenarioReport {
         faults
     }
 
+    /// True if the fault is a partition that ended because another one began.
+    #[must_use]
+    pub fn was_replaced(&self, fault: &Fault) -> bool {
+        let Some(end) = fault.ended else { return false };
+        let mut partitions = self.faults.iter().filter(|other| other.kind == FaultKind::Partition);
+        fault.kind == FaultKind::Partition
+            && partitions.any(|other| other.began.abs_diff(end).as_millis() < 2)
+    }
+
     /// Tells the story of a violation: its operations, interleaved with the faults and repairs around them.
     #[must_use]
     pub fn story(&self, violation: &Violation, language: Language) -> Vec<StoryLine> {
@@ -273,15 +246,9 @@ impl ScenarioReport {
             }
 
             // If another partition immediately replaced this one, the story must not say that the network was repaired.
-            let is_replaced = |end: &Duration| {
-                let mut partitions =
-                    self.faults.iter().filter(|other| other.kind == FaultKind::Partition);
-                fault.kind == FaultKind::Partition
-                    && partitions.any(|other| other.began.abs_diff(*end).as_millis() < 2)
-            };
             if let Some(end) = fault.ended
                 && end <= last
-                && !is_replaced(&end)
+                && !self.was_replaced(fault)
             {
                 let repair = sentences::repaired(fault.kind, &fault.nodes);
                 lines.push(line(end, repair.get(language).to_owned()));

@@ -1,15 +1,19 @@
 //! [`Scenario`]: which faults are injected, and in what order. Most faults target the leader, where replicated systems
 //! are most fragile.
 
+use std::{borrow::Cow, sync::Arc};
+
 use kernel::Rng;
 
 use crate::{
+    Config,
     FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause, PowerCut},
-    trial::{Step, Trial},
+    Script,
+    trial::{Step, Trial, isolation, power, script},
 };
 
 /// A sequence of faults on a new cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Scenario {
     /// Requests are sent without any fault.
     NoFault,
@@ -21,15 +25,20 @@ pub enum Scenario {
     RestartAll,
     /// The leader loses power. Then all nodes lose power repeatedly, sometimes after a long series of writes.
     PowerCut,
+    /// Like [`Self::PowerCut`], after the files of the first start have been flushed. It follows that scenario if a
+    /// node cannot restart without these files.
+    PowerCutLater,
     /// Combinations of all faults, in a random order, until the time is up.
     Random,
+    /// The steps that the file describes.
+    Scripted(Arc<Script>),
 }
 
 /// A short sequence of faults. Any fault that is still active at the end of the episode is repaired.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct Episode {
     /// The kinds of faults that the episode injects.
-    pub(crate) needs: &'static [FaultKind],
+    pub(crate) needs: Cow<'static, [FaultKind]>,
     pub(crate) nodes_min: usize,
     pub(crate) play: fn(&mut Trial<'_>) -> Step,
 }
@@ -39,7 +48,7 @@ const fn episode(
     nodes_min: usize,
     play: fn(&mut Trial<'_>) -> Step,
 ) -> Episode {
-    Episode { needs, nodes_min, play }
+    Episode { needs: Cow::Borrowed(needs), nodes_min, play }
 }
 
 /// The episodes of the random scenario. The first group holds the episodes that differ most from the other scenarios
@@ -52,6 +61,9 @@ const RANDOM: [&[Episode]; 2] = [
         episode(&[Partition, KillAll], 3, restart_without_leader),
         episode(&[Partition, Delay], 2, lose_slow_leader),
         episode(&[LoseResponse], 1, lose_responses),
+        episode(&[PowerCut], 2, cut_power_of_leader),
+        episode(&[PowerCut], 3, cut_power_of_followers_first),
+        episode(&[PowerCut], 1, cut_power_of_all),
     ],
     &[
         episode(&[Pause, Partition], 3, resume_leader_alone),
@@ -64,44 +76,61 @@ const RANDOM: [&[Episode]; 2] = [
     ],
 ];
 
-/// The episodes that are added to the first group of [`RANDOM`] if power cuts are enabled.
-const POWER_CUTS: &[Episode] = &[
-    episode(&[PowerCut], 2, cut_power_of_leader),
-    episode(&[PowerCut], 3, cut_power_of_followers_first),
-    episode(&[PowerCut], 1, cut_power_of_all),
-];
-
 /// The minimum number of random episodes for a slow cluster, unless the run has a time limit.
-pub(crate) const DISTINCT_EPISODES: usize = RANDOM[0].len();
+pub(crate) const DISTINCT_EPISODES: usize = 6;
 
 impl Scenario {
-    /// All scenarios, in the order in which they run.
-    pub const ALL: [Self; 6] = [
+    /// The scenarios that exist for every file, in the order in which they run.
+    pub const BUILT_IN: [Self; 7] = [
         Self::NoFault,
         Self::Failover,
         Self::LeaderCutOff,
         Self::RestartAll,
         Self::PowerCut,
+        Self::PowerCutLater,
         Self::Random,
     ];
 
     /// The scenario's name on the command line.
     #[must_use]
-    pub const fn name(self) -> &'static str {
+    pub fn name(&self) -> &str {
         match self {
             Self::NoFault => "no-fault",
             Self::Failover => "failover",
             Self::LeaderCutOff => "leader-cut-off",
             Self::RestartAll => "restart-all",
             Self::PowerCut => "power-cut",
+            Self::PowerCutLater => "power-cut-later",
             Self::Random => "random",
+            Self::Scripted(script) => &script.name,
         }
     }
 
-    /// Returns the scenario's episodes, shuffled within each group.
-    pub(crate) fn episodes(self, cuts_power: bool, rng: &mut Rng) -> Vec<Episode> {
+    /// True if the scenario runs unless the user chooses scenarios.
+    #[must_use]
+    pub fn is_default(&self, config: &Config) -> bool {
+        match self {
+            Self::PowerCut => config.faults.contains(&PowerCut),
+            Self::PowerCutLater => false,
+            _ => true,
+        }
+    }
+
+    /// True if a fault on the leader should make another node take over.
+    pub(crate) fn expects_failover(&self, config: &Config) -> bool {
+        match self {
+            Self::Scripted(script) => script.expects_failover,
+            _ => config.failover.is_some(),
+        }
+    }
+
+    /// Returns the scenario's episodes, shuffled within each group. `enabled` are the faults that the file allows.
+    pub(crate) fn episodes(&self, enabled: &[FaultKind], rng: &mut Rng) -> Vec<Episode> {
+        // A fault that is neither a default nor enabled must not change the order that a seed gives to the others.
+        let is_known = |kind: &FaultKind| kind.definition().is_default || enabled.contains(kind);
         let shuffle = |group: &[Episode]| {
             let mut group = group.to_vec();
+            group.retain(|episode| episode.needs.iter().all(is_known));
             group.sort_by_cached_key(|_| rng.next());
             group
         };
@@ -111,10 +140,15 @@ impl Scenario {
             Self::LeaderCutOff => vec![episode(&[Partition], 2, cut_off_leader)],
             Self::RestartAll => vec![episode(&[KillAll], 1, restart_all)],
             Self::PowerCut => vec![episode(&[PowerCut], 1, cut_power_of_one_and_all)],
-            Self::Random if cuts_power => {
-                [&[RANDOM[0], POWER_CUTS].concat(), RANDOM[1]].map(shuffle).concat()
-            }
+            Self::PowerCutLater => vec![episode(&[PowerCut], 1, cut_power_after_flush)],
             Self::Random => RANDOM.map(shuffle).concat(),
+            Self::Scripted(steps) => {
+                vec![Episode {
+                    needs: steps.fault_kinds().into(),
+                    nodes_min: 1,
+                    play: script::play,
+                }]
+            }
         }
     }
 }
@@ -122,18 +156,18 @@ impl Scenario {
 /// Injects a fault into the presumed leader. If the other nodes are unaffected, the guess was wrong and the next node
 /// is tried. A repair may move leadership to a node that was already tried, so a cluster that has failed over before
 /// gets two rounds.
-fn hit_leader(trial: &mut Trial<'_>, inject: fn(&mut Trial<'_>, &[usize]), ms: u64) -> Step {
+fn hit_leader(trial: &mut Trial<'_>, kind: FaultKind, ms: u64) -> Step {
     let count = trial.all_but(&[]).len();
     let mut tried = Vec::new();
     let attempts_max = if trial.pace().has_takeover() { 2 * count } else { count };
     loop {
         // Exclude only the nodes that were tried in the current round.
         let leader = trial.leader_other_than(&tried[tried.len() / count * count..])?;
-        inject(trial, &[leader]);
+        trial.inject(kind, &[leader])?;
         let has_effect = trial.wait_for_takeover(leader)?;
         trial.wait(ms)?;
         tried.push(leader);
-        if has_effect || tried.len() == attempts_max {
+        if has_effect || trial.has_violation() || tried.len() == attempts_max {
             return Ok(());
         }
         trial.recover()?;
@@ -141,18 +175,17 @@ fn hit_leader(trial: &mut Trial<'_>, inject: fn(&mut Trial<'_>, &[usize]), ms: u
 }
 
 fn fail_over(trial: &mut Trial<'_>) -> Step {
-    hit_leader(trial, |trial, nodes| trial.kill(nodes), 400)
+    hit_leader(trial, Kill, 400)
 }
 
 fn cut_off_leader(trial: &mut Trial<'_>) -> Step {
-    hit_leader(trial, |trial, nodes| trial.cut_off(nodes), 600)?;
-    trial.prolong_partition_if_leaderless()?;
-    trial.wait_for_stopped_message()
+    hit_leader(trial, Partition, 600)?;
+    isolation::prolong(trial)
 }
 
 fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.wait_for_write()?;
-    trial.kill(&trial.all_but(&[]));
+    trial.inject(KillAll, &trial.all_but(&[]))?;
     trial.restart(&trial.all_but(&[]))?;
     trial.read_without_writing()
 }
@@ -163,10 +196,18 @@ fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
     cut_power_of_leader(trial)?;
     for _ in 0..2 {
         trial.recover()?;
-        trial.look_for_lost_tasks()?;
+        if trial.has_violation() {
+            return Ok(());
+        }
+        power::look_for_lost_tasks(trial)?;
         cut_power_of_all(trial)?;
     }
-    trial.cut_power_after_stretches()
+    power::cut_power_after_stretches(trial)
+}
+
+fn cut_power_after_flush(trial: &mut Trial<'_>) -> Step {
+    trial.flush_disks();
+    cut_power_of_one_and_all(trial)
 }
 
 fn cut_power_of_leader(trial: &mut Trial<'_>) -> Step {
@@ -180,7 +221,7 @@ fn cut_power_of_all(trial: &mut Trial<'_>) -> Step {
 
 fn power_cycle(trial: &mut Trial<'_>, nodes: &[usize]) -> Step {
     trial.wait_for_write()?;
-    trial.cut_power(nodes)?;
+    trial.inject(PowerCut, nodes)?;
     trial.restart(nodes)?;
     trial.read_without_writing()
 }
@@ -188,8 +229,8 @@ fn power_cycle(trial: &mut Trial<'_>, nodes: &[usize]) -> Step {
 /// Checks that followers flush their writes too, by restarting them while the leader stays down.
 fn cut_power_of_followers_first(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
-    trial.cut_power(&trial.all_but(&[leader]))?;
-    trial.cut_power(&[leader])?;
+    trial.inject(PowerCut, &trial.all_but(&[leader]))?;
+    trial.inject(PowerCut, &[leader])?;
     trial.restart(&trial.all_but(&[leader]))?;
     trial.wait_for_takeover(leader)?;
     trial.wait(400)
@@ -199,7 +240,7 @@ fn cut_power_of_followers_first(trial: &mut Trial<'_>) -> Step {
 /// lets the pending writes take effect.
 fn lose_majority(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
-    trial.kill(&trial.all_but(&[leader]));
+    trial.inject(KillAll, &trial.all_but(&[leader]))?;
     trial.wait(2000)?;
     let absent = trial.minority_without(&[leader]);
     trial.restart(&trial.all_but(&absent))?;
@@ -211,7 +252,7 @@ fn lose_majority(trial: &mut Trial<'_>) -> Step {
 /// learns of its successor. A single node has no successor, so its pause outlasts the clients' default timeout instead.
 fn pause_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
-    trial.pause(leader);
+    trial.inject(Pause, &[leader])?;
     trial.wait_for_takeover(leader)?;
     let is_alone = trial.all_but(&[leader]).is_empty();
     trial.wait(if is_alone { 2300 } else { 300 })
@@ -220,11 +261,11 @@ fn pause_leader(trial: &mut Trial<'_>) -> Step {
 /// Pauses the leader and resumes it behind a partition, so that it cannot learn of its successor.
 fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
-    trial.cut_off(&[leader]);
-    trial.pause(leader);
+    trial.inject(Partition, &[leader])?;
+    trial.inject(Pause, &[leader])?;
     trial.wait_for_takeover(leader)?;
     trial.wait(300)?;
-    trial.resume();
+    trial.resume(&[leader]);
     trial.wait(400)
 }
 
@@ -232,9 +273,9 @@ fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
 fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     let stale = trial.minority_without(&[leader]);
-    trial.cut_off(&stale);
+    trial.inject(Partition, &stale)?;
     trial.wait(900)?;
-    trial.cut_off(&[leader]);
+    trial.inject(Partition, &[leader])?;
     trial.wait_for_takeover(leader)?;
     trial.wait(400)
 }
@@ -243,15 +284,15 @@ fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
 /// win the final election.
 fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
     let old = trial.leader()?;
-    trial.cut_off(&[old]);
+    trial.inject(Partition, &[old])?;
     trial.wait_for_takeover(old)?;
     trial.wait(600)?;
-    trial.heal();
+    trial.heal()?;
     trial.wait(400)?;
     let new = trial.leader()?;
-    trial.cut_off(&trial.all_but(&[old, new]));
+    trial.inject(Partition, &trial.all_but(&[old, new]))?;
     trial.wait(250)?;
-    trial.cut_off(&[new]);
+    trial.inject(Partition, &[new])?;
     trial.wait_for_takeover(new)?;
     trial.wait(400)
 }
@@ -260,7 +301,7 @@ fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
 fn cut_off_leaders_in_turn(trial: &mut Trial<'_>) -> Step {
     for _ in 0..3 {
         let leader = trial.leader()?;
-        trial.cut_off(&[leader]);
+        trial.inject(Partition, &[leader])?;
         trial.wait_for_takeover(leader)?;
         trial.wait_between(50, 250)?;
     }
@@ -281,10 +322,10 @@ fn cut_one_link(trial: &mut Trial<'_>) -> Step {
 fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     let behind = trial.minority_without(&[leader]);
-    trial.cut_off(&behind);
+    trial.inject(Partition, &behind)?;
     trial.wait(400)?;
-    trial.kill(&trial.all_but(&behind));
-    trial.heal();
+    trial.inject(KillAll, &trial.all_but(&behind))?;
+    trial.heal()?;
     trial.restart(&trial.all_but(&[leader]))?;
     trial.read_without_writing()?;
     trial.wait_for_takeover(leader)?;
@@ -295,9 +336,9 @@ fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
 /// replicated.
 fn lose_slow_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
-    trial.slow_down(leader);
+    trial.inject(Delay, &[leader])?;
     trial.wait(700)?;
-    trial.cut_off(&[leader]);
+    trial.inject(Partition, &[leader])?;
     trial.wait_for_takeover(leader)?;
     trial.wait(600)
 }
@@ -305,12 +346,12 @@ fn lose_slow_leader(trial: &mut Trial<'_>) -> Step {
 fn slow_down_follower(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     let follower = trial.minority_without(&[leader])[0];
-    trial.slow_down(follower);
+    trial.inject(Delay, &[follower])?;
     trial.wait(1000)
 }
 
 fn lose_responses(trial: &mut Trial<'_>) -> Step {
-    trial.lose_responses();
+    trial.inject(LoseResponse, &trial.all_but(&[]))?;
     trial.wait(1500)
 }
 
@@ -318,7 +359,7 @@ fn lose_responses(trial: &mut Trial<'_>) -> Step {
 fn bounce_nodes(trial: &mut Trial<'_>) -> Step {
     let mut victim = trial.leader()?;
     for _ in 0..3 {
-        trial.kill(&[victim]);
+        trial.inject(Kill, &[victim])?;
         trial.restart(&[victim])?;
         trial.wait_between(200, 700)?;
         victim = trial.minority_without(&[victim]).first().copied().unwrap_or(victim);

@@ -8,9 +8,12 @@ use node_tester::{
 };
 use serde_json::Value;
 
-use crate::{FaultKind, Loss, LossKind, Operation, Outcome, config::node_name, disk::Moment};
+use crate::{
+    FaultKind, Loss, LossKind, Operation, Outcome, config::node_name, disk::Moment,
+    fault_kind::Repair,
+};
 
-/// The maximum number of damaged files that a story lists for one node.
+/// The maximum number of damaged files that a story describes for one node.
 const LOSSES_MAX: usize = 3;
 
 fn in_both(say: impl Fn(Language) -> String) -> Translated {
@@ -67,7 +70,8 @@ pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translate
     in_both(|language| format!("{}{}", power_cut(nodes).get(language), language.choose(when)))
 }
 
-/// A line for each of the largest losses of a power cut.
+/// A line for each of the largest losses of a power cut, and one that names all files that it has emptied. A small file
+/// that is left empty is a common reason why a node cannot restart.
 #[must_use]
 pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
     let mut lines = Vec::new();
@@ -82,6 +86,17 @@ pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
                 language,
                 "{name} loses data in {count} files in total",
                 "{name} perd des données dans {count} fichiers au total"
+            ));
+        }
+
+        let emptied = losses.iter().filter(|(_, loss)| loss.is_emptied);
+        let files: Vec<String> = emptied.map(|(_, loss)| format!("{:?}", loss.file)).collect();
+        if !files.is_empty() {
+            let files = files.join(", ");
+            lines.push(translate!(
+                language,
+                "{name} is left with these files empty or missing: {files}",
+                "chez {name}, ces fichiers sont désormais vides ou absents : {files}"
             ));
         }
     }
@@ -174,14 +189,14 @@ pub(crate) fn responses_lost() -> Translated {
 /// Describes the repair of a fault, as in "n1 is started again".
 #[must_use]
 pub fn repaired(kind: FaultKind, nodes: &[usize]) -> Translated {
-    match kind {
-        FaultKind::Kill | FaultKind::KillAll | FaultKind::PowerCut => about(
+    match kind.definition().repair {
+        Repair::Restart => about(
             nodes,
             ["is started again", "est relancé"],
             ["are started again", "sont relancés"],
         ),
-        FaultKind::Pause => about(nodes, ["continues", "reprend"], ["continue", "reprennent"]),
-        _ => in_both(|language| {
+        Repair::Resume => about(nodes, ["continues", "reprend"], ["continue", "reprennent"]),
+        Repair::Heal => in_both(|language| {
             translate!(language, "the network is repaired", "le réseau est réparé")
         }),
     }

@@ -5,11 +5,15 @@
 use std::{
     io,
     net::{Ipv4Addr, SocketAddr, TcpListener},
+    sync::LazyLock,
 };
 
 pub(crate) fn is_available() -> bool {
-    let find_own = |listener: TcpListener| is_listening(listener.local_addr()?);
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(find_own).unwrap_or(false)
+    static IS_AVAILABLE: LazyLock<bool> = LazyLock::new(|| {
+        let find_own = |listener: TcpListener| is_listening(listener.local_addr()?);
+        TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(find_own).unwrap_or(false)
+    });
+    *IS_AVAILABLE
 }
 
 /// True if a socket is listening on this address. Unlike a test connection, the lookup is invisible to the server.

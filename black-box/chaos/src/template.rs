@@ -70,9 +70,23 @@ pub fn split_words(command: &str) -> Option<Vec<String>> {
     quote.is_none().then_some(words)
 }
 
+/// Joins words into a command for display, with quotes where a POSIX shell or [`split_words`] needs them.
+pub(crate) fn join_words(words: &[String]) -> String {
+    let quote = |word: &String| {
+        let is_special =
+            |character: char| character.is_whitespace() || "'\"$&;|<>()*?#`".contains(character);
+        if word.is_empty() || word.contains(is_special) {
+            format!("'{}'", word.replace('\'', r#"'"'"'"#))
+        } else {
+            word.clone()
+        }
+    };
+    words.iter().map(quote).collect::<Vec<_>>().join(" ")
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{fill, split_words};
+    use super::{fill, join_words, split_words};
 
     #[test]
     fn only_a_name_in_braces_is_a_placeholder() {
@@ -82,6 +96,13 @@ mod tests {
             r#"{"a":{"b":{k}}} ${key} {} {1}"#
         );
         assert_eq!(fill("é{key}{kye}", value_of), Err("kye".to_owned()));
+    }
+
+    #[test]
+    fn a_joined_command_splits_into_the_same_words() {
+        let words = ["sh", "-c", "exec a b", "", "it's \"x\""].map(str::to_owned);
+        assert!(join_words(&words).starts_with("sh -c 'exec a b' '' "));
+        assert_eq!(split_words(&join_words(&words)).unwrap(), words);
     }
 
     #[test]

@@ -20,15 +20,16 @@ pub(super) fn explain(error: &clap::Error, args: &[OsString]) -> Option<clap::Er
 
 /// What to type instead if `command` does not accept `name`. For an unknown command, `command` and `name` are equal.
 fn advice(command: &str, name: &str) -> Option<&'static str> {
+    let is_fault_of_chaos = ::chaos::FaultKind::ALL.iter().any(|kind| kind.name() == name);
     Some(match (command, name) {
         ("fault", "power-cut" | "crash") => {
             "A power cut cannot be injected into a running cluster. The nearest fault is `kill`, which keeps \
              unflushed data. `archipel chaos --scenario power-cut` and `archipel play` can cut the power."
         }
         ("fault", "split") => "This fault is called `partition`.",
-        ("chaos", "pause" | "resume" | "cut" | "one-way" | "delay" | "lose-response") => {
-            "No scenario injects only this fault. The nearest is `random`: choose its faults with `faults` in the \
-             file."
+        ("chaos", _) if is_fault_of_chaos || matches!(name, "resume" | "cut" | "one-way") => {
+            "No built-in scenario injects only this fault. The nearest is `random`: choose its faults with `faults` \
+             in the file. Or describe a scenario of your own there, as `archipel docs chaos-reference` explains."
         }
         ("chaos", "restart") => {
             "Every scenario restarts the nodes that it kills. The nearest is `restart-all`."

@@ -9,7 +9,7 @@ use std::{
 use ::chaos::{BrokenRule, Scenario, ScenarioReport, ScenarioVerdict};
 use ::history_checker::History;
 
-use super::{json, page};
+use super::{json, origin::Origin, page};
 use crate::check::{self, history_file};
 
 pub(super) const TIMELINE: &str = "timeline.html";
@@ -20,7 +20,8 @@ const REQUESTS: &str = "requests.jsonl";
 
 /// Removes the results of an earlier run, which could be taken for those of this one.
 pub(super) fn remove_earlier(folder: &Path, scenarios: &[Scenario]) {
-    for scenario in scenarios {
+    let follow_up = scenarios.contains(&Scenario::PowerCut).then_some(Scenario::PowerCutLater);
+    for scenario in scenarios.iter().chain(&follow_up) {
         for name in [TIMELINE, HISTORY, HISTORY_PAGE, REQUESTS] {
             let _ = fs::remove_file(folder.join(scenario.name()).join(name));
         }
@@ -37,7 +38,7 @@ fn history_page(report: &ScenarioReport, history: History) -> Option<String> {
     check::page_of_key(HISTORY, &history, key)
 }
 
-pub(super) fn save(report: &mut ScenarioReport) -> io::Result<()> {
+pub(super) fn save(report: &mut ScenarioReport, origin: &Origin<'_>) -> io::Result<()> {
     if report.operations.is_empty() {
         return Ok(());
     }
@@ -55,5 +56,5 @@ pub(super) fn save(report: &mut ScenarioReport) -> io::Result<()> {
             has_history_page = true;
         }
     }
-    fs::write(report.folder.join(TIMELINE), page::draw(report, has_history_page))
+    fs::write(report.folder.join(TIMELINE), page::draw(report, origin, has_history_page))
 }

@@ -63,6 +63,7 @@ fn of_loss(node: &str, loss: &Loss) -> Value {
         "node": node,
         "file": loss.file.to_string_lossy(),
         "bytes": loss.bytes,
+        "isEmptied": loss.is_emptied,
         "flushed": loss.flushed.map(seconds),
         "unfinishedFlush": loss.unfinished_flush.map(seconds),
     })

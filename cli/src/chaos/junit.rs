@@ -6,7 +6,7 @@ use command::table::escape_lines;
 use super::text;
 
 pub(super) struct TestCase {
-    name: &'static str,
+    name: String,
     seconds: f64,
     /// The XML element that says why the test case did not pass, and its message.
     ending: Option<(&'static str, String)>,
@@ -23,7 +23,7 @@ impl TestCase {
             ScenarioVerdict::Skipped(reason) => Some(("skipped", reason.clone())),
         };
         Self {
-            name: report.scenario.name(),
+            name: report.scenario.name().to_owned(),
             seconds: report.time.as_secs_f64(),
             ending,
             text: text::details(report).unwrap_or_else(|| text::row(report)),
@@ -33,7 +33,7 @@ impl TestCase {
     /// An error that belongs to no scenario, such as a mistake in the file.
     pub(super) fn of_run(error: &str) -> Self {
         Self {
-            name: "run",
+            name: "run".to_owned(),
             seconds: 0.0,
             ending: Some(("error", error.to_owned())),
             text: error.to_owned(),

@@ -3,11 +3,16 @@
 mod files;
 mod json;
 mod junit;
+mod log_sections;
+mod logs;
+mod origin;
 mod page;
+mod selection;
 mod text;
 mod timeline;
 
 use std::{
+    collections::BTreeSet,
     fs::{self, File},
     io::{Read, Write},
     path::{self, Path, PathBuf},
@@ -18,11 +23,7 @@ use ::chaos::{
     Config, ConfigError, EXAMPLE, Observer, Omissions, Options, Scenario, ScenarioReport,
     ScenarioVerdict,
 };
-use clap::{
-    ArgMatches, Args, FromArgMatches,
-    builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
-    parser::ValueSource,
-};
+use clap::{ArgMatches, Args, FromArgMatches, parser::ValueSource};
 use command::{
     duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
@@ -33,7 +34,7 @@ use command::{
 };
 use serde_json::{Value, json};
 
-use self::junit::TestCase;
+use self::{junit::TestCase, origin::Origin};
 
 const FILE_BYTES_MAX: u64 = 64 << 10;
 const NO_FAULT_INJECTED: &str = "None of the faults that the file lists was injected.";
@@ -56,7 +57,7 @@ Exit codes:
   0  no violation
   1  a violation, or a node has crashed
   2  the file is wrong, or a node does not start
-  4  undecided: a fault missed its target, or the cluster did not serve in time")]
+  4  undecided: a fault missed its target, no node took over, or the cluster did not serve in time")]
 pub(crate) struct ChaosOptions {
     /// The file that describes the server.
     #[arg(value_name = "FILE", default_value = "cluster.toml")]
@@ -64,15 +65,15 @@ pub(crate) struct ChaosOptions {
     /// Write an example to the file, unless it exists.
     #[arg(long, conflicts_with_all = ["scenario", "time", "seed", "out", "junit"])]
     init: bool,
-    /// Run only these scenarios. `power-cut` finds a missing fsync on Linux; it runs only if it is named here or in the
-    /// file's `faults`.
+    /// Run only these scenarios, which may also be the file's own. `power-cut` finds a missing fsync on Linux; it runs
+    /// only if it is named here or in the file's `faults`.
     #[arg(
         long,
         value_name = "NAME",
         value_delimiter = ',',
-        value_parser = scenario_parser()
+        value_parser = selection::NameParser
     )]
-    scenario: Vec<Scenario>,
+    scenario: Vec<String>,
     // This field must come before `time`, because clap removes that option from the matches when it fills its field.
     #[command(flatten)]
     is_time_given: IsTimeGiven,
@@ -97,23 +98,6 @@ pub(crate) struct ChaosOptions {
     /// Write a JUnit report for CI to this file.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-}
-
-/// Parses the name of a scenario. The name of a fault chooses the scenario that is about that fault.
-fn scenario_parser() -> impl TypedValueParser<Value = Scenario> {
-    fn possible_value(scenario: Scenario) -> PossibleValue {
-        let faults: &[&str] = match scenario {
-            Scenario::Failover => &["kill"],
-            Scenario::LeaderCutOff => &["partition", "isolate"],
-            Scenario::RestartAll => &["kill-all"],
-            Scenario::NoFault | Scenario::PowerCut | Scenario::Random => &[],
-        };
-        PossibleValue::new(scenario.name()).aliases(faults.iter().copied())
-    }
-    PossibleValuesParser::new(Scenario::ALL.map(possible_value)).map(|name| {
-        let is_named = |scenario: &Scenario| possible_value(*scenario).matches(&name, false);
-        Scenario::ALL.into_iter().find(is_named).expect("only names of scenarios are possible")
-    })
 }
 
 /// True if `--time` is on the command line. It adds no option.
@@ -143,27 +127,29 @@ impl Args for IsTimeGiven {
 /// Prints and saves each scenario when it has ended.
 struct Printer<'a> {
     options: &'a ChaosOptions,
+    origin: &'a Origin<'a>,
     progress: Progress,
     verdicts: Vec<(Scenario, ScenarioVerdict)>,
     /// What is printed after the table of all scenarios.
     details: Vec<String>,
     json: Vec<Value>,
     test_cases: Vec<TestCase>,
-    /// Caveats about what the passed scenarios do not prove. The `random` scenario is included only if it runs alone.
-    caveats: Vec<String>,
+    /// What the passed scenarios do not prove.
+    caveats: BTreeSet<&'static str>,
     omissions: Omissions,
 }
 
 impl<'a> Printer<'a> {
-    fn new(options: &'a ChaosOptions) -> Self {
+    fn new(options: &'a ChaosOptions, origin: &'a Origin<'a>) -> Self {
         Self {
             options,
+            origin,
             progress: Progress::new(options.json),
             verdicts: Vec::new(),
             details: Vec::new(),
             json: Vec::new(),
             test_cases: Vec::new(),
-            caveats: Vec::new(),
+            caveats: BTreeSet::new(),
             omissions: Omissions::default(),
         }
     }
@@ -196,23 +182,18 @@ impl<'a> Printer<'a> {
         lines.push(format!("The logs, requests and timelines are in {}.", folder.display()));
         let end = lines.join("\n");
         println!("\n{}", escape_lines(&end));
-        if !self.caveats.is_empty() {
-            println!(
-                "{} If that is by design, add failover = false to the file that describes the server.",
-                self.caveats.join(" ")
-            );
-        }
+        self.caveats.iter().for_each(|caveat| println!("{caveat}"));
     }
 }
 
 impl Observer for Printer<'_> {
-    fn on_step(&mut self, scenario: Scenario, step: &str) {
+    fn on_step(&mut self, scenario: &Scenario, step: &str) {
         self.progress.show(&format!("  {:<15} {step} …", scenario.name()));
     }
 
     fn on_report(&mut self, mut report: ScenarioReport) {
         self.progress.clear();
-        if let Err(error) = files::save(&mut report) {
+        if let Err(error) = files::save(&mut report, self.origin) {
             report.notes.push(format!(
                 "The results cannot be saved in {}: {error}.",
                 report.folder.display()
@@ -222,9 +203,8 @@ impl Observer for Printer<'_> {
             println!("{}", escape_lines(&text::row(&report)));
         }
         self.details.extend(text::details(&report));
-        let counts = report.scenario != Scenario::Random || self.verdicts.is_empty();
-        if counts && report.verdict == ScenarioVerdict::Passed {
-            self.caveats.extend(report.caveat());
+        if report.verdict == ScenarioVerdict::Passed {
+            self.caveats.extend(report.caveat);
         }
         self.json.push(json::of_scenario(&report));
         self.test_cases.push(TestCase::of_scenario(&report));
@@ -240,17 +220,14 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     // Writing a placeholder fails early if the report is not writable, and replaces any old report that CI could
     // mistake for this run's.
     write_junit(options, &[TestCase::of_run("The run has not finished. Its output says why.")])?;
-    let config = read_config(&options.file)?;
+    let configuration = read_file(&options.file)?;
+    let config = parse_config(&options.file, &configuration)?;
+    let scenarios = selection::choose(&config, &options.scenario)?;
     let warnings = warn(&options.file, &config);
     // Each connection has threads that allocate only a few bytes. Huge pages would multiply their memory use, so they
     // are disabled.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
-    let is_chosen = |candidate: &Scenario| {
-        let is_default = *candidate != Scenario::PowerCut || config.cuts_power();
-        (options.scenario.is_empty() && is_default) || options.scenario.contains(candidate)
-    };
-    let scenarios: Vec<Scenario> = Scenario::ALL.into_iter().filter(is_chosen).collect();
     let seed =
         options.seed.unwrap_or_else(|| u64::from(u16::from_le_bytes(host_io::random_secret())));
     let stem = options.file.file_stem().unwrap_or_default().to_string_lossy();
@@ -270,7 +247,9 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
             println!("{notice}\n");
         }
     }
-    let mut printer = Printer::new(options);
+    let time = options.is_time_given.0.then_some(options.time);
+    let origin = Origin { file: &options.file, configuration: &configuration, seed, time };
+    let mut printer = Printer::new(options, &origin);
     let ran = ::chaos::run(
         &config,
         Options {
@@ -284,7 +263,7 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     );
     printer.progress.clear();
     let ran = ran.map(|omissions| printer.omissions = omissions);
-    let (verdict, exit, sentence) = conclude(&printer.verdicts, &printer.omissions, &options.file);
+    let (verdict, exit, sentence) = conclude(&printer.verdicts, &printer.omissions, &origin);
     let reason = if exit == Exit::Unknown { printer.reason_for_no_verdict() } else { None };
     printer.test_cases.extend(ran.as_ref().err().map(|error| TestCase::of_run(error)));
     if reason.as_deref() == Some(NO_FAULT_INJECTED) {
@@ -338,17 +317,13 @@ fn write_junit(options: &ChaosOptions, cases: &[TestCase]) -> CommandResult<()> 
 fn conclude(
     verdicts: &[(Scenario, ScenarioVerdict)],
     omissions: &Omissions,
-    file: &Path,
+    origin: &Origin<'_>,
 ) -> (&'static str, Exit, String) {
     let has = |is_kind: fn(&ScenarioVerdict) -> bool| {
         verdicts.iter().find(|(_, verdict)| is_kind(verdict))
     };
     if let Some((scenario, _)) = has(|verdict| matches!(verdict, ScenarioVerdict::Violated(_))) {
-        let command = format!(
-            "archipel chaos {} --scenario {}",
-            quote(&file.to_string_lossy()),
-            scenario.name()
-        );
+        let command = origin.rerun_command(scenario);
         let sentence = format!(
             "The server has failed the test. To rerun a failed scenario: {}",
             adapt(&command)
@@ -368,7 +343,7 @@ fn conclude(
     ("passed", Exit::Success, "No violation was found.".to_owned())
 }
 
-fn read_config(file: &Path) -> CommandResult<Config> {
+fn read_file(file: &Path) -> CommandResult<String> {
     let name = file.display();
     let mut bytes = Vec::new();
     File::open(file)
@@ -383,9 +358,14 @@ fn read_config(file: &Path) -> CommandResult<Config> {
             "{name} is larger than 64 KiB, the limit for a cluster's description."
         )));
     }
+    Ok(folder::text::decode(&bytes).into())
+}
+
+fn parse_config(file: &Path, text: &str) -> CommandResult<Config> {
+    let name = file.display();
     let whole =
         path::absolute(file).map_err(|error| CommandError::usage(format!("{name}: {error}.")))?;
-    Config::parse(&folder::text::decode(&bytes), whole.parent().unwrap_or(&whole))
+    Config::parse(text, whole.parent().unwrap_or(&whole))
         .map_err(|error| CommandError::usage(locate(file, &error)))
 }
 

@@ -1,17 +1,24 @@
-//! The page of a scenario: its story, and a timeline with a lane for each node. It is one file without scripts.
+//! The page of a scenario, with all that a bug report needs: the story, a timeline, the logs and the configuration. It
+//! is one file without scripts or links.
 
-use std::fmt::Write;
+use std::{
+    env::consts::{ARCH, OS},
+    fmt::Write,
+};
 
 use ::chaos::{NodeOutcomes, ScenarioReport, ScenarioVerdict, Violation};
 use clusters::page::BASE_STYLE;
 use notation::html::escape;
 
-use super::{files::HISTORY_PAGE, text, timeline::Timeline};
+use super::{files::HISTORY_PAGE, log_sections, origin::Origin, text, timeline::Timeline};
 
 const STYLE: &str = include_str!("page.css");
+const SECRETS_WARNING: &str = "This page contains the configuration file, responses and parts of the nodes' logs. They \
+    may contain passwords or other secrets, so read it before you share it.";
 
-pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
+pub(super) fn draw(report: &ScenarioReport, origin: &Origin<'_>, has_history_page: bool) -> String {
     let title = format!("{}: {}", report.scenario.name(), text::verdict_name(&report.verdict));
+    let title = escape(&title);
     let (violation, summary) = match &report.verdict {
         ScenarioVerdict::Violated(violation) => (Some(violation), violation.summary.as_str()),
         ScenarioVerdict::Undecided(reason) | ScenarioVerdict::Skipped(reason) => {
@@ -22,10 +29,13 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     let mut page = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{title}</title>\n\
-         <style>\n{BASE_STYLE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n<p>{}</p>\n",
+         <style>\n{BASE_STYLE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n\
+         <p class=\"secrets\">{SECRETS_WARNING}</p>\n<p>{}</p>\n",
         escape(summary)
     );
     page.extend(report.tested().map(|tested| format!("<p>Tested: {}.</p>\n", escape(&tested))));
+    let remarks = report.notes.iter().map(String::as_str).chain(report.caveat);
+    page.extend(remarks.map(|remark| format!("<p>{}</p>\n", escape(remark))));
     page.extend(violation.map(|violation| story_table(report, violation)));
     let _ = writeln!(
         page,
@@ -41,17 +51,30 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     if has_history_page {
         let _ = writeln!(
             page,
-            "<p><a href=\"{HISTORY_PAGE}\">This violation in the history, with each consistency model</a></p>"
+            "<p>The file {HISTORY_PAGE} beside this page shows the violation with each consistency model.</p>"
         );
     }
-    for (node, lines) in text::logs(report, 4) {
-        let lines = escape(&lines.join("\n"));
-        let _ = writeln!(
-            page,
-            "<h2><a href=\"{node}.log\">The log of {node}</a> until then</h2>\n<pre>{lines}</pre>"
-        );
+    page + &log_sections::draw(report)
+        + &origin_section(report, origin)
+        + "</main>\n</body>\n</html>\n"
+}
+
+fn origin_section(report: &ScenarioReport, origin: &Origin<'_>) -> String {
+    let mut facts = String::new();
+    for (name, value) in [
+        ("Version", format!("archipel {} on {OS} {ARCH}", env!("CARGO_PKG_VERSION"))),
+        ("Command", Origin::command()),
+        ("Seed", origin.seed.to_string()),
+        ("To rerun", origin.rerun_command(&report.scenario)),
+    ] {
+        let _ = writeln!(facts, "<dt>{name}</dt><dd><code>{}</code></dd>", escape(&value));
     }
-    page + "</main>\n</body>\n</html>\n"
+    format!(
+        "<h2>How to repeat this run</h2>\n<dl>\n{facts}</dl>\n<p>The seed repeats the choices of requests and faults, \
+         but not the timing of the nodes. This is {}:</p>\n<pre>{}</pre>\n",
+        escape(&origin.file.to_string_lossy()),
+        escape(origin.configuration.trim())
+    )
 }
 
 fn outcomes_table(report: &ScenarioReport) -> String {

@@ -2,13 +2,13 @@
 
 use std::{fmt::Write, time::Duration};
 
-use ::chaos::{ScenarioReport, ScenarioVerdict, Violation, expand_tabs, log_excerpt};
+use ::chaos::{ScenarioReport, ScenarioVerdict, Violation, read_log};
 use command::table::{escape_line, truncate};
 
-use super::files::TIMELINE;
+use super::{files::TIMELINE, logs::last_distinct};
 
 /// How many lines of each node's log a story shows. After a crash, they must be enough for a stack trace.
-const LOG_LINES: usize = 5;
+const LOG_LINES: usize = 8;
 const CRASH_LOG_LINES: usize = 20;
 const LINE_CHARACTERS_MAX: usize = 160;
 
@@ -61,32 +61,39 @@ pub(super) fn details(report: &ScenarioReport) -> Option<String> {
             format!("{name}: {}\n\n{}", violation.summary, story(report, violation))
         }
     };
-    for (node, lines) in logs(report, 1) {
+    for (node, lines) in last_lines(report) {
         let _ = writeln!(text, "\n  The log of {node} until then:");
         for line in lines {
             let _ = writeln!(text, "  {}", truncate(&escape_line(&line), LINE_CHARACTERS_MAX));
         }
     }
-    let _ = write!(text, "\n  Timeline: {}", report.folder.join(TIMELINE).display());
+    let _ = write!(
+        text,
+        "\n  Timeline, logs and configuration for a bug report: {}",
+        report.folder.join(TIMELINE).display()
+    );
     Some(text)
 }
 
-/// The last log lines of the relevant nodes, `factor` times as many as are shown in a terminal.
-pub(super) fn logs(report: &ScenarioReport, factor: usize) -> Vec<(&str, Vec<String>)> {
-    let (nodes, until, count) = match &report.verdict {
-        ScenarioVerdict::Violated(violation) if violation.crash.is_some() => {
-            (report.involved_nodes(violation), Duration::MAX, CRASH_LOG_LINES)
-        }
+/// The last log lines of the relevant nodes.
+fn last_lines(report: &ScenarioReport) -> Vec<(&str, Vec<String>)> {
+    let (nodes, until, is_crash) = match &report.verdict {
         ScenarioVerdict::Violated(violation) => {
-            (report.involved_nodes(violation), report.span(violation).1, LOG_LINES)
+            (report.involved_nodes(violation), report.span(violation).1, violation.crash.is_some())
         }
-        _ => ((0..report.nodes.len()).collect(), Duration::MAX, LOG_LINES),
+        _ => ((0..report.nodes.len()).collect(), Duration::MAX, false),
+    };
+    let excerpt = |name: &str| -> Vec<String> {
+        let log = read_log(&report.folder, name);
+        // A stack trace is shown whole, even if its lines resemble each other.
+        let lines = if is_crash {
+            log[log.len().saturating_sub(CRASH_LOG_LINES)..].iter().collect()
+        } else {
+            last_distinct(&log, until, LOG_LINES)
+        };
+        lines.iter().map(|line| format!("{:7.3}  {}", line.time.as_secs_f64(), line.text)).collect()
     };
     let names = nodes.into_iter().map(|node| report.nodes[node].as_str());
-    let excerpt = |name: &str| -> Vec<String> {
-        let lines = log_excerpt(&report.folder, name, until, count * factor);
-        lines.iter().map(|line| expand_tabs(line)).collect()
-    };
     names.map(|name| (name, excerpt(name))).collect()
 }
 

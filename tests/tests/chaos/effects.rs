@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{PATIENT, Setup, assert_says, examples::PLANTED, findings};
 
-const CLUSTER: &str = "command = 'python3 toy_cluster.py {name} {port} {n1}'
+pub(super) const CLUSTER: &str = "command = 'python3 toy_cluster.py {name} {port} {n1}'
 nodes = 2
 rate = 10
 [client]
@@ -20,7 +20,7 @@ fn cluster(keys: &str) -> Setup {
     Setup::new(&format!("{PATIENT}{keys}\n{CLUSTER}"))
 }
 
-fn only_scenario(setup: &Setup, name: &str) -> Value {
+pub(super) fn only_scenario(setup: &Setup, name: &str) -> Value {
     let result = setup.run(&["--json", "--scenario", name]);
     let mut report: Value =
         serde_json::from_str(&result.stdout).unwrap_or_else(|_| panic!("{result:?}"));
@@ -46,9 +46,18 @@ fn the_last_line_reports_a_missing_failover_unless_the_file_expects_none() {
     let result = cluster("failover = '1s'").run(&CUT);
     let last = result.stdout.lines().last().unwrap();
     assert!(
-        result.code == Some(0) && last.starts_with("No node took over while n1 was cut off"),
+        result.code == Some(4)
+            && last.contains("No node took over from n1, so no failover was tested"),
         "{result:?}"
     );
+    let result = cluster("failover = '1s'\nfaults = ['pause']").run(&[
+        "--scenario",
+        "random",
+        "--time",
+        "5s",
+    ]);
+    assert_says(&result, 4, "No node took over from n1");
+
     let result = cluster("failover = false").run(&CUT);
     assert_says(&result, 0, "no takeover was expected");
     assert!(!result.stdout.contains("No node took over"));
@@ -71,6 +80,14 @@ fn replicas_that_bypass_the_proxies_make_a_partition_undecided() {
     let result = cluster(keys).run(&CUT);
     assert_says(&result, 4, "The partition did not isolate n");
     assert_says(&result, 4, "These requests were on different sides of it");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_pass_says_what_it_may_hide_if_connections_succeed_during_a_partition() {
+    let result = cluster("failover = false\nintercept = false\nproxy = 'node'").run(&CUT);
+    assert_says(&result, 0, "can hide a split brain in a server that relies on a connect timeout");
 }
 
 #[test]

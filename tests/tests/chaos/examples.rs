@@ -101,6 +101,13 @@ fn etcd_and_the_store_without_a_planted_mistake_pass() {
     });
 }
 
+#[test]
+#[ignore = "needs etcd, and takes three minutes: `cargo xtask soak` runs it"]
+fn soak_etcd_passes_the_scripted_scenarios_of_its_example() {
+    require_program("etcd");
+    assert_passes(&example("etcd-scripted"), &["--scenario", "long-cut,wrong-order,many-restarts"]);
+}
+
 /// From the third kill on, beanstalkd can really lose a job. Its example says why.
 #[test]
 #[ignore = "needs beanstalkd: `cargo xtask ci --only real` runs it"]
@@ -162,6 +169,19 @@ fn with_a_password_and_wait_no_write_is_acknowledged_while_the_replica_is_cut_of
     let report: Value = serde_json::from_str(&result.stdout).unwrap();
     let primary = &report["scenarios"][0]["nodes"][0];
     assert!(result.code == Some(0) && primary["unknown"].as_u64() > Some(0), "{result:?}");
+}
+
+#[test]
+#[ignore = "needs Redis: `cargo xtask ci --only real` runs it"]
+fn a_new_leader_has_taken_over_even_if_no_replica_is_left_to_confirm_its_writes() {
+    let quick = example("redis-cluster")
+        .replace("--cluster-enabled", "--cluster-node-timeout 2000 --cluster-enabled");
+    let result = run_with_servers(
+        &format!("{PATIENT}{quick}confirm = 'WAIT 1 300'"),
+        &["--scenario", "failover"],
+    );
+    let report: Value = serde_json::from_str(&result.stdout).unwrap();
+    assert_eq!(report["scenarios"][0]["leaderFaults"][0]["effect"], "takeover", "{result:?}");
 }
 
 #[test]

@@ -1,9 +1,13 @@
 //! `archipel chaos` as its users see it: on a toy server, on the examples, and on a store with planted mistakes.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
+mod bug_report;
+#[cfg(target_os = "linux")]
+mod detectors;
 mod effects;
 mod examples;
 mod power_cuts;
+mod scripts;
 mod toy;
 
 use std::{

@@ -8,6 +8,7 @@ Without --mistake it is meant to be linearizable.
     GET /kv/KEY               200 with the value, or 404
     PUT /kv/KEY               200; the body is the value
     PUT /kv/KEY?expect=OLD    200, or 409 if the key has another value or none
+    GET /role                 200 with "leader", "candidate" or "follower"
 
 Any node takes any request. Status 503 means "definitely not done" and 504 means "outcome unknown".
 Everything runs on one event loop, so the state can only change under a function's feet at an `await`.
@@ -380,6 +381,8 @@ class Node:
         procedure = {"/raft/vote": self.on_vote, "/raft/append": self.on_append}.get(target)
         if procedure and method == "POST":
             return 200, json.dumps(procedure(**json.loads(body)))
+        if target == "/role":
+            return 200, self.role
         path, _, query = target.removeprefix("/forwarded").partition("?")
         if not path.startswith("/kv/"):
             return 404, ""

@@ -125,6 +125,31 @@ fn unflushed_folders_and_torn_writes_are_simulated_only_on_request() {
     }
 }
 
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn a_file_of_the_first_start_that_prevents_a_restart_is_named_and_the_writes_are_still_tested() {
+    // The node needs the smallest of the five files that it writes at its first start.
+    let script = "cd $2
+        test -e id || { echo 7 > id; for name in a b c d; do seq 1000 > $name; done; }
+        test -s id || exit 3
+        exec python3 $OLDPWD/log_store.py \"$@\"";
+    for (mistake, later_verdict) in
+        [("none", "✓ power-cut-later"), ("read-only", "✗ power-cut-later")]
+    {
+        let setup =
+            Setup::new(&log_store(mistake, "").replace("python3 log_store.py", "sh start.sh"));
+        std::fs::write(setup.0.join("start.sh"), script).unwrap();
+        let result = setup.run(&POWER_CUT);
+        assert_says(&result, 1, "✗ power-cut       crash");
+        assert_says(&result, 1, later_verdict);
+        let emptied = result.stdout.lines().find(|line| line.contains("empty or missing")).unwrap();
+        assert!(
+            ["\"id\"", "\"a\"", "\"d\""].iter().all(|name| emptied.contains(name)),
+            "{emptied}"
+        );
+    }
+}
+
 /// A process can have only one seccomp listener, so a run that is nested inside a node of another run cannot install
 /// its own listener.
 #[test]

@@ -29,6 +29,15 @@ def copy():
         except (OSError, ValueError):
             is_primary = heard is not None and time.monotonic() - heard > float(os.environ.get("TAKEOVER", "inf"))
         time.sleep(float(os.environ.get("POLL_INTERVAL", "0.05")))
+    if heard is not None:
+        print(f"promoted <{name}>")
+
+
+def chat() -> None:
+    """With CHATTY, the node fills its log with lines that say nothing."""
+    while "CHATTY" in os.environ:
+        print("no action at", time.time())
+        time.sleep(0.005)
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -73,4 +82,5 @@ if "PEER_ADDRESS" in os.environ:
     for_peers = Server(("127.0.0.1", int(own.rsplit(":", 1)[1])), Handler)
     threading.Thread(target=for_peers.serve_forever, daemon=True).start()
 threading.Thread(target=copy, daemon=True).start()
+threading.Thread(target=chat, daemon=True).start()
 Server(("127.0.0.1", int(port)), Handler).serve_forever()

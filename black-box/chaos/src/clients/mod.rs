@@ -54,6 +54,8 @@ pub(crate) struct Response {
     pub(crate) text: String,
     /// False if the connection failed or the request timed out.
     pub(crate) is_answered: bool,
+    /// True if the node executed the request, but `confirm` did not report enough copies.
+    pub(crate) is_unconfirmed: bool,
     /// Why the response was not understood.
     pub(crate) doubt: Option<Doubt>,
 }
@@ -119,7 +121,14 @@ impl Call {
     }
 
     fn end(&self, outcome: Outcome, text: impl Into<String>) -> Response {
-        Response { node: self.node, outcome, text: text.into(), is_answered: true, doubt: None }
+        Response {
+            node: self.node,
+            outcome,
+            text: text.into(),
+            is_answered: true,
+            is_unconfirmed: false,
+            doubt: None,
+        }
     }
 
     /// Ends the call with an unknown outcome, because the response was not understood.

@@ -99,7 +99,7 @@ impl Redis {
         let counts = match ask(stream, command, call) {
             Ok(Reply::List(counts)) => counts,
             Ok(count) => vec![count],
-            Err(error) => return call.fail(&error),
+            Err(error) => return Response { is_unconfirmed: true, ..call.fail(&error) },
         };
         let is_enough = |(count, wanted): (&Reply, &String)| {
             let wanted = wanted.parse().unwrap_or(i64::MAX);
@@ -108,7 +108,8 @@ impl Redis {
         let is_confirmed = counts.len() == wanted.len() && counts.iter().zip(wanted).all(is_enough);
         let counts: Vec<String> = counts.into_iter().map(to_text).collect();
         let outcome = if is_confirmed { response.outcome } else { Outcome::Unknown };
-        call.end(outcome, format!("{}, {name}: {}", response.text, counts.join(" ")))
+        let text = format!("{}, {name}: {}", response.text, counts.join(" "));
+        Response { is_unconfirmed: !is_confirmed, ..call.end(outcome, text) }
     }
 }
 

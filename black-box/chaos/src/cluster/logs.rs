@@ -113,19 +113,47 @@ impl Log {
     }
 }
 
+/// A line that a node has printed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    /// When the line was printed, relative to the start of the scenario.
+    pub time: Duration,
+    /// The text without colour sequences and tabs. It is not escaped.
+    pub text: String,
+}
+
+fn lines_of(folder: &Path, name: &str) -> impl Iterator<Item = String> + use<> {
+    let files =
+        [".log.old", ".log"].map(|ending| File::open(folder.join(format!("{name}{ending}"))));
+    files.into_iter().flatten().flat_map(|file| BufReader::new(file).lines().map_while(Result::ok))
+}
+
+/// Splits a line into its time and its text. Returns `None` for the later lines of a note that has several.
+fn split_time(line: &str) -> Option<(Duration, &str)> {
+    let (seconds, text) = line.trim_start().split_once("  ")?;
+    Some((Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?, text))
+}
+
+/// Returns all lines that are kept of the named process's log.
+#[must_use]
+pub fn read_log(folder: &Path, name: &str) -> Vec<LogLine> {
+    let mut time = Duration::ZERO;
+    let read = |line: String| {
+        let (own_time, text) = split_time(&line).unwrap_or((time, &line));
+        time = own_time;
+        LogLine { time, text: expand_tabs(&strip_colours(text)) }
+    };
+    lines_of(folder, name).map(read).collect()
+}
+
 /// Returns the last `count` lines that the named process printed up to the time `until`. Colour sequences are
 /// removed, but the lines are not escaped.
 #[must_use]
 pub fn log_excerpt(folder: &Path, name: &str, until: Duration, count: usize) -> Vec<String> {
-    let files =
-        [".log.old", ".log"].map(|ending| File::open(folder.join(format!("{name}{ending}"))));
-    let lines = files
-        .into_iter()
-        .flatten()
-        .flat_map(|file| BufReader::new(file).lines().map_while(Result::ok));
-    let time = |line: &String| line.split_whitespace().next()?.parse::<f64>().ok();
+    let lines = lines_of(folder, name);
+    let time = |line: &String| split_time(line).map(|(time, _)| time);
     let mut last = VecDeque::new();
-    for line in lines.take_while(|line| time(line).is_none_or(|time| time <= until.as_secs_f64())) {
+    for line in lines.take_while(|line| time(line).is_none_or(|time| time <= until)) {
         last.push_back(line);
         if last.len() > count {
             last.pop_front();

@@ -19,7 +19,7 @@ use std::{
 use fault_proxy::Network;
 use process_runner::{FairClock, Process, ScratchFolder, find_on_path};
 
-pub use self::logs::{expand_tabs, log_excerpt};
+pub use self::logs::{LogLine, expand_tabs, log_excerpt, read_log};
 pub use self::power::Unflushed;
 pub(crate) use self::{logs::Log, placeholders::identity, task::Task};
 use self::{
@@ -30,6 +30,7 @@ use crate::{
     config::{ClusterConfig, NodeConfig, Proxy, node_name},
     disk::Disk,
     intercept::{Router, Supervisor},
+    template,
 };
 
 struct Node {
@@ -254,7 +255,7 @@ impl Cluster {
         command
             .envs(own.env.iter().map(|(name, text)| (name, self.fill(node, text))))
             .stdin(Stdio::null());
-        Ok((command, words.join(" ")))
+        Ok((command, template::join_words(&words)))
     }
 
     /// Adds a line from the tester to a node's log.

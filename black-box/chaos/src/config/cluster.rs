@@ -12,7 +12,7 @@ use super::{
     file::{Any, File, Node, Text},
     mistake_at, number, words,
 };
-use crate::{disk::DiskFault, intercept::redirect_obstacle, template};
+use crate::{disk::DiskFault, intercept::redirect_obstacle, socket_table, template};
 
 /// The fixed placeholders in a node's configuration. Named ports and the names of nodes add more.
 const NODE_PLACEHOLDERS: [&str; 11] = [
@@ -172,6 +172,26 @@ impl ClusterConfig {
         } else {
             self.proxy
         }
+    }
+
+    /// True if the proxies can tell which node has opened a connection.
+    pub(crate) fn can_tell_senders(&self) -> bool {
+        self.layout() != Proxy::PerNode || socket_table::is_available()
+    }
+
+    /// Explains what a partition can hide if it does not drop all packets.
+    pub(crate) fn blind_spot_of_partitions(&self) -> Option<&'static str> {
+        if !fault_proxy::can_drop_packets() {
+            return Some(
+                "This system cannot drop packets, so the partitions only held data back, and TCP did not notice them. \
+                 That can hide a split brain in a server that relies on keepalive, TCP_USER_TIMEOUT or a connect \
+                 timeout. Test such a server on Linux.",
+            );
+        }
+        (self.layout() == Proxy::PerNode).then_some(
+            "With proxy = \"node\" and without interception, new connections succeeded during the partitions. That \
+             can hide a split brain in a server that relies on a connect timeout.",
+        )
     }
 
     /// Explains why interception is unavailable, if the configuration asks for it.

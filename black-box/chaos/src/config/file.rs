@@ -91,6 +91,17 @@ pub(super) struct File {
     #[serde(default)]
     pub(super) node: BTreeMap<Text, Node>,
     pub(super) client: Option<Spanned<Client>>,
+    #[serde(default)]
+    pub(super) scenario: BTreeMap<Text, Script>,
+}
+
+/// A table such as `[scenario.long-cut]`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table [scenario.NAME]")]
+pub(super) struct Script {
+    pub(super) steps: Vec<Text>,
+    pub(super) repeat: Option<Spanned<i64>>,
+    pub(super) failover: Option<bool>,
 }
 
 /// The overrides for one node, from a table such as `[node.n1]`.

@@ -4,11 +4,13 @@ mod client;
 mod cluster;
 mod file;
 mod question;
+mod scripts;
 mod warnings;
 
 use std::{
     ops::{Range, RangeInclusive},
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
@@ -17,12 +19,13 @@ use toml::{Spanned, Value};
 
 pub use self::cluster::{ClusterConfig, NodeConfig, node_name};
 use self::file::{Any, File, Text};
+pub use self::scripts::is_script_name;
 pub(crate) use self::{
     client::{ClientConfig, Meaning, Pattern, Protocol},
     cluster::{NODES_MAX, Proxy},
     question::{Question, Topic},
 };
-use crate::{FaultKind, template, workloads::WorkloadKind};
+use crate::{FaultKind, Scenario, Script, template, workloads::WorkloadKind};
 
 /// A starter `cluster.toml`.
 pub const EXAMPLE: &str = include_str!("example.toml");
@@ -69,6 +72,7 @@ pub struct Config {
     /// The faults that the file itself asks for, as opposed to the defaults.
     pub(crate) listed_faults: Vec<FaultKind>,
     pub(crate) client: ClientConfig,
+    scripts: Vec<Arc<Script>>,
     warnings: Vec<ConfigError>,
 }
 
@@ -125,10 +129,14 @@ impl Config {
         self.cluster.nodes.len()
     }
 
-    /// True if power cuts are enabled. They are off by default.
+    /// The built-in scenarios and those of the file, in the order in which they run.
     #[must_use]
-    pub fn cuts_power(&self) -> bool {
-        self.faults.contains(&FaultKind::PowerCut)
+    pub fn scenarios(&self) -> Vec<Scenario> {
+        // The last built-in scenarios use all remaining time, so the file's own come before them.
+        let mut all = Scenario::BUILT_IN.to_vec();
+        let at = all.iter().take_while(|scenario| **scenario != Scenario::PowerCut).count();
+        all.splice(at..at, self.scripts.iter().cloned().map(Scenario::Scripted));
+        all
     }
 
     /// Names what the workload checks, such as "a work queue".
@@ -167,7 +175,7 @@ impl Config {
         let mut faults: Vec<FaultKind> = match &file.faults {
             Some(names) => names.iter().map(fault_kind).collect::<Checked<_>>()?,
             None => {
-                FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::PowerCut).collect()
+                FaultKind::ALL.into_iter().filter(|kind| kind.definition().is_default).collect()
             }
         };
 
@@ -176,7 +184,7 @@ impl Config {
             faults.push(FaultKind::PowerCut);
         }
 
-        let is_listed = |kind: &FaultKind| file.faults.is_some() || *kind == FaultKind::PowerCut;
+        let is_listed = |kind: &FaultKind| file.faults.is_some() || !kind.definition().is_default;
         let listed_faults = faults.iter().copied().filter(is_listed).collect();
 
         let client = file.client.as_ref().ok_or_else(|| {
@@ -190,6 +198,9 @@ impl Config {
         };
         let client = ClientConfig::of(client, workload, &question::requests(file))?;
 
+        let failover = failover(file.failover.as_ref())?;
+        let scripts = scripts::read(file, cluster.nodes.len(), failover.is_some())?;
+
         // etcd reports its leader, so it needs no `[leader]` table.
         let of_etcd = Question { is_built_in: true, ..Question::default() };
         Ok(Self {
@@ -197,7 +208,7 @@ impl Config {
             is_trusted,
             cluster,
             is_recovery_written: file.recovery.is_some(),
-            failover: failover(file.failover.as_ref())?,
+            failover,
             ready: ask(&file.ready)?,
             leader: ask(&file.leader)?
                 .or_else(|| (client.protocol == Protocol::Etcd).then_some(of_etcd)),
@@ -210,6 +221,7 @@ impl Config {
             faults,
             listed_faults,
             client,
+            scripts,
             warnings: Vec::new(),
         })
     }
@@ -223,6 +235,10 @@ fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     let message = error.message().trim_end_matches('.').replace("unknown field", "unknown key");
     let advice = if error.message().starts_with("unknown field") {
         " Keys are spelled with hyphens, and a key belongs to the last [table] above it."
+    } else if message.contains("expected a table [scenario.NAME]")
+        || line.trim_start().starts_with("[[scenario")
+    {
+        " Each scenario is a table with a name of its own: [scenario.NAME], followed by steps = [\"kill n1\"]."
     } else if line.contains(['“', '”', '‘', '’', '«', '\u{a0}']) {
         " This line contains typographic quotes or a no-break space."
     } else if line.contains('\\') || line.contains("{\"") {

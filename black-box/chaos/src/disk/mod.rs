@@ -71,6 +71,8 @@ pub struct Loss {
     pub file: PathBuf,
     /// How many bytes were removed or reverted.
     pub bytes: u64,
+    /// True if nothing is left of the file: it is empty, or gone.
+    pub is_emptied: bool,
     /// When the file's last completed flush began, if the file was ever flushed.
     pub flushed: Option<Duration>,
     /// The start time of a flush that was still in progress at the power cut.

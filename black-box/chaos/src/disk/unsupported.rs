@@ -15,6 +15,10 @@ impl Disk {
         match *self {}
     }
 
+    pub(crate) fn flush_all(&self) {
+        match *self {}
+    }
+
     pub(crate) fn stall_at(&self, _: Moment) {
         match *self {}
     }

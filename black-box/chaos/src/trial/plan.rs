@@ -40,7 +40,8 @@ impl Plan {
             episode.nodes_min <= node_count
                 && episode.needs.iter().all(|kind| obstacle(*kind).is_none())
         };
-        let episodes: Vec<Episode> = all.iter().copied().filter(is_possible).collect();
+        let episodes: Vec<Episode> =
+            all.iter().filter(|episode| is_possible(episode)).cloned().collect();
 
         // Each kind has an episode that needs no other kind, so without an obstacle of its own it lacks nodes.
         let omitted = FaultKind::ALL
@@ -78,7 +79,11 @@ mod tests {
 
     fn plan_random(node_count: usize, listed: &[FaultKind]) -> Plan {
         let obstacle = |kind| (!listed.contains(&kind)).then_some(Obstacle::NotListed);
-        Plan::new(&Scenario::Random.episodes(true, &mut Rng::new(1)), node_count, obstacle)
+        Plan::new(
+            &Scenario::Random.episodes(&FaultKind::ALL, &mut Rng::new(1)),
+            node_count,
+            obstacle,
+        )
     }
 
     #[test]

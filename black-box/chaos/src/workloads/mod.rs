@@ -239,6 +239,7 @@ mod tests {
             node,
             asked: node,
             is_answered: true,
+            is_unconfirmed: false,
             request,
             outcome: Outcome::Done(result),
             response: String::new(),

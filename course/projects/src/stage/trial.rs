@@ -22,7 +22,7 @@ const LAST_REQUESTS: usize = 8;
 struct LastReport(Option<ScenarioReport>);
 
 impl Observer for LastReport {
-    fn on_step(&mut self, _: Scenario, _: &str) {}
+    fn on_step(&mut self, _: &Scenario, _: &str) {}
 
     fn on_report(&mut self, report: ScenarioReport) {
         self.0 = Some(report);

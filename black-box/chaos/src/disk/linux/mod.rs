@@ -44,7 +44,7 @@ impl Disk {
         calls::record(call, &mut log).unwrap_or_else(|_| {
             // The call that could not be recorded may have been a flush, so all files become exempt from power cuts.
             // That is unnecessary if the caller was killed, because its call then never executes.
-            if call.is_waiting() {
+            if call.will_run() {
                 log.exemption = Some(Exemption::Inaccessible);
             }
             Response::Continue
@@ -54,6 +54,13 @@ impl Disk {
     /// Makes every flush block from now until the power cut, as on a very slow disk.
     pub(crate) fn stall_flushes(&self) {
         self.log().is_stalled = true;
+    }
+
+    /// Makes all writes so far durable, as `sync` does.
+    pub(crate) fn flush_all(&self) {
+        let mut log = self.log();
+        log.advance(self.began.elapsed());
+        log.flush_all();
     }
 
     /// Stalls the flushes when the node next reaches this moment.

@@ -172,6 +172,7 @@ fn undo_file(
         kind: LossKind::Writes,
         file: short_name(log, &paths[0]),
         bytes: 0,
+        is_emptied: false,
         flushed: state.flushed,
         unfinished_flush: state.unfinished_flush,
     };
@@ -190,7 +191,12 @@ fn undo_file(
     } else {
         loss.bytes = undo_writes(file, undo)?;
     }
+    loss.is_emptied = is_empty_or_missing(&paths[0]);
     Ok((loss.bytes > 0).then_some(loss))
+}
+
+fn is_empty_or_missing(path: &Path) -> bool {
+    !fs::symlink_metadata(path).is_ok_and(|file| file.len() > 0)
 }
 
 /// Returns the part of the first unflushed write that survives when the write is torn. An overwrite tears only at a
@@ -244,6 +250,7 @@ fn undo_name(log: &UndoLog, path: &Path, earlier: Option<&File>) -> io::Result<O
         kind: LossKind::Name,
         file: short_name(log, path),
         bytes: file.len(),
+        is_emptied: is_empty_or_missing(path),
         flushed: log.state(identify(&file)).flushed,
         unfinished_flush: None,
     }))
