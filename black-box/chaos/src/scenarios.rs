@@ -191,14 +191,12 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
 }
 
 /// Cuts the power of the leader, and then of all nodes. The whole cluster loses power at least twice, because a single
-/// power cut may lose just one write, which a later write then hides.
+/// power cut may lose just one write, which a later write then hides. For the same reason, these few power cuts go on
+/// after a violation.
 fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
     cut_power_of_leader(trial)?;
     for _ in 0..2 {
         trial.recover()?;
-        if trial.has_violation() {
-            return Ok(());
-        }
         power::look_for_lost_tasks(trial)?;
         cut_power_of_all(trial)?;
     }

@@ -24,7 +24,7 @@ pub(crate) fn prolong(trial: &mut Trial<'_>) -> Step {
 
     match cut.effect {
         Effect::Takeover { successor, after } => {
-            outlast_takeover(bed, cut, successor.is_some(), after)?
+            outlast_takeover(bed, cut, successor.is_some(), after)?;
         }
         Effect::Unaffected => outlast_failure_detectors(bed, cut)?,
         Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => {}

@@ -229,6 +229,7 @@ impl Trial<'_> {
         service::wait_for_service(bed, "After the repair", bed.recorder.operations.len(), limit)?;
         questions::wait_until_ready(bed, limit)?;
         self.recovered_at = bed.began.elapsed();
+        bed.watch.note_recovery();
         self.takeovers.begin_period(bed);
         bed.wait(300)
     }

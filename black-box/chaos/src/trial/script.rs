@@ -161,7 +161,7 @@ impl Round<'_, '_> {
         for target in targets {
             match self.roles.get(target) {
                 Some(earlier) if earlier.iter().any(|node| awaiting.contains(node)) => {
-                    nodes.extend(earlier)
+                    nodes.extend(earlier);
                 }
                 _ => nodes.extend(self.resolve(&[*target])?),
             }

@@ -193,7 +193,7 @@ impl Takeovers {
         match effect {
             Effect::Takeover { after, .. } => bed.schedule.pace.add_takeover(after),
             Effect::NoTakeover if bed.config.failover.is_some() => {
-                bed.schedule.pace.add_wait_in_vain()
+                bed.schedule.pace.add_wait_in_vain();
             }
             _ => {}
         }

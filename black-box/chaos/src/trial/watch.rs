@@ -20,7 +20,7 @@ const RECOVERY_MAX: Duration = Duration::from_secs(30);
 struct Finding {
     violation: Violation,
     found_at: Instant,
-    /// When to stop waiting for the cluster to recover. `None` once it has recovered.
+    /// When to stop waiting for the cluster to recover. `None` once a review has begun.
     gives_up_at: Option<Instant>,
 }
 
@@ -67,6 +67,13 @@ impl ViolationWatch {
                 Err(Stop::Violated(violation.clone()))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Grants the time for another recovery, because the cluster has just shown that it can recover.
+    pub(super) fn note_recovery(&mut self) {
+        if let Some(Finding { gives_up_at: Some(end), .. }) = &mut self.finding {
+            *end = Instant::now() + RECOVERY_MAX;
         }
     }
 
