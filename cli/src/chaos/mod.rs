@@ -358,7 +358,7 @@ fn read_file(file: &Path) -> CommandResult<String> {
             "{name} is larger than 64 KiB, the limit for a cluster's description."
         )));
     }
-    Ok(folder::text::decode(&bytes).into())
+    Ok(folder::text::decode(&bytes))
 }
 
 fn parse_config(file: &Path, text: &str) -> CommandResult<Config> {
