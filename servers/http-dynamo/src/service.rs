@@ -1,11 +1,11 @@
 //! [`LeaderlessStore`]: the store's part in the server.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use dynamo::{Key, Query, QueryResult, Request, Response};
 use framework::{
-    BoxFuture, SystemService,
+    BoxFuture, Limits, SystemService,
     access::{self, Access, UserStore, Users, user_store_of},
     api_request::ApiRequest,
     error::ApiError,
@@ -14,9 +14,10 @@ use framework::{
 use host_io::{Handle, RequestError};
 use hyper::StatusCode;
 use kernel::{FatalError, Refusal, Wire};
+use tokio::sync::Semaphore;
 
 use super::{exclusion::exclusion, metrics::ObjectMetrics, node::StoreNode};
-use crate::DynamoServer;
+use crate::{DynamoServer, VALUE_BYTES_MAX};
 
 /// The warning for a client whose change has an unknown outcome.
 pub(super) const MAY_APPEAR_LATER: &str = "Some nodes may have made the change, and it can still become visible, even \
@@ -30,18 +31,24 @@ pub struct LeaderlessStore {
     pub(super) objects: ObjectMetrics,
     /// The users and their roles, if there are any.
     users: Option<Arc<Users>>,
+    /// With a memory limit: one permit for each request in flight, because each may hold a whole object.
+    turns: OnceLock<Semaphore>,
 }
 
 impl LeaderlessStore {
     /// The service for clients of `node`.
     #[must_use]
     pub fn new(node: Handle<StoreNode>, users: Option<Arc<Users>>) -> Self {
-        Self { node, objects: ObjectMetrics::new(), users }
+        Self { node, objects: ObjectMetrics::new(), users, turns: OnceLock::new() }
     }
 
     /// Sends a request to the node.
     pub(super) async fn request(&self, request: Request) -> Result<Response, ApiError> {
         let is_change = matches!(request, Request::Change { .. });
+        let _turn = match self.turns.get() {
+            Some(turns) => Some(turns.acquire().await.expect("the semaphore is never closed")),
+            None => None,
+        };
         let response = self.node.request(request).await.map_err(|error| match error {
             RequestError::Unknown if is_change => unknown_outcome(),
             // The reason says what to do. Unlike in systems with a leader, it is not always about membership.
@@ -69,6 +76,12 @@ impl LeaderlessStore {
 impl SystemService for LeaderlessStore {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })
+    }
+
+    fn adopt_limits(&self, limits: &Limits) {
+        if let Some(bytes) = limits.response_bytes_max {
+            self.turns.get_or_init(|| Semaphore::new(bytes / (2 * VALUE_BYTES_MAX)));
+        }
     }
 }
 
