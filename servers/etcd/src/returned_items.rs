@@ -39,7 +39,8 @@ impl ReturnedItems {
         Self { turns: Arc::new(Semaphore::new(items_max as usize)), items_max, response_bytes_max }
     }
 
-    /// Waits until a write that can return `count` items may be submitted. `memory` is the empty permit of its response.
+    /// Waits until a write that can return `count` items may be submitted. `memory` is the empty permit of its
+    /// response.
     pub(crate) async fn admit(&self, count: usize, mut memory: MemoryPermit) -> Admission<'_> {
         match u32::try_from(count) {
             Ok(count) if count <= self.items_max => {

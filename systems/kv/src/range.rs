@@ -240,7 +240,8 @@ impl RangeCollector<'_> {
         memory.hold(item_bytes(&key))?;
         self.metas.push((key, meta));
 
-        // The first few of millions of keys must not need memory for all. One more shows that the limit has cut some off.
+        // The first few of millions of keys must not need memory for all. One more shows that the limit has cut some
+        // off.
         let needed = range.limit().saturating_add(1);
         let is_time_to_drop = self.metas.len() / 2 >= needed.max(UNSORTED_ITEMS_MIN);
         if is_time_to_drop && range.sort_by != SortBy::Value {

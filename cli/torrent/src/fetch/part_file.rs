@@ -156,8 +156,8 @@ fn detect_origin(file: &File, length: u64, marker: &[u8]) -> io::Result<Origin> 
     Ok(if is_resumed { Origin::Resumed } else { Origin::Unknown })
 }
 
-/// Renames a file durably, and never replaces another one. No step leaves an incomplete file under the new name, because
-/// that file would block the next run.
+/// Renames a file durably, and never replaces another one. No step leaves an incomplete file under the new name,
+/// because that file would block the next run.
 fn rename_durably(part: &Path, output: &Path) -> io::Result<()> {
     match fs::hard_link(part, output) {
         Ok(()) => fs::remove_file(part)?,

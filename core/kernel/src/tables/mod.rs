@@ -350,8 +350,8 @@ impl Tables {
         })
     }
 
-    /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table. Rows that can
-    /// be large need a [`PagedScan`].
+    /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table. Rows that
+    /// can be large need a [`PagedScan`].
     ///
     /// # Errors
     /// A [`FatalError`] if the storage cannot be read.

@@ -1,7 +1,7 @@
 //! [`KeySpec`]: Redis' key specifications, which tell a client where the keys of a command are and how they are used.
 //!
-//! The places follow from the command's [`KeyPositions`]. A subcommand, or a command for which Redis names other places,
-//! writes each place after the use, as in `RW access delete @1`:
+//! The places follow from the command's [`KeyPositions`]. A subcommand, or a command for which Redis names other
+//! places, writes each place after the use, as in `RW access delete @1`:
 //!
 //! ```text
 //! @3                       argument 3

@@ -4,8 +4,8 @@
 //! remaining time and may get a [grace period](kernel::lease). Before format 15, a new term restarted the lease
 //! instead. Both adjustments are made lazily, when a lease comes due, so that a new term needs no work.
 //!
-//! The keys of a lease are deleted in one revision. If they do not fit into the memory ceiling, a revocation is refused,
-//! but an expiry cannot be. Then the lease ends at once, and each tick deletes as many of its keys as fit.
+//! The keys of a lease are deleted in one revision. If they do not fit into the memory ceiling, a revocation is
+//! refused, but an expiry cannot be. Then the lease ends at once, and each tick deletes as many of its keys as fit.
 
 use alloc::vec::Vec;
 use core::{cell::Cell, time::Duration};

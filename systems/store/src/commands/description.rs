@@ -7,8 +7,8 @@ pub struct CommandDescription {
     /// How the command uses its keys, in the words of Redis' key specifications: `"RW access delete"`. If the first key
     /// is used differently from the others, a semicolon separates the two. A command that only reads needs none.
     pub key_use: Option<&'static str>,
-    /// Flags that Redis shows but that change nothing here, such as `loading`. A minus hides a flag that the command has
-    /// here but not in Redis.
+    /// Flags that Redis shows but that change nothing here, such as `loading`. A minus hides a flag that the command
+    /// has here but not in Redis.
     pub info_flags: &'static str,
     /// The categories of `ACL CAT` besides those that follow from the flags, unless there is only that of the group.
     pub categories: Option<&'static str>,
