@@ -1,5 +1,4 @@
 //! What several folders share. Processes, ports and waiting are in `tests/harness`.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 pub(crate) mod load;
 pub(crate) mod recorder;
