@@ -51,7 +51,7 @@ pub(crate) struct Plan {
     dry_run: bool,
 }
 
-/// Runs the checks, the quickest first.
+/// Runs the checks, the quickest first. They go on after a failure, so that one run shows all that is wrong.
 ///
 /// # Errors
 /// If a check fails, or if no test has run for a change that needs one.
@@ -74,18 +74,22 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     }
 
     println!("check: the formatter and tidy");
-    formatting::check(root)?;
-    tidy::check(root)?;
+    let mut results = vec![formatting::check(root), tidy::check(root)];
     if !choice.linted.is_empty() {
         let mut clippy = cargo(root, "clippy", &choice.linted);
         // `--all-targets` would also check the many dependencies of `tests/features`.
         clippy.args(["--lib", "--bins", "--tests", "--examples", "--", "-D", "warnings"]);
-        succeed(&mut clippy)?;
+        results.push(succeed(&mut clippy));
     }
 
     let mut output = String::new();
     for command in test_commands(root, &choice) {
-        succeed_with_output(command, &mut output)?;
+        results.push(succeed_with_output(command, &mut output));
+    }
+
+    let failures: Vec<String> = results.into_iter().filter_map(Result::err).collect();
+    if !failures.is_empty() {
+        return Err(format!("\ncheck has failed; the details are above:\n{}", failures.join("\n")));
     }
     println!("\n{chosen}\n{}", summary::verdict(&changes, &choice, &output)?);
     Ok(())

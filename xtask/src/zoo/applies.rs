@@ -43,7 +43,8 @@ fn breach(root: &Path, mutant: &Mutant, table: &str) -> Option<Finding> {
         Err(reason) => finding(reason),
         Ok(done) if done.status.success() => None,
         Ok(_) => {
-            finding("the patch no longer applies: add the same bug to the current code".into())
+            finding("the patch no longer applies: if your change of these lines is right, make the patch add the \
+                 same bug to them".into())
         }
     }
 }
