@@ -57,7 +57,7 @@ Exit codes:
   0  no violation
   1  a violation, or a node has crashed
   2  the file is wrong, or a node does not start
-  4  undecided: a fault missed its target, no node took over, or the cluster did not serve in time")]
+  4  undecided: a fault missed, no node took over, or the cluster was too slow")]
 pub(crate) struct ChaosOptions {
     /// The file that describes the server.
     #[arg(value_name = "FILE", default_value = "cluster.toml")]

@@ -17,7 +17,8 @@ fn possible_value(scenario: &Scenario) -> PossibleValue {
     PossibleValue::new(scenario.name().to_owned()).aliases(faults.iter().copied())
 }
 
-/// Accepts the built-in names, and any name that the file might define. The file is read later.
+/// Accepts the built-in names, and any name that the file might define. The file is read later. The name of a fault
+/// becomes the name of its scenario.
 #[derive(Clone)]
 pub(super) struct NameParser;
 
@@ -30,6 +31,11 @@ impl TypedValueParser for NameParser {
         argument: Option<&clap::Arg>,
         value: &OsStr,
     ) -> Result<String, clap::Error> {
+        let is_called =
+            |scenario: &Scenario| possible_value(scenario).matches(&value.to_string_lossy(), false);
+        if let Some(scenario) = Scenario::BUILT_IN.into_iter().find(is_called) {
+            return Ok(scenario.name().to_owned());
+        }
         if let Some(name) = value.to_str().filter(|name| is_script_name(name)) {
             return Ok(name.to_owned());
         }
@@ -45,9 +51,8 @@ impl TypedValueParser for NameParser {
 /// Returns the scenarios with these names in the order in which they run, or the default scenarios if there is no name.
 pub(super) fn choose(config: &Config, names: &[String]) -> CommandResult<Vec<Scenario>> {
     let mut scenarios = config.scenarios();
-    let is_called = |scenario: &Scenario, name: &str| possible_value(scenario).matches(name, false);
     if let Some(name) =
-        names.iter().find(|name| !scenarios.iter().any(|scenario| is_called(scenario, name)))
+        names.iter().find(|name| scenarios.iter().all(|scenario| scenario.name() != *name))
     {
         let known: Vec<&str> = scenarios.iter().map(Scenario::name).collect();
         return Err(CommandError::usage(format!(
@@ -59,7 +64,7 @@ pub(super) fn choose(config: &Config, names: &[String]) -> CommandResult<Vec<Sce
     if names.is_empty() {
         scenarios.retain(|scenario| scenario.is_default(config));
     } else {
-        scenarios.retain(|scenario| names.iter().any(|name| is_called(scenario, name)));
+        scenarios.retain(|scenario| names.iter().any(|name| name == scenario.name()));
     }
     Ok(scenarios)
 }
