@@ -18,7 +18,7 @@ pub(crate) fn play(trial: &mut Trial<'_>) -> Step {
     let Scenario::Scripted(script) = trial.agenda.scenario.clone() else {
         unreachable!("only a scripted scenario has this episode");
     };
-    Round { trial, aim: None, roles: BTreeMap::new() }.play(&script)
+    Round { trial, aim: None, roles: BTreeMap::new(), is_read_due: false }.play(&script)
 }
 
 struct Round<'t, 'a> {
@@ -27,6 +27,8 @@ struct Round<'t, 'a> {
     aim: Option<Aim>,
     /// The nodes that each target stood for when a fault last named it.
     roles: BTreeMap<Target, Vec<usize>>,
+    /// True from a restart until the data has been read. A write before that could hide a lost one.
+    is_read_due: bool,
 }
 
 impl Round<'_, '_> {
@@ -37,15 +39,24 @@ impl Round<'_, '_> {
             }
             self.play_step(step)?;
         }
+        self.restart_and_read()
+    }
 
-        // As in `restart-all`, reads come before the next write if the round ends with a restart.
-        if matches!(
-            script.steps.last(),
-            Some(ScriptStep { action: Action::Repair(Repair::Restart, _), .. })
-        ) {
+    /// Restarts the nodes that are down. As in `restart-all`, reads then come before the next write.
+    fn restart_and_read(&mut self) -> Step {
+        let down = self.trial.bed.faults.nodes_awaiting(Repair::Restart);
+        if !down.is_empty() {
+            self.repair(Repair::Restart, &down)?;
+        }
+        if std::mem::take(&mut self.is_read_due) {
             self.trial.read_without_writing()?;
         }
         Ok(())
+    }
+
+    /// True if the data must be read after a restart, and no fault is in the way.
+    fn can_read_after_restart(&self) -> bool {
+        self.is_read_due && self.trial.bed.faults.active().next().is_none()
     }
 
     fn play_step(&mut self, step: &ScriptStep) -> Step {
@@ -67,13 +78,19 @@ impl Round<'_, '_> {
                 self.repair(fault.kind().definition().repair, &nodes)
             }
             Action::Repair(repair, targets) => self.repair_targets(*repair, targets),
-            Action::Recover => self.trial.recover(),
+            Action::Recover => {
+                self.restart_and_read()?;
+                self.trial.recover()
+            }
             Action::Wait(duration) => self.wait(*duration),
             Action::WaitForTakeover => match self.wait_for_takeover()? {
                 Some(reason) => missed(&reason),
                 None => Ok(()),
             },
             Action::WaitForWrite => {
+                if self.can_read_after_restart() {
+                    self.restart_and_read()?;
+                }
                 let bed = &mut self.trial.bed;
                 let limit = service::limit(bed);
                 if bed.wait_for_write(Instant::now() + limit)? {
@@ -180,7 +197,10 @@ impl Round<'_, '_> {
 
     fn repair(&mut self, repair: Repair, nodes: &[usize]) -> Step {
         match repair {
-            Repair::Restart => self.trial.restart(nodes),
+            Repair::Restart => {
+                self.is_read_due = true;
+                self.trial.restart(nodes)
+            }
             Repair::Resume => {
                 self.trial.resume(nodes);
                 Ok(())
@@ -192,6 +212,10 @@ impl Round<'_, '_> {
     /// Waits, and meanwhile looks for a takeover and for data that crosses a partition.
     fn wait(&mut self, duration: Duration) -> Step {
         let end = Instant::now() + duration;
+        if self.can_read_after_restart() {
+            self.trial.bed.read_without_writing(end)?;
+            self.is_read_due = Instant::now() >= end;
+        }
         self.watch_leader(duration)?;
 
         let bed = &mut self.trial.bed;
