@@ -18,25 +18,37 @@ is_primary = name == "n1"
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
+def log(line: str) -> None:
+    """Writes a line in one piece. `print` writes several, between which another thread could write."""
+    sys.stdout.write(line + "\n")
+
+
+def promote() -> None:
+    global is_primary
+    log(f"promoted <{name}>")
+    if "CHATTY" in os.environ:
+        # Many lines follow the promotion before the node accepts its first write.
+        time.sleep(1)
+    is_primary = True
+
+
 def copy():
     """With TAKEOVER, the node leads once the primary has been silent for so many seconds."""
-    global is_primary
     heard = None
     while not is_primary:
         try:
             pairs.update(json.load(opener.open(f"http://{primary}/all", timeout=0.5)))
             heard = time.monotonic()
         except (OSError, ValueError):
-            is_primary = heard is not None and time.monotonic() - heard > float(os.environ.get("TAKEOVER", "inf"))
+            if heard is not None and time.monotonic() - heard > float(os.environ.get("TAKEOVER", "inf")):
+                promote()
         time.sleep(float(os.environ.get("POLL_INTERVAL", "0.05")))
-    if heard is not None:
-        print(f"promoted <{name}>")
 
 
 def chat() -> None:
     """With CHATTY, the node fills its log with lines that say nothing."""
     while "CHATTY" in os.environ:
-        print("no action at", time.time())
+        log(f"no action at {time.time()}")
         time.sleep(0.005)
 
 
