@@ -8,7 +8,7 @@ use framework::{
     error::ApiError,
     response::ApiResponse,
     server::wait_for_stop,
-    websocket::{WebSocket, close, frame_for},
+    websocket::{WebSocket, close, frame_for, send_text},
 };
 use futures_util::{SinkExt, StreamExt};
 use hyper::{HeaderMap, StatusCode};
@@ -103,7 +103,13 @@ async fn converse(
                 }
             }
         };
-        timeout(client_timeout, socket.send(frame)).await.ok()?.ok()?;
+        let sending = async {
+            match frame {
+                Message::Text(text) => send_text(socket, text).await,
+                frame => socket.send(frame).await,
+            }
+        };
+        timeout(client_timeout, sending).await.ok()?.ok()?;
     }
     closing(CloseCode::Away, "the node is stopping")
 }

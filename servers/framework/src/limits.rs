@@ -26,7 +26,7 @@ pub struct Limits {
     /// Size limit of a single response in bytes, for reads without a limit of their own. A longer one can never fit
     /// into the memory.
     pub response_bytes_max: Option<usize>,
-    /// Memory for large changes that wait for watching clients, approximately and in bytes.
+    /// Memory for large changes that wait for watching clients, or for the chat's events, approximately and in bytes.
     pub watches_bytes_max: u32,
     /// Requests per second from one IP address, over all its connections; `None` for no limit.
     pub requests_per_second_max: Option<u32>,

@@ -425,10 +425,8 @@ impl CommonServer {
                 return Ok(response.holding(permit));
             }
             drop(response);
-            timeout_at(deadline, permit.wait_to_repeat(length)).await.map_err(|_| {
-                let message = "Too many large responses are in progress. Try again soon.";
-                ApiError::unavailable("busy", message)
-            })?;
+            let has_memory = timeout_at(deadline, permit.wait_to_repeat(length)).await;
+            has_memory.map_err(|_| outcome::no_memory_for_response())?;
         }
     }
 

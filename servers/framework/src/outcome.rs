@@ -144,3 +144,9 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
         }
     }
 }
+
+/// The error for a read whose response has waited in vain for memory.
+#[must_use]
+pub fn no_memory_for_response() -> ApiError {
+    ApiError::unavailable("busy", "Too many large responses are in progress. Try again soon.")
+}

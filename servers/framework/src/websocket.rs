@@ -1,7 +1,8 @@
-//! The opening and the closing handshake of a WebSocket (RFC 6455, sections 4.2 and 7).
+//! The opening and the closing handshake of a WebSocket (RFC 6455, sections 4.2 and 7), and the sending of long messages.
 
 use std::{io, sync::Arc, time::Duration};
 
+use bytes::Buf;
 use futures_util::SinkExt;
 use hyper::{
     HeaderMap, StatusCode,
@@ -18,10 +19,16 @@ use tokio::{
 use tokio_tungstenite::{
     WebSocketStream,
     tungstenite::{
-        Error, Message,
+        Error, Message, Utf8Bytes,
         error::{CapacityError, ProtocolError},
         handshake::derive_accept_key,
-        protocol::{CloseFrame, Role, WebSocketConfig, frame::coding::CloseCode},
+        protocol::{
+            CloseFrame, Role, WebSocketConfig,
+            frame::{
+                FrameHeader,
+                coding::{CloseCode, Data, OpCode},
+            },
+        },
     },
 };
 
@@ -118,6 +125,35 @@ pub fn accept(
         .header(UPGRADE, HeaderValue::from_static("websocket"))
         .header(SEC_WEBSOCKET_ACCEPT, accept)
         .upgrading(upgrade))
+}
+
+/// Sends a text message, at the latest with the next flush. Not cancel safe.
+///
+/// The socket's write buffer never shrinks, so an idle connection would keep the memory of its longest message. A
+/// message that is longer than the buffer is therefore written past it.
+///
+/// # Errors
+/// If the connection is closed.
+pub async fn feed_text(socket: &mut WebSocket, text: Utf8Bytes) -> Result<(), Error> {
+    if text.len() <= BUFFER_BYTES {
+        return socket.feed(Message::Text(text)).await;
+    }
+    socket.flush().await?;
+    let mut header = Vec::new();
+    FrameHeader { opcode: OpCode::Data(Data::Text), ..FrameHeader::default() }
+        .format(text.len() as u64, &mut header)?;
+    let mut frame = Buf::chain(header.as_slice(), text.as_bytes());
+    socket.get_mut().write_all_buf(&mut frame).await?;
+    Ok(socket.get_mut().flush().await?)
+}
+
+/// Like [`feed_text`], and flushes the socket.
+///
+/// # Errors
+/// If the connection is closed.
+pub async fn send_text(socket: &mut WebSocket, text: Utf8Bytes) -> Result<(), Error> {
+    feed_text(socket, text).await?;
+    socket.flush().await
 }
 
 /// Ends a connection after its last message: sends this close frame or, if `frame` is `None`, replies to the client's

@@ -70,6 +70,7 @@ impl Client {
     ) -> Result<(), ApiError> {
         let mut keys = message.params.get(1).map_or("", String::as_str).split(',');
         for name in names.split(',').filter(|name| !name.is_empty()) {
+            self.connection.flush_if_full().await?;
             let key = keys.next().unwrap_or_default();
             let Some(room) = parse_channel(name) else {
                 if message.command == "NAMES" {

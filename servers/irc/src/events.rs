@@ -6,8 +6,15 @@ use chat::{
 };
 use chat_service::{Disconnect, EncodedMessage, RoomEvent, SubscriptionEvent};
 use framework::error::ApiError;
+use system_access::chat::memory_of;
 
-use crate::client::{Client, ServeResult, source, text, trailing};
+use crate::{
+    client::{Client, ServeResult, source, text, trailing},
+    line_stream::Disconnected,
+};
+
+/// The lines of a message are cached for other recipients up to about this size, in bytes.
+const CACHED_BYTES_MAX: usize = 8 << 10;
 
 impl Client {
     /// Sends this event to the client, followed by all other events that are queued by then.
@@ -20,9 +27,7 @@ impl Client {
                         // On an error the client is disconnected. It reads what it missed after it has reconnected.
                         self.handle_event(event).await.map_err(|_| Disconnect::Lost)?;
                         // Events that arrived together are sent together, up to this size.
-                        if self.connection.is_buffer_full() {
-                            self.connection.flush().await?;
-                        }
+                        self.connection.flush_if_full().await?;
                     }
                 }
                 SubscriptionEvent::Lagged => self.catch_up().await.map_err(|_| Disconnect::Lost)?,
@@ -57,7 +62,8 @@ impl Client {
                             message,
                             encoded,
                             partner.as_deref(),
-                        );
+                        )
+                        .await?;
                     }
                 }
             }
@@ -89,7 +95,7 @@ impl Client {
     }
 
     /// Sends a new message.
-    fn send_new_message(
+    async fn send_new_message(
         &mut self,
         room: &Bytes,
         epoch: u64,
@@ -97,14 +103,26 @@ impl Client {
         message: &ChatMessage,
         encoded: &EncodedMessage,
         partner: Option<&str>,
-    ) {
+    ) -> Result<(), Disconnected> {
         if self.mark_sent(room, number, message) {
-            let lines_of_variant = &encoded.other_protocol[self.capabilities.variant()];
-            let format = || self.format_message(room, epoch, number, message, None, partner);
-            // The users of a direct conversation see different names for it.
-            let is_direct = direct_room_users(room).is_some();
-            let lines = if is_direct { &format() } else { lines_of_variant.get_or_init(format) };
-            self.connection.put_encoded(lines);
+            let cache = &encoded.other_protocol[self.capabilities.variant()];
+            if let Some(lines) = cache.get() {
+                self.connection.put_encoded(lines);
+            } else {
+                let mut lines = self.format_message(room, epoch, number, message, None, partner);
+                let mut beginning = String::new();
+                while beginning.len() < CACHED_BYTES_MAX
+                    && let Some(line) = lines.next()
+                {
+                    beginning += &line;
+                }
+                self.connection.put_encoded(&beginning);
+                // The users of a direct conversation see different names for it.
+                if lines.is_empty() && direct_room_users(room).is_none() {
+                    cache.get_or_init(|| beginning);
+                }
+                self.connection.feed(lines).await?;
+            }
         }
         if message.kind == MessageKind::Kick {
             if message.kicks(&self.chat.user) {
@@ -113,6 +131,7 @@ impl Client {
                 channel.people.remove(&message.subject);
             }
         }
+        Ok(())
     }
 
     /// Notes that a message is sent to the client. Returns false if the client already displays it.
@@ -149,7 +168,13 @@ impl Client {
         let mut was_kicked = false;
         let target = self.displayed_target(room).await;
         loop {
-            let page = self.chat.read_next(room).await?;
+            let read = self.chat.read_within_memory(|view| {
+                let (page, next) = self.chat.read_unread(view, room)?;
+                let bytes = memory_of(&page.messages);
+                Ok(((page, next), bytes))
+            });
+            let ((page, next), _share) = read.await?;
+            self.chat.subscription.move_cursor(room, next);
             if page.messages.is_empty() {
                 break;
             }
@@ -167,12 +192,8 @@ impl Client {
                         batch.as_deref(),
                         Some(&target),
                     );
-                    self.connection.put_encoded(&lines);
+                    self.connection.feed(lines).await?;
                 }
-            }
-            // A long history is sent in parts.
-            if self.connection.is_buffer_full() {
-                self.connection.flush().await?;
             }
         }
         if let Some(batch) = batch {
@@ -267,6 +288,7 @@ impl Client {
         user: &Bytes,
         status: Option<PresenceStatus>,
     ) -> Result<(), ApiError> {
+        self.connection.flush_if_full().await?;
         let target = self.target(room);
         let is_own = user.eq_ignore_ascii_case(&self.chat.user);
         if is_own {

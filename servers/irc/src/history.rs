@@ -1,8 +1,12 @@
 //! `CHATHISTORY` (IRCv3): earlier messages by id or by time.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use chat::{ChatMessage, Query, Response, names::direct_room_users, query::HistoryRange};
 use framework::error::ApiError;
+use kernel::ReadView;
+use system_access::chat::memory_of;
 
 use crate::{
     client::{Client, middle_parameter, parse_channel, text},
@@ -13,6 +17,16 @@ use crate::{
 
 /// Messages of a room with their numbers.
 type Messages = Vec<(u64, ChatMessage)>;
+
+const ALL_NUMBERS: Range<u64> = 0..u64::MAX;
+
+/// The messages that a request asks for.
+enum Selection {
+    /// Those from the beginning of this range on whose numbers lie between the bounds.
+    Range(HistoryRange, Range<u64>),
+    /// Those on both sides of this number.
+    Around(u64),
+}
 
 /// The code and the text of an error.
 #[derive(Clone, Copy)]
@@ -46,7 +60,7 @@ impl Client {
         if self.chat.history_epoch(&room).await.is_err() {
             // A direct conversation that nobody has begun has no messages.
             if direct_room_users(&room).is_some() {
-                self.send_messages(&room, 0, &Vec::new()).await;
+                self.send_messages(&room, 0, &Vec::new()).await?;
             } else {
                 self.reply_failure(
                     &subcommand,
@@ -58,11 +72,25 @@ impl Client {
         }
         let from = params.get(2).map_or("", String::as_str);
         let to = params.get(3).map_or("", String::as_str);
-        match self.find_messages(&room, &subcommand, from, to, limit).await? {
-            Ok((epoch, lines)) => self.send_messages(&room, epoch, &lines).await,
-            Err(wrong) => self.reply_failure(&subcommand, target, wrong),
-        }
-        Ok(())
+        let selection = match self.select_messages(&room, &subcommand, from, to).await? {
+            Ok(selection) => selection,
+            Err(wrong) => {
+                self.reply_failure(&subcommand, target, wrong);
+                return Ok(());
+            }
+        };
+        let read = self.chat.read_within_memory(|view| {
+            let (epoch, messages) = match &selection {
+                Selection::Range(range, numbers) => {
+                    self.collect_messages(view, &room, *range, numbers.clone(), limit)?
+                }
+                Selection::Around(number) => self.collect_around(view, &room, *number, limit)?,
+            };
+            let bytes = memory_of(&messages);
+            Ok(((epoch, messages), bytes))
+        });
+        let ((epoch, messages), _share) = read.await?;
+        self.send_messages(&room, epoch, &messages).await
     }
 
     fn reply_failure(&mut self, subcommand: &str, target: &str, error: HistoryError) {
@@ -75,58 +103,37 @@ impl Client {
         self.connection.put_line(&line);
     }
 
-    async fn find_messages(
+    async fn select_messages(
         &self,
         room: &Bytes,
         subcommand: &str,
         from: &str,
         to: &str,
-        limit: usize,
-    ) -> Result<Result<(u64, Messages), HistoryError>, ApiError> {
+    ) -> Result<Result<Selection, HistoryError>, ApiError> {
         let invalid_reference = HistoryError {
             code: "INVALID_PARAMS",
             reason: "Use msgid= or timestamp=, then a limit",
         };
+        let latest = HistoryRange::Before(u64::MAX);
         if subcommand == "LATEST" && from == "*" {
-            return Ok(Ok(self
-                .collect_messages(room, HistoryRange::Before(u64::MAX), 0..u64::MAX, limit)
-                .await?));
+            return Ok(Ok(Selection::Range(latest, ALL_NUMBERS)));
         }
         let Some((before, after)) = self.resolve_reference(room, from).await? else {
             return Ok(Err(invalid_reference));
         };
         Ok(Ok(match subcommand {
-            "BEFORE" => {
-                self.collect_messages(room, HistoryRange::Before(before), 0..u64::MAX, limit)
-                    .await?
-            }
-            "AFTER" => {
-                self.collect_messages(room, HistoryRange::After(after), 0..u64::MAX, limit).await?
-            }
-            "LATEST" => {
-                self.collect_messages(
-                    room,
-                    HistoryRange::Before(u64::MAX),
-                    after.saturating_add(1)..u64::MAX,
-                    limit,
-                )
-                .await?
-            }
-            "AROUND" => self.collect_around(room, before, limit).await?,
+            "BEFORE" => Selection::Range(HistoryRange::Before(before), ALL_NUMBERS),
+            "AFTER" => Selection::Range(HistoryRange::After(after), ALL_NUMBERS),
+            "LATEST" => Selection::Range(latest, after.saturating_add(1)..u64::MAX),
+            "AROUND" => Selection::Around(before),
             "BETWEEN" => {
                 let Some((end, other_after)) = self.resolve_reference(room, to).await? else {
                     return Ok(Err(invalid_reference));
                 };
                 if before <= end {
-                    self.collect_messages(room, HistoryRange::After(after), 0..end, limit).await?
+                    Selection::Range(HistoryRange::After(after), 0..end)
                 } else {
-                    self.collect_messages(
-                        room,
-                        HistoryRange::Before(before),
-                        other_after + 1..u64::MAX,
-                        limit,
-                    )
-                    .await?
+                    Selection::Range(HistoryRange::Before(before), other_after + 1..u64::MAX)
                 }
             }
             _ => {
@@ -167,17 +174,18 @@ impl Client {
 
     /// Collects up to `limit` messages around the message with this number, which begins the later half. If one side
     /// has too few messages, the other side fills the page.
-    async fn collect_around(
+    fn collect_around(
         &self,
+        view: &ReadView,
         room: &Bytes,
         number: u64,
         limit: usize,
     ) -> Result<(u64, Messages), ApiError> {
         let (epoch, mut earlier) =
-            self.collect_messages(room, HistoryRange::Before(number), 0..u64::MAX, limit).await?;
+            self.collect_messages(view, room, HistoryRange::Before(number), ALL_NUMBERS, limit)?;
         let later_max = limit - earlier.len().min(limit / 2);
         let from_number = HistoryRange::After(number - 1);
-        let (_, later) = self.collect_messages(room, from_number, 0..u64::MAX, later_max).await?;
+        let (_, later) = self.collect_messages(view, room, from_number, ALL_NUMBERS, later_max)?;
         earlier.drain(..(earlier.len() + later.len()).saturating_sub(limit));
         earlier.extend(later);
         Ok((epoch, earlier))
@@ -185,16 +193,17 @@ impl Client {
 
     /// Collects up to `limit` messages from as many pages as necessary. Only messages that will be sent to the client
     /// count, because the client treats a short page as the end of the history.
-    async fn collect_messages(
+    fn collect_messages(
         &self,
+        view: &ReadView,
         room: &Bytes,
         mut range: HistoryRange,
-        numbers: std::ops::Range<u64>,
+        numbers: Range<u64>,
         limit: usize,
     ) -> Result<(u64, Messages), ApiError> {
         let mut found = Messages::new();
         loop {
-            let page = self.chat.read_messages(room, range, HISTORY_MAX).await?;
+            let page = self.chat.read_messages(view, room, range, HISTORY_MAX)?;
             let (Some((first, _)), Some((last, _))) = (page.messages.first(), page.messages.last())
             else {
                 return Ok((page.epoch, found));
@@ -221,26 +230,33 @@ impl Client {
         }
     }
 
-    async fn send_messages(&mut self, room: &Bytes, epoch: u64, messages: &Messages) {
+    async fn send_messages(
+        &mut self,
+        room: &Bytes,
+        epoch: u64,
+        messages: &Messages,
+    ) -> Result<(), ApiError> {
         let target = self.displayed_target(room).await;
         let batch = self.begin_batch("chathistory", &target);
         for (number, message) in messages {
-            let messages =
+            let lines =
                 self.format_message(room, epoch, *number, message, Some(&batch), Some(&target));
-            self.connection.put_encoded(&messages);
+            self.connection.feed(lines).await?;
         }
         self.end_batch(&batch);
+        Ok(())
     }
 
     /// The last message of a room that `CHATHISTORY` would return; nothing if the client can read none.
     async fn latest_message(&self, room: &Bytes) -> Option<ChatMessage> {
         // Try the very last message first: it is usually the answer, and a client can be in a thousand rooms.
         let latest = HistoryRange::Before(u64::MAX);
-        let (_, last) = self.chat.read_messages(room, latest, 1).await.ok()?.messages.pop()?;
+        let view = self.chat.own_view().await.ok()?;
+        let (_, last) = self.chat.read_messages(&view, room, latest, 1).ok()?.messages.pop()?;
         if is_replayed(&last) {
             return Some(last);
         }
-        let (_, mut messages) = self.collect_messages(room, latest, 0..u64::MAX, 1).await.ok()?;
+        let (_, mut messages) = self.collect_messages(&view, room, latest, ALL_NUMBERS, 1).ok()?;
         messages.pop().map(|(_, message)| message)
     }
 
@@ -289,6 +305,7 @@ impl Client {
                 server_time::format(*time_ms)
             );
             self.connection.put_line(&line);
+            self.connection.flush_if_full().await?;
         }
         self.end_batch(&batch);
         Ok(())

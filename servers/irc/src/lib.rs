@@ -25,6 +25,7 @@ mod history;
 mod line_stream;
 mod list;
 mod message;
+mod message_lines;
 mod modes;
 mod privmsg;
 mod registration;

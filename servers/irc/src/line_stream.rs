@@ -153,12 +153,29 @@ impl LineStream {
         }
     }
 
-    /// True if the buffer should be flushed before more lines are added.
-    pub(crate) fn is_buffer_full(&self) -> bool {
-        match self {
+    /// Sends the buffered lines if there are many. Whatever buffers lines in a loop calls this, so that a client that
+    /// reads nothing takes little memory.
+    pub(crate) async fn flush_if_full(&mut self) -> Result<(), Disconnected> {
+        let is_full = match self {
             Self::Plain { unsent, .. } => unsent.len() > BUFFERED_BYTES_MAX,
-            Self::Web { unsent, .. } => unsent.len() > BUFFERED_LINES_MAX,
+            Self::Web { unsent, .. } => {
+                unsent.len() > BUFFERED_LINES_MAX
+                    || unsent.iter().map(String::len).sum::<usize>() > BUFFERED_BYTES_MAX
+            }
+        };
+        if is_full { self.flush().await } else { Ok(()) }
+    }
+
+    /// Buffers lines encoded by [`with_line_end`], and sends them whenever the buffer is full.
+    pub(crate) async fn feed(
+        &mut self,
+        lines: impl Iterator<Item = String>,
+    ) -> Result<(), Disconnected> {
+        for line in lines {
+            self.put_encoded(&line);
+            self.flush_if_full().await?;
         }
+        Ok(())
     }
 
     /// Sends the buffered lines.

@@ -44,23 +44,31 @@ impl<'a> ListFilter<'a> {
     }
 }
 
+/// How many rooms are read at a time. They stay in memory while the client is slow to read them.
+const ROOMS_PER_READ: u32 = 32;
+
 impl Client {
     pub(crate) async fn reply_list(&mut self, conditions: &str) -> Result<(), ApiError> {
         let filter = ListFilter::parse(conditions);
         let user = self.chat.user.clone();
         let mut after = Bytes::new();
         self.reply("321", &["Channel", "Users  Name"]);
+        self.chat.service.current_view().await?;
         loop {
-            let query = Query::Rooms { user: user.clone(), after, limit: 0 };
-            let Response::Rooms { rooms, more } = self.chat.service.query(&query).await? else {
+            let query = Query::Rooms { user: user.clone(), after, limit: ROOMS_PER_READ };
+            let Response::Rooms { rooms, more } = self.chat.service.query_local(&query).await?
+            else {
                 break;
             };
             for (room, topic, people) in &rooms {
                 let target = self.target(room);
                 if filter.matches(&target, *people) {
                     self.reply("322", &[&target, &people.to_string(), &text(topic)]);
+                    self.connection.flush_if_full().await?;
                 }
             }
+            // A long list with few matches never waits for the client.
+            event_loop::yield_now().await;
             match rooms.last() {
                 Some((last_room, ..)) if more => after = last_room.clone(),
                 _ => break,

@@ -266,6 +266,7 @@ impl Client {
         if !self.require_membership(room).await? {
             return Ok(());
         }
+        self.connection.flush_if_full().await?;
         let view = self.chat.service.local_view().await?;
         let target = self.target(room);
         for mask in channel::masks(&view, room, *list).map_err(storage_error)? {

@@ -12,8 +12,8 @@ use tokio::time::sleep;
 
 use crate::{
     client::{Client, middle_parameter, source, text},
-    line_stream::with_line_end,
     message::{LINE_BYTES, Message, escape_tag, split_lines},
+    message_lines::{MessageLines, join_tags},
     server_time,
 };
 
@@ -188,8 +188,8 @@ impl Client {
         }
     }
 
-    /// Formats a message as one or more lines. `batch` is given for messages from the history. `own_target` is
-    /// the target to show if the client has sent the message itself.
+    /// Formats a message as lines. `batch` is given for messages from the history. `own_target` is the target to show
+    /// if the client has sent the message itself.
     pub(crate) fn format_message(
         &self,
         room: &Bytes,
@@ -198,7 +198,7 @@ impl Client {
         message: &ChatMessage,
         batch: Option<&str>,
         own_target: Option<&str>,
-    ) -> String {
+    ) -> MessageLines {
         let is_own = message.user.eq_ignore_ascii_case(&self.chat.user);
         let target = match own_target {
             Some(target) if is_own => target.to_owned(),
@@ -207,8 +207,8 @@ impl Client {
         let source_prefix = source(&message.user);
         let (head, tail) = match message.kind {
             // A message that was deleted before the client has read it is not sent, nor is an edit of it.
-            _ if message.is_deleted() => return String::new(),
-            MessageKind::Edit if message.text.is_empty() => return String::new(),
+            _ if message.is_deleted() => return MessageLines::default(),
+            MessageKind::Edit if message.text.is_empty() => return MessageLines::default(),
             MessageKind::Message | MessageKind::Edit | MessageKind::Deletion => {
                 (format!("{source_prefix} PRIVMSG {target} :"), "")
             }
@@ -216,7 +216,9 @@ impl Client {
             MessageKind::Action => {
                 (format!("{source_prefix} PRIVMSG {target} :{CTCP_ACTION}"), "\u{1}")
             }
-            MessageKind::Topic | MessageKind::Kick if batch.is_some() => return String::new(),
+            MessageKind::Topic | MessageKind::Kick if batch.is_some() => {
+                return MessageLines::default();
+            }
             MessageKind::Topic => (format!("{source_prefix} TOPIC {target} :"), ""),
             MessageKind::Kick => {
                 (format!("{source_prefix} KICK {target} {} :", text(&message.subject)), "")
@@ -229,36 +231,30 @@ impl Client {
             MessageKind::Deletion => "* deleted a message".to_owned(),
             _ => body,
         };
-        let cluster = self.chat.server.cluster;
-        let mut lines = String::new();
-        let bytes_max = LINE_BYTES - head.len() - tail.len();
         let parts = match message.kind {
             // A second line would replace the topic, or kick the user again. So these texts are cut instead.
             MessageKind::Topic | MessageKind::Kick => vec![body.as_str()],
-            _ => split_lines(&body, bytes_max),
+            _ => split_lines(&body, LINE_BYTES - head.len() - tail.len()),
         };
-        for (index, part) in parts.iter().enumerate() {
-            let mut tags = Vec::new();
-            if let Some(batch) = batch
-                && self.capabilities.has("batch")
-            {
-                tags.push(format!("batch={batch}"));
+        let mut lines = MessageLines::new(head, &parts, tail);
+
+        if let Some(batch) = batch
+            && self.capabilities.has("batch")
+        {
+            lines.tags_before_id.push(format!("batch={batch}"));
+        }
+        if self.capabilities.has("server-time") {
+            lines.tags_before_id.push(format!("time={}", server_time::format(message.time_ms)));
+        }
+        if self.capabilities.has("message-tags") {
+            let cluster = self.chat.server.cluster;
+            lines.id = Some(message_id(cluster, epoch, number));
+            if message.reply_to > 0 {
+                let id = message_id(cluster, epoch, message.reply_to);
+                // Most clients still use the name that the tag had in the draft.
+                lines.tags_after_id.extend([format!("+reply={id}"), format!("+draft/reply={id}")]);
             }
-            if self.capabilities.has("server-time") {
-                tags.push(format!("time={}", server_time::format(message.time_ms)));
-            }
-            if self.capabilities.has("message-tags") {
-                let part = if index == 0 { String::new() } else { format!(".{}", index + 1) };
-                tags.push(format!("msgid={}{part}", message_id(cluster, epoch, number)));
-                if message.reply_to > 0 {
-                    let id = message_id(cluster, epoch, message.reply_to);
-                    // Most clients still use the name that the tag had in the draft.
-                    tags.extend([format!("+reply={id}"), format!("+draft/reply={id}")]);
-                }
-                tags.extend(format_tags(&message.fields));
-            }
-            let tags = join_tags(&tags);
-            lines += &with_line_end(&format!("{tags}{head}{part}{tail}"));
+            lines.tags_after_id.extend(format_tags(&message.fields));
         }
         lines
     }
@@ -287,9 +283,4 @@ fn format_tags(tags: &[(Bytes, Bytes)]) -> Vec<String> {
         value => format!("{}={value}", text(name)),
     })
     .collect()
-}
-
-/// The tags at the beginning of a line.
-fn join_tags(tags: &[String]) -> String {
-    if tags.is_empty() { String::new() } else { format!("@{} ", tags.join(";")) }
 }

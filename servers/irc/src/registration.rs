@@ -224,11 +224,13 @@ impl Client {
         if !self.chat.subscription.has_password() || self.capabilities.has("draft/chathistory") {
             return Ok(());
         }
-        let mut conversations = self.chat.conversations().await?;
+        let mut conversations =
+            self.chat.conversations(&self.chat.service.current_view().await?)?;
         // Conversations without unread messages come last, so that they do not use up the limit.
         conversations.sort_by_key(|(_, details)| details.last_read >= details.last);
-        for (partner, _) in conversations.iter().take(PARTNERS_MAX) {
-            let room = self.room_of_target(&text(partner));
+        let partners = conversations.into_iter().take(PARTNERS_MAX).map(|(partner, _)| partner);
+        for partner in Vec::from_iter(partners) {
+            let room = self.room_of_target(&text(&partner));
             self.chat.join_room(&room, ResumeFrom::LastRead).await?;
             self.send_history(&room).await?;
         }

@@ -10,7 +10,7 @@ use system_access::chat::errors::storage_error;
 use crate::{
     channels::prefix,
     client::{Client, middle_parameter, parse_channel, short_text, shown_host, text},
-    message::Message,
+    message::{LINE_BYTES, Message},
     modes::Nicks,
     server_time,
 };
@@ -114,10 +114,9 @@ impl Client {
         let target = room.as_ref().map_or_else(|| "*".to_owned(), |room| self.target(room));
         let server_name = self.server_name.clone();
         let has_all = self.capabilities.has("multi-prefix");
-        let view = self.chat.service.local_view().await?;
         for (user, status) in people {
-            let profile = channel::profile(&view, &user).map_err(storage_error)?;
-            let profile = profile.unwrap_or_default();
+            self.connection.flush_if_full().await?;
+            let profile = self.read_profile(&user).await?;
             let (user_name, real_name) = names_of(&profile, &user);
             let prefix = prefix(operators.has(&user), voices.has(&user), has_all);
             let user = text(&user);
@@ -192,8 +191,12 @@ impl Client {
         };
         let limit =
             message.param(1).and_then(|limit| limit.parse().ok()).filter(|limit| *limit > 0);
-        let view = self.chat.service.local_view().await?;
-        let former_users = channel::former_users(&view, name.as_bytes()).map_err(storage_error)?;
+        let read = self.chat.read_within_memory(|view| {
+            let users = channel::former_users(view, name.as_bytes()).map_err(storage_error)?;
+            let bytes = users.len() * LINE_BYTES;
+            Ok((users, bytes))
+        });
+        let (former_users, _share) = read.await?;
         if former_users.is_empty() {
             self.reply("406", &[&middle_parameter(name), "There was no such nickname"]);
         }
@@ -204,6 +207,7 @@ impl Client {
             self.reply("314", &[&user, &user_name, &shown_host(&user), "*", &real_name]);
             let time = server_time::format(former_user.time_ms);
             self.reply("312", &[&user, &server_name, &time]);
+            self.connection.flush_if_full().await?;
         }
         self.reply("369", &[&middle_parameter(name), "End of /WHOWAS"]);
         Ok(())

@@ -13,6 +13,11 @@ use crate::Subscription;
 /// How many messages are read at a time.
 const MESSAGES_PER_READ: u32 = 200;
 
+/// Where a room's read cursor belongs once a page is sent to the client.
+#[derive(Clone, Copy, Debug)]
+#[must_use]
+pub struct NextCursor(Option<ReadCursor>);
+
 impl Subscription {
     /// The rooms whose messages the client may have missed. They include direct conversations that another user has
     /// begun meanwhile.
@@ -62,14 +67,20 @@ impl Subscription {
         cursor.accept_message(epoch, number)
     }
 
-    /// Reads the next messages of a room and advances the read cursor past them. The response is either a page, which
-    /// may not contain all unread messages, or the reason why the client may no longer read the room.
+    /// Reads the next messages of a room. The response is either a page, which may not contain all unread messages, or
+    /// the reason why the client may no longer read the room. The read cursor stays where it is, so that the read can
+    /// be repeated; the second value is for [`Self::move_cursor`].
     ///
     /// # Errors
     /// If the tables are damaged.
-    pub fn read_next(&mut self, view: &ReadView, room: &Bytes) -> Result<Response, FatalError> {
-        let Some(cursor) = self.cursors.get_mut(room).filter(|cursor| cursor.epoch > 0) else {
-            return Ok(Response::Page(Page::default()));
+    pub fn read_unread(
+        &self,
+        view: &ReadView,
+        room: &Bytes,
+    ) -> Result<(Response, NextCursor), FatalError> {
+        let Some(mut cursor) = self.cursors.get(room).copied().filter(|cursor| cursor.epoch > 0)
+        else {
+            return Ok((Response::Page(Page::default()), NextCursor(None)));
         };
         loop {
             let room = room.clone();
@@ -78,11 +89,18 @@ impl Subscription {
             let response =
                 Query::History { room, user, range, limit: MESSAGES_PER_READ }.respond(view)?;
             let Response::Page(page) = &response else {
-                return Ok(response);
+                return Ok((response, NextCursor(None)));
             };
             if cursor.accept_page(page.epoch, page.first, page.end()) != PageStep::OtherRoom {
-                return Ok(response);
+                return Ok((response, NextCursor(Some(cursor))));
             }
+        }
+    }
+
+    /// Advances a room's read cursor past the page that [`Self::read_unread`] has returned.
+    pub fn move_cursor(&mut self, room: &Bytes, next: NextCursor) {
+        if let (Some(cursor), NextCursor(Some(next))) = (self.cursors.get_mut(room), next) {
+            *cursor = next;
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use bytes::Bytes;
-use chat::{ChatMessage, PresenceStatus, UserAction};
+use chat::{ChatMessage, PresenceStatus, TEXT_BYTES_MAX, UserAction};
 
 /// The cached encodings of a message. Each is computed once, and shared by all subscribers that use that encoding.
 #[derive(Debug, Default)]
@@ -70,6 +70,21 @@ pub enum RoomEvent {
 impl RoomEvent {
     pub(crate) fn message(room: Bytes, epoch: u64, number: u64, message: ChatMessage) -> Self {
         Self::Message { room, epoch, number, message, encoded: Box::default() }
+    }
+
+    /// Roughly how much memory the event takes, in bytes. That includes the cached encodings of a message.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        const EVENT_BYTES: usize = 512;
+        const USER_BYTES: usize = 128;
+        const COPIES: usize = 4;
+        EVENT_BYTES
+            + match self {
+                Self::Message { message, .. } => COPIES * message.content_bytes(),
+                // Unstored messages are rare, so each counts as the longest text with its fields.
+                Self::Action { action: UserAction::Sent(_), .. } => 2 * TEXT_BYTES_MAX,
+                Self::Presence { users, .. } => USER_BYTES * users.len(),
+                _ => 0,
+            }
     }
 
     /// The room of the event.

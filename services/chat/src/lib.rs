@@ -8,6 +8,7 @@
 //! No event has to be delivered: a client can read what it missed from the tables. So queues stay short, and a slow
 //! client does not delay the others.
 
+mod batch;
 mod cursors;
 mod events;
 mod joining;
@@ -37,6 +38,9 @@ use raft::Request;
 use service::{AttemptError, BARRIER_TIMEOUT, LocalNode, RequestFailure, RetryBudget, Thread};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
 
+pub use batch::EventBatch;
+use batch::{BATCH_BYTES_MAX, BatchMemory};
+pub use cursors::NextCursor;
 pub use events::{EncodedMessage, RoomEvent};
 pub use joining::{JoinedRoom, ROOMS_MAX, ResumeFrom};
 pub use presence::Disconnect;
@@ -108,6 +112,11 @@ impl ChatService {
         let what = "the task that checks for changed passwords";
         node.supervise(what, Thread::Shared, Arc::clone(&service).recheck_changed_passwords());
         service
+    }
+
+    /// Limits the memory for the events that wait for connections, in bytes.
+    pub fn limit_queued_events(&self, bytes_max: usize) {
+        self.subscribers().memory = BatchMemory::new(bytes_max);
     }
 
     /// A number for a connection, unique while this process runs.
@@ -260,6 +269,7 @@ impl ChatService {
             from += events.len() as u64;
             // Consecutive events of one room are sent together, so that a subscriber wakes once.
             let mut batch: Vec<RoomEvent> = Vec::new();
+            let mut batch_bytes = 0;
             for event in events {
                 if let Event::Opened { room } = event {
                     if self.subscribers().has_room_list_subscriber() && is_public(view, &room)? {
@@ -269,9 +279,13 @@ impl ChatService {
                 }
                 let has_subscribers = self.subscribers().has_subscriber(event.room());
                 if has_subscribers && let Some(room_event) = to_room_event(view, event)? {
-                    if batch.first().is_some_and(|first| first.room() != room_event.room()) {
+                    let is_other_room =
+                        batch.first().is_some_and(|first| first.room() != room_event.room());
+                    if is_other_room || batch_bytes >= BATCH_BYTES_MAX {
                         recipients += self.subscribers().send(std::mem::take(&mut batch));
+                        batch_bytes = 0;
                     }
+                    batch_bytes += room_event.memory_bytes();
                     batch.push(room_event);
                 }
             }

@@ -16,7 +16,10 @@ use chat::{
 use tokio::sync::{Notify, mpsc};
 
 use super::ChatService;
-use crate::events::RoomEvent;
+use crate::{
+    batch::{BatchMemory, EventBatch},
+    events::RoomEvent,
+};
 
 /// How many batches of events a connection may have in its queue.
 const EVENT_QUEUE_MAX: usize = 256;
@@ -36,7 +39,7 @@ pub struct Subscription {
     pub status: PresenceStatus,
     /// The rooms that the client has joined, each with the position up to which it has read.
     pub cursors: BTreeMap<Bytes, ReadCursor>,
-    events: mpsc::Receiver<Arc<[RoomEvent]>>,
+    events: mpsc::Receiver<Arc<EventBatch>>,
     lagged: Arc<Lagged>,
 }
 
@@ -44,7 +47,7 @@ pub struct Subscription {
 #[derive(Debug)]
 pub enum SubscriptionEvent {
     /// Events of one room.
-    Events(Arc<[RoomEvent]>),
+    Events(Arc<EventBatch>),
     /// Events were dropped or skipped. The connection has to read the rooms from its cursors.
     Lagged,
     /// The nickname's password or owner may have changed since the client claimed it.
@@ -52,7 +55,7 @@ pub enum SubscriptionEvent {
 }
 
 impl SubscriptionEvent {
-    fn of_batch(events: Arc<[RoomEvent]>) -> Self {
+    fn of_batch(events: Arc<EventBatch>) -> Self {
         if events.is_empty() { Self::Lagged } else { Self::Events(events) }
     }
 }
@@ -117,14 +120,16 @@ struct Subscriber {
     /// The password hash with which the client authenticated; empty if it has not authenticated.
     password: Bytes,
     rooms: HashSet<Bytes>,
-    events: mpsc::Sender<Arc<[RoomEvent]>>,
+    events: mpsc::Sender<Arc<EventBatch>>,
     lagged: Arc<Lagged>,
 }
 
 impl Subscriber {
-    fn send(&self, events: &Arc<[RoomEvent]>) {
+    fn send(&self, events: &Arc<EventBatch>) {
         let is_dropping = self.lagged.is_dropping.load(Ordering::Acquire);
-        if is_dropping || self.events.try_send(Arc::clone(events)).is_err() {
+        let is_behind =
+            events.exceeds_memory && self.events.capacity() < self.events.max_capacity();
+        if is_dropping || is_behind || self.events.try_send(Arc::clone(events)).is_err() {
             self.lagged.record(events);
         }
     }
@@ -139,6 +144,7 @@ pub(super) struct Subscribers {
     by_name: HashMap<Bytes, HashSet<u64>>,
     /// Connections that follow the list of rooms.
     room_list: HashSet<u64>,
+    pub(super) memory: BatchMemory,
 }
 
 impl Subscribers {
@@ -161,7 +167,7 @@ impl Subscribers {
         let Some(room) = events.first().map(RoomEvent::room).cloned() else {
             return 0;
         };
-        let events = Arc::from(events);
+        let events = self.memory.batch_of(events);
         if let Some((one, other)) = direct_room_users(&room) {
             let subscribers_of = |name: &[u8]| self.by_name.get(name).into_iter().flatten();
             let numbers: HashSet<&u64> = subscribers_of(one).chain(subscribers_of(other)).collect();
@@ -179,7 +185,7 @@ impl Subscribers {
 
     /// Tells the connections that follow the list of rooms about a new room. Returns how many there are.
     pub(super) fn announce_room(&self, room: Bytes) -> usize {
-        let events: Arc<[RoomEvent]> = Arc::from([RoomEvent::Opened { room }]);
+        let events = self.memory.batch_of(vec![RoomEvent::Opened { room }]);
         self.room_list.iter().map(|number| self.all[number].send(&events)).count()
     }
 
@@ -351,11 +357,14 @@ impl Drop for Subscription {
 
 #[cfg(test)]
 mod tests {
-    use super::{Arc, Bytes, HashSet, ReadCursor, RoomEvent, Subscriber, SubscriptionEvent, mpsc};
+    use super::{
+        Arc, BatchMemory, Bytes, EventBatch, HashSet, ReadCursor, RoomEvent, Subscriber,
+        SubscriptionEvent, mpsc,
+    };
     use chat::{ChatMessage, MessageKind, names::direct_room};
     use kernel::ClusterTime;
 
-    fn message_event(room: &Bytes, number: u64) -> Arc<[RoomEvent]> {
+    fn message_event(room: &Bytes, number: u64) -> Arc<EventBatch> {
         let empty = Bytes::new;
         let line = ChatMessage {
             kind: MessageKind::Message,
@@ -368,11 +377,11 @@ mod tests {
             cluster_time: ClusterTime(0),
             edited_ms: 0,
         };
-        [RoomEvent::message(room.clone(), 7, number, line)].into()
+        BatchMemory::default().batch_of(vec![RoomEvent::message(room.clone(), 7, number, line)])
     }
 
-    fn subscriber_with_one_slot() -> (Subscriber, mpsc::Receiver<Arc<[RoomEvent]>>) {
-        let (events, received) = mpsc::channel(1);
+    fn subscriber_with_slots(count: usize) -> (Subscriber, mpsc::Receiver<Arc<EventBatch>>) {
+        let (events, received) = mpsc::channel(count);
         let name = Bytes::from("anna");
         (
             Subscriber {
@@ -388,7 +397,7 @@ mod tests {
 
     #[test]
     fn a_full_queue_records_the_first_missed_message_of_each_direct_room() {
-        let (subscriber, mut received) = subscriber_with_one_slot();
+        let (subscriber, mut received) = subscriber_with_slots(1);
         let channel = Bytes::from("den");
         let direct = direct_room(b"anna", b"bo");
         for (room, number) in [(&direct, 1), (&channel, 4), (&direct, 2), (&direct, 3)] {
@@ -401,11 +410,31 @@ mod tests {
     }
 
     #[test]
+    fn when_the_memory_is_used_up_only_connections_that_keep_up_get_events() {
+        let event = || RoomEvent::SettingsChanged { room: Bytes::from("den") };
+        let memory = BatchMemory::new(3 * event().memory_bytes());
+        let (stalled, stalled_queue) = subscriber_with_slots(100);
+        let (reader, mut reader_queue) = subscriber_with_slots(100);
+        for _ in 0..10 {
+            let batch = memory.batch_of(vec![event()]);
+            stalled.send(&batch);
+            reader.send(&batch);
+            reader_queue.try_recv().unwrap();
+        }
+        assert_eq!(stalled_queue.len(), 3);
+        assert!(stalled.lagged.is_dropping.load(super::Ordering::Acquire));
+
+        drop(stalled_queue);
+        assert!(!memory.batch_of(vec![event(), event(), event()]).exceeds_memory);
+    }
+
+    #[test]
     fn no_message_overtakes_a_ban_that_was_dropped() {
-        let (subscriber, mut received) = subscriber_with_one_slot();
+        let (subscriber, mut received) = subscriber_with_slots(1);
         let room = Bytes::from("den");
         subscriber.send(&message_event(&room, 1));
-        subscriber.send(&[RoomEvent::SettingsChanged { room: room.clone() }].into());
+        let ban = RoomEvent::SettingsChanged { room: room.clone() };
+        subscriber.send(&BatchMemory::default().batch_of(vec![ban]));
         received.try_recv().unwrap();
         subscriber.send(&message_event(&room, 2));
         assert!(received.is_empty(), "the connection must first check that it may stay");

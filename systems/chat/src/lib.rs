@@ -98,7 +98,7 @@ pub const FIELD_BYTES_MAX: usize = 256;
 /// The most messages, rooms or users on one page.
 pub const PAGE_MAX: u32 = 1000;
 
-/// The most text on a page of messages, in bytes. A page has at least one message, even if it is longer.
+/// The most bytes of texts and fields on a page. A page has at least one message, even if it is longer.
 pub const PAGE_BYTES_MAX: usize = 1 << 20;
 
 /// The most presence changes in one report.

@@ -40,6 +40,13 @@ pub struct ChatMessage {
 }
 
 impl ChatMessage {
+    /// The size of the text and the fields, in bytes.
+    #[must_use]
+    pub fn content_bytes(&self) -> usize {
+        let field_bytes = self.fields.iter().map(|(name, value)| name.len() + value.len());
+        self.text.len() + field_bytes.sum::<usize>()
+    }
+
     /// True if this message kicks `user`.
     #[must_use]
     pub fn kicks(&self, user: &[u8]) -> bool {

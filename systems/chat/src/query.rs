@@ -306,7 +306,7 @@ fn page(
     };
     for (number, message) in messages {
         let message = readable.show(view, room, &stored_room, number, message)?;
-        bytes += message.text.len();
+        bytes += message.content_bytes();
         if bytes > PAGE_BYTES_MAX && !page.messages.is_empty() {
             break;
         }

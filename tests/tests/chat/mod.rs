@@ -14,6 +14,7 @@ mod irc_private_messages;
 mod irc_programs;
 mod lapsed_nicknames;
 mod lapses;
+mod memory;
 mod moderation;
 mod names;
 mod page;

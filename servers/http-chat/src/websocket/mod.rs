@@ -14,14 +14,16 @@ use api::chat::{
 use api::{Serialize, to_json};
 use bytes::Bytes;
 use chat::{ChatMessage, MessageStep, Page, PresenceStatus, names::direct_room_users};
-use chat_service::{Disconnect, RoomEvent, SubscriptionEvent};
+use chat_service::{Disconnect, NextCursor, RoomEvent, SubscriptionEvent};
 use framework::{
     ClientInfo,
     error::ApiError,
+    memory::MemoryPermit,
     server::wait_for_stop,
-    websocket::{WebSocket, close, frame_for},
+    websocket::{WebSocket, close, feed_text, frame_for, send_text},
 };
 use futures_util::{SinkExt, StreamExt};
+use kernel::ReadView;
 use serde_json::{Value, json};
 use service::ConnectionSessions;
 use system_access::chat::ChatServer;
@@ -93,6 +95,15 @@ impl From<Disconnected> for ApiError {
 
 /// The fields, with their values, that a message must have to be sent to the client.
 type FieldFilter = Vec<(Bytes, Bytes)>;
+
+/// The next messages of a room, ready to be sent.
+struct UnreadPage {
+    /// `None` if no message is unread.
+    frame: Option<String>,
+    /// True if one of the messages says that the client was kicked.
+    has_kick: bool,
+    next: NextCursor,
+}
 
 /// A WebSocket client.
 struct Client {
@@ -189,11 +200,20 @@ impl Client {
     }
 
     async fn send(&mut self, message: Utf8Bytes) -> Result<(), Disconnected> {
-        self.socket.send(Message::Text(message)).await.map_err(|_| Disconnected)
+        send_text(&mut self.socket, message).await.map_err(|_| Disconnected)
     }
 
     async fn send_json(&mut self, kind: &str, data: impl Serialize) -> Result<(), Disconnected> {
         self.send(to_json(&Frame { r#type: kind.into(), data }).into()).await
+    }
+
+    /// Sends a message that may be long, and keeps its share of the memory until the client has received it.
+    async fn send_long(
+        &mut self,
+        message: String,
+        _share: MemoryPermit,
+    ) -> Result<(), Disconnected> {
+        self.send(message.into()).await
     }
 
     /// Tells the client its nickname, and the addresses of the other nodes.
@@ -294,7 +314,7 @@ impl Client {
                             let json = encoded.json.get_or_init(|| encode().into()).clone();
                             json.try_into().expect("JSON is UTF-8")
                         };
-                        self.socket.feed(Message::Text(frame)).await.map_err(|_| Disconnected)?;
+                        feed_text(&mut self.socket, frame).await.map_err(|_| Disconnected)?;
                         if message.kicks(&self.chat.user) {
                             self.remove_from_room(room, "kicked").await
                         } else {
@@ -351,12 +371,17 @@ impl Client {
     async fn send_history(&mut self, room: &Bytes) -> Result<bool, Disconnected> {
         let mut was_kicked = false;
         loop {
-            match self.chat.read_next(room).await {
-                Ok(page) if page.messages.is_empty() => return Ok(was_kicked),
-                Ok(page) => {
-                    was_kicked |=
-                        page.messages.iter().any(|(_, message)| message.kicks(&self.chat.user));
-                    self.send_page(room, &page).await?;
+            match self.chat.read_within_memory(|view| self.read_unread(view, room)).await {
+                Ok((UnreadPage { frame, has_kick, next }, share)) => {
+                    self.chat.subscription.move_cursor(room, next);
+                    let Some(frame) = frame else { return Ok(was_kicked) };
+                    was_kicked |= has_kick;
+                    self.send_long(frame, share).await?;
+                }
+                // The client must not miss these messages. It gets them when it joins again.
+                Err(error) if error.code() == "busy" => {
+                    self.redirect(error.message()).await;
+                    return Err(Disconnected);
                 }
                 // The ban came after the client had joined, and its event is still in the queue.
                 Err(error) if error.code() == "banned" => {
@@ -371,7 +396,16 @@ impl Client {
         }
     }
 
-    async fn send_page(&mut self, room: &Bytes, page: &Page) -> Result<(), Disconnected> {
+    /// Reads and encodes the next messages of a room. Also returns the size of the encoding.
+    fn read_unread(&self, view: &ReadView, room: &Bytes) -> Result<(UnreadPage, usize), ApiError> {
+        let (page, next) = self.chat.read_unread(view, room)?;
+        let has_kick = page.messages.iter().any(|(_, message)| message.kicks(&self.chat.user));
+        let (frame, bytes) =
+            (!page.messages.is_empty()).then(|| self.encode_page(room, &page)).unzip();
+        Ok((UnreadPage { frame, has_kick, next }, bytes.unwrap_or(0)))
+    }
+
+    fn encode_page(&self, room: &Bytes, page: &Page) -> (String, usize) {
         let cluster = self.chat.server.cluster;
         let user = &self.chat.user;
         let selected =
@@ -384,7 +418,7 @@ impl Client {
         let room = room_name_for(room, user);
         let epoch = epoch_id(cluster, page.epoch);
         let data = Messages { room, epoch, first: page.first, last: page.last, messages };
-        self.send_json("history", data).await
+        encode_long("history", data)
     }
 
     /// Sends what the client missed while its queue was full: the messages of each room, and who is there now.
@@ -427,6 +461,14 @@ impl Client {
         self.chat.leave_as_removed(room);
         self.send_json("left", Left { room: text(room), reason: Some(why.into()) }).await
     }
+}
+
+/// Encodes a message that may be long. Also returns how much memory it takes.
+fn encode_long(kind: &str, data: impl Serialize) -> (String, usize) {
+    let mut message = to_json(&Frame { r#type: kind.into(), data });
+    message.shrink_to_fit();
+    let bytes = message.len();
+    (message, bytes)
 }
 
 /// A user in a presence list.

@@ -9,7 +9,7 @@ use api::{
 };
 use bytes::Bytes;
 use chat::{
-    MessageKind, PresenceStatus, Query, Response, Role, RoomDetails,
+    MessageKind, PresenceStatus, Role, RoomDetails,
     names::{casefold, direct_room_users},
 };
 use framework::{
@@ -22,7 +22,7 @@ use serde_json::{Map, Value};
 use tokio::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::{Client, Disconnected, MESSAGE_TYPES, user_json};
+use super::{Client, Disconnected, MESSAGE_TYPES};
 use system_access::chat::{
     ChatClient, Draft, NickRequest, Receipt, ResumeFrom, epoch_id, message_id, room_name_for, text,
 };
@@ -65,7 +65,19 @@ fn invalid_field(message: &Value, wrong: &Field) -> ApiError {
 
 /// A response of this type.
 pub(super) fn reply(kind: &'static str, data: impl Serialize) -> RequestResult {
-    Ok(Some((kind, serde_json::to_value(data).expect("the keys of all maps are texts"))))
+    Ok(Some((kind, to_value(data))))
+}
+
+pub(super) fn to_value(data: impl Serialize) -> Value {
+    serde_json::to_value(data).expect("the keys of all maps are texts")
+}
+
+/// The data of a response, with the field `ref` of its request.
+pub(super) fn with_reference(mut data: Value, request: &Value) -> Value {
+    if let Some(reference) = field(request, "ref") {
+        data["ref"] = reference.clone();
+    }
+    data
 }
 
 /// An object's fields as texts. Numbers and booleans become their JSON text.
@@ -149,12 +161,8 @@ impl Client {
         };
         match self.respond(&message).await {
             Ok(None) => Ok(()),
-            Ok(Some((kind, mut data))) => {
-                if let Some(reference) = field(&message, "ref") {
-                    data["ref"] = reference.clone();
-                }
-                self.send_json(kind, data).await
-            }
+            Ok(Some((kind, data))) => self.send_json(kind, with_reference(data, &message)).await,
+            Err(_) if self.close_frame.is_some() => Err(Disconnected),
             Err(error) => self.send_error(&error, &message).await,
         }
     }
@@ -204,7 +212,7 @@ impl Client {
             }
             "search" => self.search(message).await,
             "rooms" => self.rooms(message).await,
-            "partners" => self.partners().await,
+            "partners" => self.partners(message).await,
             "bans" => self.bans(message).await,
             "ping" => reply("pong", Map::new()),
             // These messages only show that the client is alive.
@@ -290,27 +298,6 @@ impl Client {
         }
         self.send_history(&room).await?;
         Ok(None)
-    }
-
-    pub(super) async fn send_presence(&mut self, room: &Bytes) -> Result<(), Disconnected> {
-        let query = Query::Users { room: room.clone(), user: self.chat.user.clone() };
-        let Ok(Response::Users(people)) = self.chat.service.query_local(&query).await else {
-            return Ok(());
-        };
-        let mut users: Vec<_> = people
-            .iter()
-            .map(|presence| user_json(&presence.user, Some(presence.status), presence.since_ms))
-            .collect();
-        // Add the client itself, because its own presence is only reported a moment later.
-        let own_nick = &self.chat.user;
-        if !people.iter().any(|presence| presence.user.eq_ignore_ascii_case(own_nick)) {
-            users.push(user_json(
-                own_nick,
-                Some(self.chat.subscription.status),
-                host_io::wall_ms(),
-            ));
-        }
-        self.send_json("presence", RoomPresence { room: text(room), users, whole: true }).await
     }
 
     async fn post_message(&mut self, message: &Value, room: &Bytes) -> RequestResult {

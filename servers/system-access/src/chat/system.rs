@@ -4,7 +4,7 @@ use bytes::Bytes;
 use chat::{ClaimNick, Command, Query, Response, names::ROOT, query::secret};
 use chat_service::ChatService;
 use framework::{
-    BoxFuture, LimitUsage, NodeServer, StorageLimit, SystemService,
+    BoxFuture, LimitUsage, Limits, NodeServer, StorageLimit, SystemService,
     access::{AuthStatus, AuthenticatedUser, UserStore, random_key},
     error::ApiError,
     outcome,
@@ -42,6 +42,10 @@ impl SystemService for Chat {
         Box::pin(async {
             Ok(Box::new(Names(self.service.local_view().await?)) as Box<dyn UserStore>)
         })
+    }
+
+    fn adopt_limits(&self, limits: &Limits) {
+        self.service.limit_queued_events(limits.watches_bytes_max as usize);
     }
 
     fn limit_usage(&self, _: &NodeServer, view: &ReadView) -> Result<Vec<LimitUsage>, FatalError> {

@@ -288,7 +288,9 @@ impl Reader<'_> {
     async fn read_missed(&mut self, room: &Bytes) -> Option<()> {
         loop {
             let view = self.client.node.local_view().await.ok()?;
-            match self.subscription.read_next(&view, room).ok()? {
+            let (response, next) = self.subscription.read_unread(&view, room).ok()?;
+            self.subscription.move_cursor(room, next);
+            match response {
                 Response::Page(page) if page.messages.is_empty() => return Some(()),
                 Response::Page(page) => {
                     page.messages.iter().for_each(|(number, message)| self.show(*number, message));

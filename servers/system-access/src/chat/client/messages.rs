@@ -1,28 +1,24 @@
-//! Posting, editing, deleting and searching messages.
+//! Posting, editing and deleting messages.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use chat::{
-    Command, EDITS_SINCE, EditMessage, HIDDEN_HISTORY_SINCE, MessageKind, PAGE_MAX, Page,
-    PostMessage, Query, Response, RoomChange, RoomDetails,
-    names::{ROOT, casefold, direct_room},
-    query::HistoryRange,
+    Command, EDITS_SINCE, EditMessage, HIDDEN_HISTORY_SINCE, MessageKind, PostMessage, Response,
+    RoomChange,
+    names::{ROOT, casefold},
 };
-use framework::{error::ApiError, outcome};
+use framework::error::ApiError;
 use http::StatusCode;
 use kernel::Session;
 use tokio::time::Instant;
 
 use super::ChatClient;
-use crate::chat::errors::{into_result, unexpected_response};
+use crate::chat::errors::unexpected_response;
 
 /// Rate limit: how many messages a client may post in a burst, and the interval at which it may post more.
 const MESSAGE_BURST_MAX: u32 = 20;
 const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
-
-/// How many messages one search reads. Then the client gets what was found, and can continue.
-const SEARCHED_MAX: usize = 2 * PAGE_MAX as usize;
 
 /// A message that a client wants to post.
 #[derive(Debug)]
@@ -165,69 +161,6 @@ impl ChatClient {
             return Err(ApiError::new(StatusCode::FORBIDDEN, "removed", message));
         }
         Ok(())
-    }
-
-    /// Searches the messages before a given message number for a text, ignoring case. The page contains at most `limit`
-    /// matches, newest first. If messages remain, the second value is the number before which to continue the search.
-    ///
-    /// # Errors
-    /// If the client may not read the room.
-    pub async fn search(
-        &self,
-        room: &Bytes,
-        text: &str,
-        mut before: u64,
-        limit: usize,
-    ) -> Result<(Page, Option<u64>), ApiError> {
-        let text = text.to_lowercase();
-        let mut found = Vec::new();
-        let mut searched = 0;
-        loop {
-            let mut page = self.read_messages(room, HistoryRange::Before(before), PAGE_MAX).await?;
-            let messages = std::mem::take(&mut page.messages);
-            searched += messages.len();
-            let Some(&(oldest, _)) = messages.first() else {
-                return Ok((Page { messages: found, ..page }, None));
-            };
-            before = oldest;
-            for (number, message) in messages.into_iter().rev() {
-                let has_text =
-                    || String::from_utf8_lossy(&message.text).to_lowercase().contains(&text);
-                if message.kind.is_from_user() && has_text() {
-                    found.push((number, message));
-                    if found.len() == limit {
-                        return Ok((Page { messages: found, ..page }, Some(number)));
-                    }
-                }
-            }
-            if searched >= SEARCHED_MAX {
-                return Ok((Page { messages: found, ..page }, Some(before)));
-            }
-        }
-    }
-
-    /// The client's direct conversations: the other user, and the data of the room.
-    ///
-    /// # Errors
-    /// If the cluster cannot be read.
-    pub async fn conversations(&self) -> Result<Vec<(Bytes, RoomDetails)>, ApiError> {
-        let user = self.user.clone();
-        let names = match self.service.query(&Query::DirectPartners { user }).await? {
-            Response::Names(names) => names,
-            response => return Err(unexpected_response(&response)),
-        };
-        let view = self.service.local_view().await?;
-        let mut conversations = Vec::new();
-        for name in names {
-            let room = direct_room(&name, &self.user);
-            let user = self.user.clone();
-            let response = (Query::Room { room, user }).respond(&view);
-            let response = response.map_err(|fault| outcome::storage_error(&fault))?;
-            if let Response::Room(details) = into_result(response)? {
-                conversations.push((name, *details));
-            }
-        }
-        Ok(conversations)
     }
 }
 

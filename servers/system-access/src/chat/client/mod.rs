@@ -3,15 +3,15 @@
 
 mod messages;
 mod profile;
+mod reads;
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;
 use chat::{
-    ChatMessage, ClaimNick, Command, Failure, Flag, MODES_SINCE, MessageKind, Page, Query,
-    Response, RoomChange, RoomDetails, channel,
+    ChatMessage, ClaimNick, Command, Failure, Flag, MODES_SINCE, MessageKind, Query, Response,
+    RoomChange, RoomDetails, channel,
     names::{ROOT, casefold, direct_room, direct_room_users},
-    query::HistoryRange,
     readers,
 };
 use chat_service::{COMMAND_TIMEOUT, JoinedRoom, ResumeFrom, Subscription};
@@ -31,10 +31,11 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
 pub use messages::{Draft, Receipt, earlier_version};
+pub use reads::memory_of;
 
 use crate::chat::ChatServer;
 use crate::chat::{
-    errors::{chat_error, failure_error, into_result, storage_error, unexpected_response},
+    errors::{chat_error, failure_error, storage_error, unexpected_response},
     handle::{ChatHandle, run_query},
     names::epoch_id,
     secret_rooms,
@@ -326,7 +327,10 @@ impl ChatClient {
 
     /// A view of this node's replica. Fails if the view shows that another client owns the nickname, which can happen
     /// if this node was silent for so long that its users counted as disconnected.
-    async fn own_view(&self) -> Result<ReadView, ApiError> {
+    ///
+    /// # Errors
+    /// Also if this node cannot be read.
+    pub async fn own_view(&self) -> Result<ReadView, ApiError> {
         let view = self.service.local_view().await?;
         if !self.subscription.has_password()
             && let Response::NickOwner { client, .. } =
@@ -448,58 +452,6 @@ impl ChatClient {
     pub fn leave_as_removed(&mut self, room: &Bytes) {
         self.subscription.leave_room(room);
         self.removed_from.insert(room.clone());
-    }
-
-    /// Reads the next messages of a room and advances the read cursor past them. The unread messages may span several
-    /// pages.
-    ///
-    /// # Errors
-    /// If the client may not read the room any more.
-    pub async fn read_next(&mut self, room: &Bytes) -> Result<Page, ApiError> {
-        let view = self.own_view().await?;
-        match into_result(self.subscription.read_next(&view, room).map_err(storage_error)?)? {
-            Response::Page(page) => Ok(page),
-            response => Err(unexpected_response(&response)),
-        }
-    }
-
-    /// Reads messages of a room without moving the read cursor.
-    ///
-    /// # Errors
-    /// If the client may not read the room.
-    pub async fn read_messages(
-        &self,
-        room: &Bytes,
-        range: HistoryRange,
-        limit: u32,
-    ) -> Result<Page, ApiError> {
-        // The secrecy check and the query share one view, so the client cannot read a message posted after the room
-        // became secret.
-        let view = self.own_view().await?;
-        let secrecy = if self.subscription.has_joined(room) {
-            Ok(())
-        } else {
-            secret_rooms::check_outsider(&view, room, &self.user)
-        };
-        let room = room.clone();
-        let user = self.user.clone();
-        match self.service.query_room(
-            &view,
-            &Query::History { room, user, range, limit },
-            secrecy,
-        )? {
-            Response::Page(page) => Ok(page),
-            response => Err(unexpected_response(&response)),
-        }
-    }
-
-    /// The epoch of a room whose history the client may read, at least in part. The read is linearizable.
-    ///
-    /// # Errors
-    /// If the client may read nothing there.
-    pub async fn history_epoch(&self, room: &Bytes) -> Result<u64, ApiError> {
-        self.service.current_view().await?;
-        Ok(self.read_messages(room, HistoryRange::After(u64::MAX), 1).await?.epoch)
     }
 
     /// Changes a room's settings, topic or roles.
