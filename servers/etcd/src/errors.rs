@@ -185,7 +185,9 @@ fn refusal_error(refusal: &Refusal) -> Status {
         Refusal::NotCaughtUp { .. } => Status::failed_precondition(
             "etcdserver: can only promote a learner member which is in sync with leader",
         ),
-        Refusal::TooMuchWork => Status::invalid_argument(format!("etcdserver: {refusal}")),
+        Refusal::TooMuchWork => Status::invalid_argument(format!(
+            "etcdserver: {refusal}; split it into smaller requests"
+        )),
         Refusal::InvalidChange(reason) => Status::invalid_argument(format!("etcdserver: {reason}")),
     }
 }

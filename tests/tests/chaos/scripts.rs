@@ -54,6 +54,23 @@ fn a_restart_of_running_nodes_kills_them_first_and_so_reveals_a_lost_write() {
 }
 
 #[test]
+fn after_a_restart_a_read_is_served_before_a_write_can_hide_a_loss() {
+    let setup = toy("", "steps = ['kill all', 'restart', 'wait for write']");
+    let scenario = only_scenario(&setup, "mine");
+    assert_eq!(scenario["verdict"], "violated", "{scenario}");
+
+    let restarted = seconds(&scenario["faults"][0], "ended");
+    let requests = fs::read_to_string(setup.0.join("cluster-results/mine/requests.jsonl")).unwrap();
+    let served = requests
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap())
+        .filter(|request| seconds(request, "began") >= restarted && request["outcome"] == "done");
+    let kinds: Vec<Value> =
+        served.take(3).map(|request| request["request"]["type"].clone()).collect();
+    assert_eq!(kinds, ["read"; 3], "{requests}");
+}
+
+#[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_correct_cluster_passes_a_script_with_each_kind_of_step() {
     let steps = "steps = [

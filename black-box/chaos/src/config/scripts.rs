@@ -180,11 +180,13 @@ fn read_targets(words: &[&str], node_count: usize) -> Result<Vec<Target>, String
             "all" => Target::All,
             _ => (0..node_count).find(|node| node_name(*node) == word).map(Target::Node).ok_or_else(|| {
                 let names: Vec<String> = (0..node_count).map(node_name).collect();
-                format!(
-                    "`{word}` is not one of {}, leader, follower, followers and all. A fault's length is written as \
-                     in \"for 40s\", and `repeat` plays all steps several times.",
-                    names.join(", ")
-                )
+                let is_name = word.strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok());
+                let advice = if is_name {
+                    ""
+                } else {
+                    " A fault's length is written as in \"for 40s\", and `repeat` plays all steps several times."
+                };
+                format!("`{word}` is not one of {}, leader, follower, followers and all.{advice}", names.join(", "))
             })?,
         };
         if targets.contains(&target) {
