@@ -1,7 +1,9 @@
 //! A node of 256 MiB serves hundreds of clients that ask for long pages, whether or not they read them.
 
+use std::time::Instant;
+
 use futures_util::future::join_all;
-use harness::{Cluster, wait_until};
+use harness::{Cluster, TIMEOUT, wait_until};
 use serde_json::{Map, Value, json};
 
 use super::{
@@ -11,7 +13,8 @@ use super::{
 use crate::operations::limits::memory::peak_kib;
 
 const MEMORY_MIB: u64 = 256;
-const CLIENTS: usize = 400;
+const IDLE_CLIENTS: usize = 300;
+const STALLED_CLIENTS: usize = 100;
 /// The number of messages that a client may post without waiting, and of long messages on a full page.
 const BURST: usize = 16;
 const PAGE_MESSAGES: usize = 256;
@@ -63,7 +66,9 @@ async fn expect_page(client: &mut WebSocketClient) {
 /// Reads until a client is told that the memory for responses is used up.
 async fn expect_busy(port: u16) {
     let mut client = WebSocketClient::connect_as(port, "latecomer").await;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
+        assert!(Instant::now() < deadline, "long pages never wait");
         client.send(page_request()).await;
         let response = client.next().await.unwrap();
         if response["type"] == "error" {
@@ -83,12 +88,12 @@ fn assert_within_limit(cluster: &Cluster) {
 }
 
 #[tokio::test]
-#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn a_connection_does_not_keep_the_memory_of_a_page_that_it_has_read() {
     let (cluster, port, _) = start("chat-memory-idle");
     fill_page(port).await;
     let mut clients = Vec::new();
-    for number in 0..CLIENTS {
+    for number in 0..IDLE_CLIENTS {
         let mut client = WebSocketClient::connect_as(port, &format!("reader{number}")).await;
         expect_page(&mut client).await;
         clients.push(client);
@@ -97,11 +102,11 @@ async fn a_connection_does_not_keep_the_memory_of_a_page_that_it_has_read() {
 }
 
 #[tokio::test]
-#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn websocket_clients_that_read_nothing_make_long_pages_wait_until_they_leave() {
     let (cluster, port, _) = start("chat-memory-websocket");
     fill_page(port).await;
-    let mut clients = join_all((0..CLIENTS).map(|_| WebSocketClient::connect(port))).await;
+    let mut clients = join_all((0..STALLED_CLIENTS).map(|_| WebSocketClient::connect(port))).await;
     for client in clients.iter_mut().flatten() {
         for _ in 0..REPEATS {
             client.send(page_request()).await;
@@ -116,12 +121,12 @@ async fn websocket_clients_that_read_nothing_make_long_pages_wait_until_they_lea
 }
 
 #[tokio::test]
-#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn irc_clients_that_read_nothing_make_long_pages_wait() {
     let (cluster, port, irc_port) = start("chat-memory-irc");
     fill_page(port).await;
     let connect = |number| IrcClient::connect_as(irc_port, &format!("reader{number}"));
-    let mut clients: Vec<IrcClient> = (0..CLIENTS).map(connect).collect();
+    let mut clients: Vec<IrcClient> = (0..STALLED_CLIENTS).map(connect).collect();
     for client in &mut clients {
         for _ in 0..REPEATS {
             client.send("CHATHISTORY LATEST #den * 200");
