@@ -1,6 +1,6 @@
-//! Upgrades clusters from b6905e9 and from release 0.4.0 to this version, node by node, while clients check what they
-//! read. It also opens a learner's browser profile of release 0.5.0. The old programs are built from the repository's
-//! history.
+//! Upgrades clusters from b6905e9 and from the releases 0.4.0 and 0.5.0 to this version, node by node, while clients
+//! check what they read. It also opens a learner's browser profile of release 0.5.0. The old programs are built from
+//! the repository's history.
 
 use std::{
     env, fs,
@@ -47,7 +47,7 @@ const ORIGINS: [Origin; 3] = [
         commit: "b5d31906",
         profile: "unoptimized",
         variable: "ARCHIPEL_OLD_0_4",
-        tests: "test(/^operations::upgrade::soak_/)",
+        tests: "test(/::upgrade::soak_an_upgrade_/)",
         needs: nextest::needs,
     },
     // Release 0.5.0.
@@ -55,7 +55,7 @@ const ORIGINS: [Origin; 3] = [
         commit: "17c2c080",
         profile: "unoptimized",
         variable: "ARCHIPEL_OLD_0_5",
-        tests: "test(/^browser::upgrade::soak_/)",
+        tests: TESTS,
         needs: play::needs,
     },
 ];
