@@ -46,8 +46,8 @@ Examples:
   archipel status --cluster 192.0.2.1:3000 --json
   archipel status --ready --cluster 127.0.0.1:3000")]
 pub(crate) struct StatusOptions {
-    /// Check only whether the first node in --cluster is ready: it knows a leader and can serve linearizable reads. Use
-    /// this for health checks of load balancers and process managers.
+    /// Check only whether the first node in --cluster is ready: it can serve linearizable reads, and get writes
+    /// committed. Use this for health checks of load balancers and process managers.
     #[arg(long)]
     ready: bool,
     /// Check only whether the first node in --cluster responds at all, even without a leader. Use this to find nodes
