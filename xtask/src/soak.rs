@@ -58,7 +58,7 @@ pub(crate) struct Plan {
     /// Leave out the check that the simulator finds all known bugs
     #[arg(long)]
     no_zoo: bool,
-    /// Only upgrade clusters from b6905e9, 0.4.0 and 0.5.0, node by node, under load, and a learner's browser from 0.5.0.
+    /// Only upgrade clusters from b6905e9, 0.4.0 and 0.5.0 under load, and a learner's browser from 0.5.0.
     /// ARCHIPEL_OLD, ARCHIPEL_OLD_0_4 and ARCHIPEL_OLD_0_5 name their programs if they are already built
     #[arg(long, exclusive = true)]
     upgrade: bool,

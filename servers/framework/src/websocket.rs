@@ -1,4 +1,5 @@
-//! The opening and the closing handshake of a WebSocket (RFC 6455, sections 4.2 and 7), and the sending of long messages.
+//! The opening and the closing handshake of a WebSocket (RFC 6455, sections 4.2 and 7), and the sending of long
+//! messages.
 
 use std::{io, sync::Arc, time::Duration};
 

@@ -1,7 +1,7 @@
 //! [`EventBatch`]: events of one room that wait in the queues of connections, and the memory that all batches share.
 //!
-//! The queue of a client that reads nothing keeps its batches alive. Once they have used up the memory, a new batch goes
-//! only to connections whose queue is empty. The others read their rooms from the tables later.
+//! The queue of a client that reads nothing keeps its batches alive. Once they have used up the memory, a new batch
+//! goes only to connections whose queue is empty. The others read their rooms from the tables later.
 
 use std::{ops::Deref, sync::Arc};
 
