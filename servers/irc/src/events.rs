@@ -2,11 +2,12 @@
 
 use bytes::Bytes;
 use chat::{
-    ChatMessage, MessageKind, MessageStep, PresenceStatus, UserAction, names::direct_room_users,
+    ChatMessage, MessageKind, MessageStep, Page, PresenceStatus, UserAction,
+    names::direct_room_users,
 };
 use chat_service::{Disconnect, EncodedMessage, RoomEvent, SubscriptionEvent};
 use framework::error::ApiError;
-use system_access::chat::memory_of;
+use system_access::chat::{CatchUp, Unread, memory_of};
 
 use crate::{
     client::{Client, ServeResult, source, text, trailing},
@@ -166,14 +167,15 @@ impl Client {
     pub(crate) async fn send_history(&mut self, room: &Bytes) -> Result<bool, ApiError> {
         let mut batch = None;
         let mut was_kicked = false;
+        let mut catch_up = CatchUp::default();
         let target = self.displayed_target(room).await;
         loop {
-            let read = self.chat.read_within_memory(|view| {
-                let (page, next) = self.chat.read_unread(view, room)?;
+            let with_size = |page: Page| {
                 let bytes = memory_of(&page.messages);
-                Ok(((page, next), bytes))
-            });
-            let ((page, next), _share) = read.await?;
+                (page, bytes)
+            };
+            let Unread { page, next, share: _share } =
+                self.chat.read_unread(room, &mut catch_up, with_size).await?;
             self.chat.subscription.move_cursor(room, next);
             if page.messages.is_empty() {
                 break;

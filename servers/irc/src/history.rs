@@ -89,8 +89,19 @@ impl Client {
             let bytes = memory_of(&messages);
             Ok(((epoch, messages), bytes))
         });
-        let ((epoch, messages), _share) = read.await?;
-        self.send_messages(&room, epoch, &messages).await
+        match read.await {
+            Ok(((epoch, messages), _share)) => self.send_messages(&room, epoch, &messages).await,
+            Err(error) if error.code() == "busy" => {
+                let reason = "The node is busy. Try again soon, or with a lower limit";
+                self.reply_failure(
+                    &subcommand,
+                    target,
+                    HistoryError { code: "MESSAGE_ERROR", reason },
+                );
+                Ok(())
+            }
+            Err(error) => Err(error),
+        }
     }
 
     fn reply_failure(&mut self, subcommand: &str, target: &str, error: HistoryError) {

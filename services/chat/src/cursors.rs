@@ -10,8 +10,8 @@ use kernel::{FatalError, ReadView};
 
 use crate::Subscription;
 
-/// How many messages are read at a time.
-const MESSAGES_PER_READ: u32 = 200;
+/// How many unread messages are usually read at a time.
+pub const MESSAGES_PER_READ: u32 = 200;
 
 /// Where a room's read cursor belongs once a page is sent to the client.
 #[derive(Clone, Copy, Debug)]
@@ -77,6 +77,7 @@ impl Subscription {
         &self,
         view: &ReadView,
         room: &Bytes,
+        limit: u32,
     ) -> Result<(Response, NextCursor), FatalError> {
         let Some(mut cursor) = self.cursors.get(room).copied().filter(|cursor| cursor.epoch > 0)
         else {
@@ -86,8 +87,7 @@ impl Subscription {
             let room = room.clone();
             let user = self.user.clone();
             let range = HistoryRange::After(cursor.next - 1);
-            let response =
-                Query::History { room, user, range, limit: MESSAGES_PER_READ }.respond(view)?;
+            let response = Query::History { room, user, range, limit }.respond(view)?;
             let Response::Page(page) = &response else {
                 return Ok((response, NextCursor(None)));
             };

@@ -40,7 +40,7 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
 
 pub use batch::EventBatch;
 use batch::{BATCH_BYTES_MAX, BatchMemory};
-pub use cursors::NextCursor;
+pub use cursors::{MESSAGES_PER_READ, NextCursor};
 pub use events::{EncodedMessage, RoomEvent};
 pub use joining::{JoinedRoom, ROOMS_MAX, ResumeFrom};
 pub use presence::Disconnect;

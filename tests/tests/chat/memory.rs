@@ -115,6 +115,22 @@ async fn websocket_clients_that_read_nothing_make_long_pages_wait_until_they_lea
     }
     expect_busy(port).await;
 
+    // A client that joins gets the messages that it has missed nevertheless.
+    let mut returning = WebSocketClient::connect_as(port, "returning").await;
+    returning.send(json!({ "type": "join", "room": "den" })).await;
+    let mut numbers = Vec::new();
+    while numbers.last() != Some(&PAGE_MESSAGES) {
+        let page = returning.next_of("history").await;
+        let messages = page["messages"].as_array().unwrap();
+        numbers
+            .extend(messages.iter().map(|message| message["sequence"].as_u64().unwrap() as usize));
+    }
+    assert!(
+        numbers.len() > 1 && numbers.iter().copied().eq(numbers[0]..=PAGE_MESSAGES),
+        "{numbers:?}"
+    );
+
+    drop(returning);
     drop(clients);
     wait_until("the clients have left", || cluster.metric(0, "archipel_chat_connections") == 0);
     expect_page(&mut WebSocketClient::connect_as(port, "reader").await).await;
@@ -132,7 +148,13 @@ async fn irc_clients_that_read_nothing_make_long_pages_wait() {
             client.send("CHATHISTORY LATEST #den * 200");
         }
     }
-    expect_busy(port).await;
+
+    let mut latecomer = IrcClient::connect_as(irc_port, "latecomer");
+    wait_until("a long page is refused", || {
+        let reply = latecomer.ask("CHATHISTORY LATEST #den * 200");
+        reply.contains("FAIL CHATHISTORY MESSAGE_ERROR LATEST #den")
+    });
+    assert!(latecomer.ask("CHATHISTORY LATEST #den * 1").contains("PRIVMSG #den :xxx"));
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use api::chat::{
 use api::{Serialize, to_json};
 use bytes::Bytes;
 use chat::{ChatMessage, MessageStep, Page, PresenceStatus, names::direct_room_users};
-use chat_service::{Disconnect, NextCursor, RoomEvent, SubscriptionEvent};
+use chat_service::{Disconnect, RoomEvent, SubscriptionEvent};
 use framework::{
     ClientInfo,
     error::ApiError,
@@ -23,11 +23,12 @@ use framework::{
     websocket::{WebSocket, close, feed_text, frame_for, send_text},
 };
 use futures_util::{SinkExt, StreamExt};
-use kernel::ReadView;
 use serde_json::{Value, json};
 use service::ConnectionSessions;
 use system_access::chat::ChatServer;
-use system_access::chat::{ChatClient, epoch_id, room_name_for, text, unpack_fields};
+use system_access::chat::{
+    CatchUp, ChatClient, Unread, epoch_id, room_name_for, text, unpack_fields,
+};
 use tokio::{
     sync::watch,
     time::{Instant, interval_at},
@@ -97,12 +98,10 @@ impl From<Disconnected> for ApiError {
 type FieldFilter = Vec<(Bytes, Bytes)>;
 
 /// The next messages of a room, ready to be sent.
-struct UnreadPage {
-    /// `None` if no message is unread.
-    frame: Option<String>,
+struct EncodedPage {
+    frame: String,
     /// True if one of the messages says that the client was kicked.
     has_kick: bool,
-    next: NextCursor,
 }
 
 /// A WebSocket client.
@@ -370,18 +369,15 @@ impl Client {
     /// kicked.
     async fn send_history(&mut self, room: &Bytes) -> Result<bool, Disconnected> {
         let mut was_kicked = false;
+        let mut catch_up = CatchUp::default();
         loop {
-            match self.chat.read_within_memory(|view| self.read_unread(view, room)).await {
-                Ok((UnreadPage { frame, has_kick, next }, share)) => {
+            let encode = |page| self.encode_page(room, &page);
+            match self.chat.read_unread(room, &mut catch_up, encode).await {
+                Ok(Unread { page, next, share }) => {
                     self.chat.subscription.move_cursor(room, next);
-                    let Some(frame) = frame else { return Ok(was_kicked) };
+                    let Some(EncodedPage { frame, has_kick }) = page else { return Ok(was_kicked) };
                     was_kicked |= has_kick;
                     self.send_long(frame, share).await?;
-                }
-                // The client must not miss these messages. It gets them when it joins again.
-                Err(error) if error.code() == "busy" => {
-                    self.redirect(error.message()).await;
-                    return Err(Disconnected);
                 }
                 // The ban came after the client had joined, and its event is still in the queue.
                 Err(error) if error.code() == "banned" => {
@@ -396,16 +392,11 @@ impl Client {
         }
     }
 
-    /// Reads and encodes the next messages of a room. Also returns the size of the encoding.
-    fn read_unread(&self, view: &ReadView, room: &Bytes) -> Result<(UnreadPage, usize), ApiError> {
-        let (page, next) = self.chat.read_unread(view, room)?;
-        let has_kick = page.messages.iter().any(|(_, message)| message.kicks(&self.chat.user));
-        let (frame, bytes) =
-            (!page.messages.is_empty()).then(|| self.encode_page(room, &page)).unzip();
-        Ok((UnreadPage { frame, has_kick, next }, bytes.unwrap_or(0)))
-    }
-
-    fn encode_page(&self, room: &Bytes, page: &Page) -> (String, usize) {
+    /// Encodes a page unless it is empty. Also returns the size of the encoding.
+    fn encode_page(&self, room: &Bytes, page: &Page) -> (Option<EncodedPage>, usize) {
+        if page.messages.is_empty() {
+            return (None, 0);
+        }
         let cluster = self.chat.server.cluster;
         let user = &self.chat.user;
         let selected =
@@ -418,7 +409,9 @@ impl Client {
         let room = room_name_for(room, user);
         let epoch = epoch_id(cluster, page.epoch);
         let data = Messages { room, epoch, first: page.first, last: page.last, messages };
-        encode_long("history", data)
+        let (frame, bytes) = encode_long("history", data);
+        let has_kick = page.messages.iter().any(|(_, message)| message.kicks(user));
+        (Some(EncodedPage { frame, has_kick }), bytes)
     }
 
     /// Sends what the client missed while its queue was full: the messages of each room, and who is there now.

@@ -10,7 +10,9 @@ pub mod secret_rooms;
 mod system;
 
 pub use chat_service::{JoinedRoom, ResumeFrom};
-pub use client::{ChatClient, Draft, NickRequest, Receipt, earlier_version, memory_of};
+pub use client::{
+    CatchUp, ChatClient, Draft, NickRequest, Receipt, Unread, earlier_version, memory_of,
+};
 pub use handle::{ChatHandle, run_query};
 pub use names::{epoch_id, message_id, room_name_for, text};
 pub use packed_fields::{pack_fields, unpack_fields};

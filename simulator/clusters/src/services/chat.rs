@@ -288,7 +288,8 @@ impl Reader<'_> {
     async fn read_missed(&mut self, room: &Bytes) -> Option<()> {
         loop {
             let view = self.client.node.local_view().await.ok()?;
-            let (response, next) = self.subscription.read_unread(&view, room).ok()?;
+            let (response, next) =
+                self.subscription.read_unread(&view, room, chat_service::MESSAGES_PER_READ).ok()?;
             self.subscription.move_cursor(room, next);
             match response {
                 Response::Page(page) if page.messages.is_empty() => return Some(()),

@@ -31,7 +31,7 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
 pub use messages::{Draft, Receipt, earlier_version};
-pub use reads::memory_of;
+pub use reads::{CatchUp, Unread, memory_of};
 
 use crate::chat::ChatServer;
 use crate::chat::{

@@ -5,7 +5,7 @@ use chat::{
     ChatMessage, PAGE_MAX, Page, Query, Response, RoomDetails, names::direct_room,
     query::HistoryRange,
 };
-use chat_service::NextCursor;
+use chat_service::{MESSAGES_PER_READ, NextCursor};
 use framework::{body::SMALL_BYTES_MAX, error::ApiError, memory::MemoryPermit, outcome};
 use kernel::ReadView;
 use tokio::time::{Instant, timeout_at};
@@ -19,6 +19,23 @@ use crate::chat::{
 
 /// How many messages one search reads. Then the client gets what was found, and can continue.
 const SEARCHED_MAX: usize = 2 * PAGE_MAX as usize;
+
+/// A series of reads that brings a client up to date in one room.
+#[derive(Debug, Default)]
+pub struct CatchUp {
+    is_short_of_memory: bool,
+}
+
+/// The next unread messages of a room.
+#[derive(Debug)]
+pub struct Unread<T> {
+    /// The encoded page. It has no messages if none is unread.
+    pub page: T,
+    /// Pass this to [`move_cursor`](chat_service::Subscription::move_cursor) before reading the next page.
+    pub next: NextCursor,
+    /// Keep this until the client has received the page.
+    pub share: MemoryPermit,
+}
 
 /// Roughly how much memory these messages take, in bytes.
 #[must_use]
@@ -53,18 +70,30 @@ impl ChatClient {
         }
     }
 
-    /// Reads the next messages of a room. The unread messages may span several pages. Pass the second value to
-    /// [`move_cursor`](chat_service::Subscription::move_cursor) before reading the next page.
+    /// Reads the next messages of a room, and passes them to `encode`, which also returns the size of its result. This
+    /// never waits for memory, because the client must not miss a message: if too little is free, the rest of
+    /// `catch_up` reads one message at a time.
     ///
     /// # Errors
     /// If the client may not read the room any more.
-    pub fn read_unread(
+    pub async fn read_unread<T>(
         &self,
-        view: &ReadView,
         room: &Bytes,
-    ) -> Result<(Page, NextCursor), ApiError> {
-        let (response, next) = self.subscription.read_unread(view, room).map_err(storage_error)?;
-        Ok((into_page(into_result(response)?)?, next))
+        catch_up: &mut CatchUp,
+        encode: impl Fn(Page) -> (T, usize),
+    ) -> Result<Unread<T>, ApiError> {
+        let view = self.own_view().await?;
+        let mut share = self.server.response_memory_permit(SMALL_BYTES_MAX);
+        loop {
+            let limit = if catch_up.is_short_of_memory { 1 } else { MESSAGES_PER_READ };
+            let (response, next) =
+                self.subscription.read_unread(&view, room, limit).map_err(storage_error)?;
+            let (page, bytes) = encode(into_page(into_result(response)?)?);
+            if catch_up.is_short_of_memory || share.resize(bytes) {
+                return Ok(Unread { page, next, share });
+            }
+            catch_up.is_short_of_memory = true;
+        }
     }
 
     /// Reads messages of a room, whatever its read cursor is.
