@@ -1,11 +1,11 @@
 //! [`BlockingTasks`]: work of the transport that could block, such as DNS lookups and writing the file `peers`.
 
-use std::{net::ToSocketAddrs, sync::Arc, thread};
+use std::{net::ToSocketAddrs, sync::Arc};
 
 use kernel::Node;
 
 use crate::{
-    disk_files, inbox::Event, mailbox::Mailbox, shared::Shared, start::Hosted,
+    disk_files, inbox::Event, mailbox::Mailbox, shared::Shared, start::Hosted, threads,
     transport::BlockingTask,
 };
 
@@ -38,7 +38,7 @@ impl<N: Hosted> BlockingTasks<N> {
             }
         };
         // If the thread cannot be started, the next task tries again. Only a connection is delayed.
-        self.is_running = thread::Builder::new().name("blocking".into()).spawn(body).is_ok();
+        self.is_running = threads::spawn("blocking", Box::new(body)).is_ok();
     }
 }
 

@@ -13,7 +13,7 @@ use std::{
     io,
     net::{Ipv4Addr, SocketAddrV4},
     sync::{Arc, Mutex, PoisonError, mpsc},
-    thread::{self, JoinHandle},
+    thread::JoinHandle,
     time::Duration,
 };
 
@@ -22,7 +22,10 @@ use kernel::{
 };
 use mio::{Events, Interest, Poll, Token, Waker, net::UdpSocket};
 
-use crate::clock::{Clock, wall_ms};
+use crate::{
+    clock::{Clock, wall_ms},
+    threads,
+};
 
 const SOCKET: Token = Token(0);
 const WAKER: Token = Token(1);
@@ -92,9 +95,7 @@ where
         let clock = Clock::start();
         let mut event_loop =
             DatagramLoop { node, socket, clock, receiver, pending: HashMap::new(), last_ticket: 0 };
-        let thread = thread::Builder::new()
-            .name("datagrams".to_owned())
-            .spawn(move || event_loop.run(poll))?;
+        let thread = threads::spawn("datagrams", Box::new(move || event_loop.run(poll)))?;
         Ok(Self { commands, waker, thread: Mutex::new(Some(thread)) })
     }
 

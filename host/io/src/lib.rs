@@ -75,6 +75,7 @@ mod space;
 mod start;
 mod start_error;
 mod stopped_node;
+mod threads;
 mod tickets;
 mod timing;
 mod traces;

@@ -7,7 +7,7 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     process,
     sync::{Arc, atomic::Ordering},
-    thread::{self, JoinHandle},
+    thread::JoinHandle,
 };
 
 use kernel::{ClusterId, DiskId, FatalError, Node, PeerId};
@@ -21,6 +21,7 @@ use crate::{
     last_inputs::FlightRecorder,
     shared::Shared,
     start::Hosted,
+    threads,
 };
 
 /// A running host. Dropping this value does not stop the node; use [`Running::stop`].
@@ -114,7 +115,7 @@ impl<N: Hosted> HostThreads<N> {
                 shared.inbox.push(Event::Fail(broken_invariant(&*payload)));
             }
         };
-        self.threads.push(thread::Builder::new().name(String::from(name)).spawn(supervised)?);
+        self.threads.push(threads::spawn(name, Box::new(supervised))?);
         Ok(())
     }
 
@@ -134,7 +135,7 @@ impl<N: Hosted> HostThreads<N> {
                 process::abort();
             }
         };
-        thread::Builder::new().name(String::from("consensus")).spawn(body)
+        threads::spawn("consensus", Box::new(body))
     }
 
     fn end(self, end: End, recorder: Option<&FlightRecorder<N>>) {

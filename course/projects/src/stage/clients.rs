@@ -33,12 +33,7 @@ impl StageRun<'_> {
             value
         };
 
-        let results = thread::scope(|scope| {
-            // All threads must be spawned before the first is joined, because they wait for each other.
-            let threads =
-                Vec::from_iter((0..count).map(|index| scope.spawn(move || client(index))));
-            threads.into_iter().filter_map(join).collect()
-        });
+        let results = on_threads(count, &client);
         failure.into_inner().map_or(Ok(results), Err)
     }
 
@@ -82,6 +77,16 @@ impl StageRun<'_> {
         let ((), results) = self.at_once(play, || self.in_parallel(count, client))?;
         Ok(results.into_iter().flatten().collect())
     }
+}
+
+/// Runs each client on a thread of its own, and collects the values. `client` is a trait object, so that the code for
+/// threads is not compiled again for each stage.
+fn on_threads<T: Send>(count: usize, client: &(dyn Fn(usize) -> Option<T> + Sync)) -> Vec<T> {
+    thread::scope(|scope| {
+        // All threads must be spawned before the first is joined, because they wait for each other.
+        let threads = Vec::from_iter((0..count).map(|index| scope.spawn(move || client(index))));
+        threads.into_iter().filter_map(join).collect()
+    })
 }
 
 fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {

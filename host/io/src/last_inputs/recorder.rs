@@ -3,12 +3,12 @@
 use std::{
     mem,
     sync::mpsc::{self, Sender},
-    thread,
 };
 
 use kernel::{Bytes, Image, Input, Instant, Node, Wire, Writer};
 
 use super::file::{self, RecordedNode};
+use crate::threads;
 
 /// The size of one half of the recording, in bytes of inputs. Inputs are stored encoded, so they keep no network
 /// buffers alive, cost one copy of their data, and are freed all at once.
@@ -110,7 +110,7 @@ impl<N: Node<Request: Wire> + Clone + Send + 'static> FlightRecorder<N> {
             let (to_free, halves) = mpsc::channel::<Half<N>>();
             let body = move || halves.into_iter().for_each(drop);
             // If the thread cannot be started, the half is freed here, which only takes longer.
-            let started = thread::Builder::new().name("images".into()).spawn(body).is_ok();
+            let started = threads::spawn("images", Box::new(body)).is_ok();
             self.to_free = started.then_some(to_free);
         }
         if let Some(to_free) = &self.to_free {
