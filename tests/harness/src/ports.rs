@@ -53,16 +53,27 @@ pub fn free_shop_ports() -> u16 {
     Reservations::lock().reserve(SHOP_PORT_COUNT, &SHOP_PORT_OFFSETS)
 }
 
+/// Waits until no other test is starting a cluster at `port`, and keeps others waiting until the result is dropped. Two
+/// clusters that start together could each get some of the ports, and wait for the rest forever.
+pub(crate) fn lock_fixed_port(port: u16) -> File {
+    open_locked(&format!("archipel-test-port-{port}"))
+}
+
+/// Opens and locks a file that all test processes of this user share.
+fn open_locked(name: &str) -> File {
+    let path = env::temp_dir().join(format!("{name}-{}", getuid().as_raw()));
+    let file = File::options().read(true).write(true).create(true).truncate(false).open(path);
+    let file = file.expect("there is room for temporary files");
+    file.lock().expect("a temporary file can be locked");
+    file
+}
+
 /// The locked file of reservations.
 struct Reservations(File);
 
 impl Reservations {
     fn lock() -> Self {
-        let path = env::temp_dir().join(format!("archipel-test-ports-{}", getuid().as_raw()));
-        let file = File::options().read(true).write(true).create(true).truncate(false).open(path);
-        let file = file.expect("there is room for temporary files");
-        file.lock().expect("a temporary file can be locked");
-        Self(file)
+        Self(open_locked("archipel-test-ports"))
     }
 
     fn reserve(&self, count: u16, offsets: &[u16]) -> u16 {

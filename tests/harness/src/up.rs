@@ -5,6 +5,7 @@ use std::{ops::Range, path::Path};
 use serde_json::Value;
 
 use crate::{
+    ports::lock_fixed_port,
     process::Process,
     program::archipel,
     status::status,
@@ -52,6 +53,7 @@ impl Up {
     /// for example by the same test in another checkout, it waits for them.
     #[must_use]
     pub fn start_on_fixed_ports(folder: &Path, port: u16, nodes: u16, arguments: &[&str]) -> Self {
+        let _turn = lock_fixed_port(port);
         let mut refusal = String::new();
         let process = poll(TIMEOUT, || {
             let mut up =
