@@ -9,15 +9,12 @@ use std::{
 };
 
 use crate::{
-    conda, cores, debian, files, lab_modules, nextest, once, python, release, rustup, selection,
+    cores, debian, files, lab_modules, nextest, once, python, release, rustup, selection,
     succeed::succeed,
 };
 
 /// The compiler target for browsers.
 pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
-
-/// The oldest Rust for which conda-forge provides this target.
-const RUST_FROM_CONDA_FORGE: [&str; 2] = ["rust=1.96.0", "rust-std-wasm32-unknown-unknown=1.96.0"];
 
 /// This package contains axe-core, which checks that the pages are accessible.
 const AXE: &str = "axe-playwright-python==0.1.8";
@@ -64,13 +61,14 @@ pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
 }
 
 fn build_modules(root: &Path, target: &Path) -> Result<(), String> {
+    needs_target(root)?;
     debian::install(&["libdeflate-tools"])?;
     for (name, content) in lab_modules::build(root)? {
         println!("{:>6} KiB  {name}", content.len() / 1024);
         files::write_if_changed(&target.join("modules").join(name), &content)?;
     }
     for (name, features, bytes_max) in MODULES {
-        let mut cargo = cargo_with_target(root)?;
+        let mut cargo = crate::cargo();
         cargo.args(["rustc", "--locked", "--release", "--target", TARGET]).args(features);
         // This option shrinks the module: by default, the linker pads each address and each function index to five
         // bytes.
@@ -91,20 +89,7 @@ fn build_modules(root: &Path, target: &Path) -> Result<(), String> {
 /// # Errors
 /// If it cannot be installed.
 pub(crate) fn needs_target(root: &Path) -> Result<(), String> {
-    cargo_with_target(root).map(drop)
-}
-
-/// A Cargo that supports the target: the current Cargo if rustup can add the target, and otherwise the Cargo from
-/// conda-forge.
-fn cargo_with_target(root: &Path) -> Result<Command, String> {
-    let Err(reason) = rustup::require_target(root, TARGET) else { return Ok(crate::cargo()) };
-    conda::install(root, "rust-wasm", &RUST_FROM_CONDA_FORGE)
-        .map_err(|error| format!("{reason}\n{error}"))?;
-    let programs = python::folder(root, "rust-wasm/bin");
-    let mut cargo = Command::new(programs.join("cargo"));
-    crate::without_package_variables(&mut cargo);
-    cargo.env("RUSTC", programs.join("rustc"));
-    Ok(cargo)
+    rustup::require_target(root, TARGET)
 }
 
 /// Installs the browsers and axe-core if they are missing.

@@ -6,21 +6,16 @@
 //! | macOS | zig, which needs no SDK; on a Mac, Apple's |
 //! | Windows | MinGW |
 //!
-//! The standard library comes from rustup. If rustup cannot add a target, the Rust of conda-forge compiles it.
+//! The standard library comes from rustup.
 
 pub(crate) mod steps;
 
-use std::{env, ffi::OsStr, path::Path, process::Command};
+use std::{env, path::Path, process::Command};
 
-use crate::{conda, debian, python, rustup};
+use crate::{debian, python, rustup};
 
 /// cargo-zigbuild translates the options of rustc and of build scripts for zig.
 const ZIG: [&str; 2] = ["ziglang==0.15.2", "cargo-zigbuild==0.24.0"];
-
-/// The oldest Rust for which conda-forge provides the macOS standard library. The standard libraries for other targets
-/// are built from its sources.
-const RUST_FROM_CONDA_FORGE: [&str; 3] =
-    ["rust=1.96.0", "rust-src=1.96.0", "rust-std-aarch64-apple-darwin=1.96.0"];
 
 /// The flags for direct calls between crates, which `.cargo/config.toml` explains.
 const DIRECT_CALLS: &[&str] = &["-Crelro-level=partial", "-Clink-arg=-znow"];
@@ -107,50 +102,24 @@ pub(crate) fn cargo(
     target: Target,
     flags: &[String],
 ) -> Result<Command, String> {
-    let (mut cargo, own_flags) = match rustup::require_target(root, target.triple()) {
-        Ok(()) => cargo_of_rustup(root, action, target)?,
-        Err(reason) => cargo_of_conda_forge(root, action, target)
-            .map_err(|error| format!("{reason}\n{error}"))?,
-    };
+    rustup::require_target(root, target.triple())?;
+    let mut cargo = with_c_compiler(root, action, target)?;
+    if target.is_linux() {
+        // Rust ships its own musl, so zig only compiles and `rust-lld` links.
+        let triple = target.triple().replace('-', "_").to_uppercase();
+        cargo.env(format!("CARGO_TARGET_{triple}_LINKER"), "rust-lld");
+    }
+    let own_flags = if target == Target::LinuxX86 { DIRECT_CALLS } else { &[] };
     // This variable replaces the flags in `.cargo/config.toml`, so it must contain all flags.
     let flags: Vec<&str> = flags.iter().map(String::as_str).chain(own_flags.to_vec()).collect();
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
     Ok(cargo)
 }
 
-/// A call of Cargo, and the flags for rustc that it needs.
-type Build = (Command, &'static [&'static str]);
-
-fn cargo_of_rustup(root: &Path, action: &str, target: Target) -> Result<Build, String> {
-    let mut cargo = with_c_compiler(root, crate::cargo().get_program(), action, target)?;
-    if target.is_linux() {
-        // Rust ships its own musl, so zig only compiles and `rust-lld` links.
-        let triple = target.triple().replace('-', "_").to_uppercase();
-        cargo.env(format!("CARGO_TARGET_{triple}_LINKER"), "rust-lld");
-    }
-    Ok((cargo, if target == Target::LinuxX86 { DIRECT_CALLS } else { &[] }))
-}
-
-fn cargo_of_conda_forge(root: &Path, action: &str, target: Target) -> Result<Build, String> {
-    conda::install(root, "rust-cross", &RUST_FROM_CONDA_FORGE)?;
-    let programs = python::folder(root, "rust-cross/bin");
-    let mut cargo = with_c_compiler(root, programs.join("cargo").as_os_str(), action, target)?;
-    cargo.env("RUSTC", programs.join("rustc"));
-    if target != Target::MacArm {
-        cargo.arg("-Zbuild-std").env("RUSTC_BOOTSTRAP", "1");
-    }
-    // This Rust has no musl, so zig links its own.
-    Ok((cargo, if target.is_linux() { &["-Clink-self-contained=no"] } else { &[] }))
-}
-
-/// A call of this Cargo with a C compiler and a linker for the target.
-fn with_c_compiler(
-    root: &Path,
-    cargo: &OsStr,
-    action: &str,
-    target: Target,
-) -> Result<Command, String> {
-    let mut command = Command::new(cargo);
+/// A call of Cargo with a C compiler and a linker for the target.
+fn with_c_compiler(root: &Path, action: &str, target: Target) -> Result<Command, String> {
+    let cargo = crate::cargo().get_program().to_owned();
+    let mut command = Command::new(&cargo);
     if target == Target::Windows {
         debian::install(&["gcc-mingw-w64-x86-64-win32"])?;
     } else if !(target.is_mac() && Target::this_machine().is_mac()) {
