@@ -12,7 +12,7 @@
 #   docker build -t archipel -f deploy/Dockerfile --build-context build=FOLDER .
 
 # CPython for the labs in the book's page is built with the packages of Debian 12.
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1.100-slim-bookworm AS build
 COPY --from=mambaorg/micromamba:2.3.0 /bin/micromamba /usr/local/bin/
 WORKDIR /source
 COPY . .

@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 60
     # The checks need Debian and root. They create network namespaces and mount disks.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --shm-size 6g
       volumes:
         - /usr/local/lib/android:/unused/android

@@ -32,7 +32,7 @@ jobs:
     if: needs.commit.outputs.passed != '0' && github.event_name == 'schedule'
     runs-on: ubuntu-latest
     timeout-minutes: 15
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./.github/actions/prepare
@@ -65,7 +65,7 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: 24
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - run: cargo install --locked --path cli
       - run: archipel lab verify course/labs/echo
       - run: ${{ matrix.tests }}

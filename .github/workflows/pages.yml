@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 60
     # CPython for the page is built with the packages of Debian 12.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       volumes:
         - /usr/local/lib/android:/unused/android
         - /usr/share/dotnet:/unused/dotnet

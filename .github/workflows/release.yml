@@ -12,7 +12,7 @@ jobs:
   tag:
     runs-on: ubuntu-latest
     timeout-minutes: 15
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: cargo xtask check-tag "$GITHUB_REF_NAME"

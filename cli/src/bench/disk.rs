@@ -70,8 +70,8 @@ const fn offset(number: u64) -> u64 {
 fn content(number: u64) -> [u8; WRITE_BYTES] {
     let mut rng = kernel::Rng::new(number);
     let mut bytes = [0; WRITE_BYTES];
-    for chunk in bytes.chunks_exact_mut(8) {
-        chunk.copy_from_slice(&rng.next().to_le_bytes());
+    for chunk in bytes.as_chunks_mut().0 {
+        *chunk = rng.next().to_le_bytes();
     }
     bytes
 }

@@ -41,7 +41,7 @@ impl Descendants {
     /// Remembers new descendants before they can become orphans. Never returns. Cancel safe.
     pub async fn follow(&mut self) -> Infallible {
         if ADOPTS_ORPHANS {
-            return pending().await;
+            pending::<()>().await;
         }
         loop {
             sleep(FOLLOW_INTERVAL).await;

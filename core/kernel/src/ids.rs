@@ -39,48 +39,72 @@ macro_rules! id {
 
 id!(
     /// A replica. The id is never reused: a replica that has lost its disk comes back under a new id.
-    NodeId(u64), put_u64, take_u64
+    NodeId(u64),
+    put_u64,
+    take_u64
 );
 id!(
     /// A consensus group. A host can carry several groups, which share its log.
-    GroupId(u64), put_u64, take_u64
+    GroupId(u64),
+    put_u64,
+    take_u64
 );
 id!(
     /// A cluster. The id is made when the cluster is created, and checked in every file and handshake.
-    ClusterId(u128), put_u128, take_u128
+    ClusterId(u128),
+    put_u128,
+    take_u128
 );
 id!(
     /// A data folder. The id is made together with the folder.
-    DiskId(u128), put_u128, take_u128
+    DiskId(u128),
+    put_u128,
+    take_u128
 );
 id!(
     /// The incarnation of a process: a number that grows with each start, and is durable before the process sends
     /// anything. With a [`StartTag`](crate::StartTag), a copy of the data folder does not repeat it.
-    Incarnation(u64), put_u64, take_u64
+    Incarnation(u64),
+    put_u64,
+    take_u64
 );
 id!(
     /// A Raft term, which serves as a logical clock (§5.1).
-    Term(u64), put_u64, take_u64, |term| term < NUMBER_LIMIT
+    Term(u64),
+    put_u64,
+    take_u64,
+    |term| term < NUMBER_LIMIT
 );
 id!(
     /// A position in the log. The first entry has index 1, and 0 is the position before it.
-    Index(u64), put_u64, take_u64, |index| index < NUMBER_LIMIT
+    Index(u64),
+    put_u64,
+    take_u64,
+    |index| index < NUMBER_LIMIT
 );
 id!(
     /// A client request inside a process. A ticket is never used twice within an incarnation.
-    Ticket(u64), put_u64, take_u64
+    Ticket(u64),
+    put_u64,
+    take_u64
 );
 id!(
     /// The number of a write to the log, counted from 1 within an incarnation. 0 stands for no write.
-    PersistNumber(u64), put_u64, take_u64
+    PersistNumber(u64),
+    put_u64,
+    take_u64
 );
 id!(
     /// A client that numbers its requests, see [`Session`](crate::Session).
-    ClientId(u128), put_u128, take_u128
+    ClientId(u128),
+    put_u128,
+    take_u128
 );
 id!(
     /// A generation of the tables. Each installed snapshot starts a new one.
-    Generation(u64), put_u64, take_u64
+    Generation(u64),
+    put_u64,
+    take_u64
 );
 
 impl Index {

@@ -13,7 +13,7 @@ const FINGERPRINTS: &str = include_str!("released_starters.txt");
 
 /// The 64-bit FNV-1a hash of some lines, in hexadecimal.
 fn fingerprint<'a>(lines: impl Iterator<Item = &'a str>) -> String {
-    let bytes = lines.flat_map(|line| line.bytes().chain([b'\n']));
+    let bytes = lines.flat_map(|line| line.bytes().chain(*b"\n"));
     let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     });

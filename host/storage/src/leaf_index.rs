@@ -141,7 +141,7 @@ impl LeafIndex {
                 Children::Branches(fences) => size_of_val(&*fences.children),
             };
             let spend = |free: usize| Some(free.saturating_sub(bytes));
-            let _ = self.free_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend);
+            let _ = self.free_bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, spend);
             // Another thread may have been faster.
             let _ = subtree.children.set(children);
         }

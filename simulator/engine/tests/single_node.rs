@@ -86,7 +86,7 @@ impl SingleNode {
         effects.push(Effect::MembershipChanged(kernel::Membership::of_voters(
             [(self.me.node, kernel::Member::default())].into(),
         )));
-        let entries: Vec<Entry> = self.recovered.drain(..).collect();
+        let entries = std::mem::take(&mut self.recovered);
         if !entries.is_empty() {
             self.applied = entries[entries.len() - 1].index();
             effects.push(Effect::Apply { entries });

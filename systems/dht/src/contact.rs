@@ -38,7 +38,8 @@ impl Contact {
 
     /// Decodes a list of compact node info. Extra bytes at the end are ignored.
     pub fn parse_list(bytes: &[u8]) -> impl Iterator<Item = Self> {
-        bytes.chunks_exact(CONTACT_BYTES).map(|chunk| {
+        let (chunks, _) = bytes.as_chunks::<CONTACT_BYTES>();
+        chunks.iter().map(|chunk| {
             let (id, endpoint) = chunk.split_at(20);
             Self {
                 id: Id(id.try_into().expect("an id has 20 bytes")),

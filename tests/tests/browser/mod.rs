@@ -1,6 +1,5 @@
 //! The pages in a real browser, with a folder for each large page. `cargo xtask ci --only play` installs the browsers
 //! and runs these tests.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod accessibility;
 mod book;

@@ -1,5 +1,4 @@
 //! `archipel chaos` as its users see it: on a toy server, on the examples, and on a store with planted mistakes.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod bug_report;
 #[cfg(target_os = "linux")]

@@ -1,5 +1,4 @@
 //! The chat: WebSocket and IRC clients at all nodes, while nodes are killed.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod beside_ngircd;
 mod connections;

@@ -1,5 +1,4 @@
 //! The command line as a whole, and the commands that start clusters and break them.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod clients;
 mod fault_names;

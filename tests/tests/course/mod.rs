@@ -1,5 +1,4 @@
 //! The course's commands in a terminal: `archipel lab`, `learn` and `class`.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod class;
 mod debugger;

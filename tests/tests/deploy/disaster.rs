@@ -132,7 +132,7 @@ async fn write_forever(system: &str, cluster: Cluster, writes: Writes) {
     let mut chat = None;
     let mut pace = tokio::time::interval(Duration::from_millis(20));
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    for number in 0.. {
+    for number in 0..u32::MAX {
         pace.tick().await;
         let text = format!("item{number:06}x");
         let path = match system {

@@ -7,7 +7,6 @@
 //! typed         runs the commands of such a page on one machine, and compares their output with the page
 //! files         checks the units, manifests and compose files in `deploy/`
 //! ```
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod class;
 mod disaster;

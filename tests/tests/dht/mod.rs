@@ -4,7 +4,6 @@
 //!   network   nodes and sharers of ours, and commands that ask them      libtorrent   aria2   mainline
 //! ```
 //! Tests that need a third-party program are ignored. `cargo xtask ci --only foreign` runs them.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod aria2;
 mod commands;

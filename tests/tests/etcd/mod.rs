@@ -5,7 +5,6 @@
 //!   clients        third-party programs and libraries                      grpc           deadlines, gzip, memory
 //! ```
 //! Tests that need a third-party program are ignored by default. `cargo xtask ci --only foreign` runs them.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod clients;
 mod differential;

@@ -2,7 +2,6 @@
 //!
 //! `ARCHIPEL_KILLS=100` sets the number of kills, and `ARCHIPEL_SEED` their seed; `ARCHIPEL_LONG=1` makes the other
 //! tests longer.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 pub(crate) mod access;
 mod backup;

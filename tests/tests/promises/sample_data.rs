@@ -1,8 +1,6 @@
 //! The data that is written to the stored folder of a new format: at least one example of everything that a system
 //! stores. When you add a format, add an example here of what it introduces.
 
-#![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
-
 use std::{
     io::{Read, Write},
     net::TcpStream,

@@ -1,5 +1,4 @@
 //! The work queue over HTTP, the beanstalkd protocol and the command line, while nodes and workers are killed.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod bad_input;
 mod crashes;

@@ -5,7 +5,6 @@
 //!   servers   Debian's Redis, or a cluster of ours      differential   both, side by side      clients
 //! ```
 //! Tests that need a third-party program are ignored. `cargo xtask ci --only foreign` runs them.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod blocking;
 mod caching;

@@ -2,7 +2,6 @@
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --test end-to-end reference::` writes them again. The text of a page above the line
 //! [`MARKER`] is written by hand, and stays.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod api;
 mod errors;

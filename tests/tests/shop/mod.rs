@@ -1,6 +1,5 @@
 //! The shop and the bank as processes: the same scripts with every way to deliver messages and with services in other
 //! languages, checkouts while nodes are killed, and a search for leaked card numbers.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod checkouts;
 mod customers;

@@ -1,5 +1,4 @@
 //! The Redis-compatible store over HTTP on real nodes, and the cache of the Rust client.
-#![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod levels;
 mod library;

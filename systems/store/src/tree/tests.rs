@@ -133,7 +133,7 @@ fn a_tree_of_long_keys_stays_shallow() {
         let mut rng = Rng::new(longest);
         let mut key = |number: u32| {
             let length = usize::try_from(rng.below(longest)).unwrap();
-            [&number.to_be_bytes()[..], &[b'x'].repeat(length)].concat()
+            [&number.to_be_bytes()[..], &b"x".repeat(length)].concat()
         };
         let mut tree = Tree::default();
         let mut tables = tables();

@@ -58,7 +58,7 @@ fn apply(files: &mut BTreeMap<SegmentNumber, Vec<u8>>, operations: &[DiskOperati
 pub(super) fn run(data: &[u8]) {
     let mut files = FILES.clone();
     // Each change is an offset, a length and a byte.
-    for change in data.chunks_exact(4) {
+    for change in data.as_chunks::<4>().0 {
         let offset = usize::from(u16::from_le_bytes([change[0], change[1]]));
         for file in files.values_mut() {
             file.iter_mut().skip(offset).take(change[2].into()).for_each(|byte| *byte = change[3]);

@@ -313,13 +313,9 @@ impl Table {
 
     /// The first entry at or after a position, and the position that follows that entry. Items come before fields.
     pub(crate) fn next_from(&self, position: usize) -> Option<(usize, Value, Value)> {
-        for position in position..self.items.len() {
-            if !self.items[position].is_nil() {
-                return Some((
-                    position + 1,
-                    Value::Number((position + 1) as f64),
-                    self.items[position],
-                ));
+        for (position, item) in self.items.iter().enumerate().skip(position) {
+            if !item.is_nil() {
+                return Some((position + 1, Value::Number((position + 1) as f64), *item));
             }
         }
         let start = position.saturating_sub(self.items.len());
