@@ -43,7 +43,7 @@ pub use foreign::{foreign, require_program};
 pub use network::{Host, Switch};
 pub use pasted::{is_shell_command, paste_problem};
 pub use process::{Process, command};
-pub use program::{archipel, example, next_program, program};
+pub use program::{archipel, example, next_program, profile_folder, program};
 pub use run::{CommandResult, run, run_with_input, run_within};
 pub use wait::{TIMEOUT, holds_for, wait_for, wait_for_within, wait_until, wait_until_within};
 #[cfg(unix)]

@@ -49,10 +49,14 @@ pub fn next_program() -> PathBuf {
 }
 
 /// The target folder of the Cargo profile that these tests were built with.
-fn profile_folder() -> PathBuf {
+///
+/// # Panics
+/// If the test's program has been moved.
+#[must_use]
+pub fn profile_folder() -> PathBuf {
     let own = env::current_exe().expect("a test knows where it is");
-    let folder = own.parent().and_then(Path::parent).expect("tests are in deps, below the profile");
-    folder.to_path_buf()
+    let build = own.ancestors().find(|folder| folder.ends_with("build"));
+    build.and_then(Path::parent).expect("Cargo puts tests below the profile's `build`").into()
 }
 
 /// Cargo's target folder.

@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-use harness::{command, foreign, require_program, run};
+use harness::{command, foreign, profile_folder, require_program, run};
 
 /// Runs each program, and compares its output with its text file. Given that file's path, `command_for` returns the
 /// command that runs the program in one language. Only the Rust version is optional.
@@ -28,8 +28,7 @@ fn check_outputs(command_for: impl Fn(&Path) -> Option<Command>) {
 #[test]
 fn programs_in_rust_print_what_the_pages_show() {
     // They are examples of this package, which `cargo test` builds unless it is told to run only some targets.
-    let own = env::current_exe().unwrap();
-    let examples = own.parent().and_then(Path::parent).unwrap().join("examples");
+    let examples = profile_folder().join("examples");
     check_outputs(|path| {
         let name = path.with_extension(env::consts::EXE_EXTENSION);
         path.with_extension("rs")
