@@ -81,16 +81,19 @@ impl<S: System> Trial<S> {
         Err(RequestError::Unknown)
     }
 
-    /// Adds values until the cluster keeps refusing them. Returns how many it has accepted.
+    /// Adds values until the cluster has refused them for a second. Returns how many it has accepted. A shorter refusal
+    /// can be left over from before a deletion, because a member's notice that it lacks space expires only later.
     fn fill(&mut self, commands: &Commands) -> u64 {
         let mut accepted = 0;
         let mut refused = 0;
-        while refused < 20 || accepted == 0 {
+        let mut accepted_at_ns = 0;
+        while refused < 20 || accepted == 0 || self.cluster.now_ns() < accepted_at_ns + SECOND_NS {
             let result = self.send((commands.add)(self.added));
             match result {
                 Ok(()) => {
                     accepted += 1;
                     refused = 0;
+                    accepted_at_ns = self.cluster.now_ns();
                 }
                 Err(RequestError::Refused(Refusal::DiskFull)) => refused += 1,
                 Err(_) => {}
