@@ -182,8 +182,12 @@ impl Cluster {
 
 /// Runs a future on this thread. It fails the test if it hangs.
 pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
-    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(unless_hanging(work))
+    block_on_long(unless_hanging(work))
+}
+
+/// Runs a future whose total time depends on the machine's load. It must limit each of its waits itself.
+pub(crate) fn block_on_long<T>(work: impl Future<Output = T>) -> T {
+    Builder::new_current_thread().enable_all().build().unwrap().block_on(work)
 }
 
 /// Awaits a future, and fails the test if it hangs.

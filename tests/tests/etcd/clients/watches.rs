@@ -1,11 +1,10 @@
 //! When a watch stream ends, and which progress it reports.
 
 use etcd_messages::etcdserverpb::{CompactionRequest, PutRequest, kv_client::KvClient};
-use tokio::runtime::Builder;
 use tonic::transport::Channel;
 
 use super::watch_stream::{WatchStream, connect};
-use crate::etcd::servers::{Cluster, Program, block_on, unless_hanging};
+use crate::etcd::servers::{Cluster, Program, block_on, block_on_long, unless_hanging};
 
 /// The maximum number of open streams per connection.
 const STREAMS_MAX: usize = 4096;
@@ -22,8 +21,7 @@ async fn put(channel: &Channel, key: &'static str) -> i64 {
 fn watches_that_are_canceled_and_half_closed_do_not_use_up_the_connection() {
     let cluster = Cluster::start(Program::Archipel, 1);
     // On a busy machine, thousands of round trips can take longer than the timeout for a hang, so each gets its own.
-    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
+    block_on_long(async {
         let channel = unless_hanging(connect(&cluster.nodes[0])).await;
         // Like jetcd, the test keeps the streams. Dropping one would reset it.
         let mut streams = Vec::new();

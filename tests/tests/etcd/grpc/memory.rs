@@ -17,7 +17,7 @@ use tonic::Code;
 
 use super::{Client, PUT, RANGE, WATCH, decode, get, plain, put};
 use crate::{
-    etcd::servers::{Cluster, Program, block_on},
+    etcd::servers::{Cluster, Program, block_on, block_on_long, unless_hanging},
     operations::limits::memory::peak_kib,
 };
 
@@ -114,7 +114,8 @@ async fn watch_previous(
     let mut body = client.send(WATCH, &[], plain(&request)).await.into_body();
     let mut received = Vec::new();
     loop {
-        let frame = body.frame().await.expect("the stream goes on").expect("the stream is intact");
+        let frame = unless_hanging(body.frame()).await;
+        let frame = frame.expect("the stream goes on").expect("the stream is intact");
         received.extend_from_slice(frame.data_ref().expect("the stream has no status yet"));
         while let Some([_, length @ ..]) = received.first_chunk::<5>()
             && let end = 5 + u32::from_be_bytes(*length) as usize
@@ -133,7 +134,7 @@ async fn watch_previous(
 fn writes_and_watches_and_compactions_of_more_data_than_memory_stay_within_it() {
     const KEYS: i64 = 150;
     let cluster = start();
-    block_on(async {
+    block_on_long(async {
         let client = Client::connect(&cluster).await;
         for number in (0..KEYS).chain(0..KEYS) {
             let large = put(&format!("large/{number}"), VALUE_BYTES);

@@ -18,7 +18,7 @@ use prost::Message;
 use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
-use crate::etcd::servers::{Cluster, Program, block_on};
+use crate::etcd::servers::{Cluster, Program, block_on, unless_hanging};
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 const RANGE: &str = "/etcdserverpb.KV/Range";
@@ -52,13 +52,14 @@ impl Client {
         for (name, value) in [("content-type", "application/grpc")].iter().chain(headers) {
             request = request.header(*name, *value);
         }
-        self.0.clone().send_request(request.body(Full::new(body)).unwrap()).await.unwrap()
+        let request = request.body(Full::new(body)).unwrap();
+        unless_hanging(self.0.clone().send_request(request)).await.unwrap()
     }
 
     /// Returns the bytes of all messages of the response.
     async fn call(&self, path: &str, headers: &[(&str, &str)], body: Bytes) -> Result<Bytes, Code> {
         let (head, body) = self.send(path, headers, body).await.into_parts();
-        let body = body.collect().await.unwrap();
+        let body = unless_hanging(body.collect()).await.unwrap();
         let status = Status::from_header_map(body.trailers().unwrap_or(&head.headers));
         match status.expect("the response has a status").code() {
             Code::Ok => Ok(body.to_bytes()),
