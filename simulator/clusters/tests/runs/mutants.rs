@@ -83,7 +83,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
         --weights isolate=1,triggered-fault=2,partition-every-leader=2,membership-burst=2"),
     ("b64", Liveness, "--seed 2"),
     ("b65", Liveness, "--seed 5"),
-    ("b71", Safety, "--seed 47 --nodes 3 --weights reorder-node=2,transfer-storm=2,stale-heartbeat=1"),
+    ("b71", Safety, "--seed 82 --nodes 3 --weights reorder-node=2,transfer-storm=2,stale-heartbeat=1"),
     ("b72", Safety, "--seed 12 --nodes 3 --weights isolate=1,partition-leader=2,compact=2,transfer-storm=1"),
     ("b80", Liveness, "--seed 3"),
 ];
