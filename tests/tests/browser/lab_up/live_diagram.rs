@@ -157,7 +157,8 @@ fn each_change_stands_in_its_own_column_and_a_program_without_a_state_gets_advic
     write(&mut page, "Ben");
     page.wait_for("document.querySelectorAll('.change').length === 3");
     assert_eq!(page.evaluate(COLUMNS_OF_CHANGES), json!(["n0", "n1", "n2"]));
-    assert_eq!(text_of(&mut page, "#advice"), "");
+    // The page fetches the nodes' states apart from their messages, so the advice can outlast the first change.
+    page.wait_for("document.querySelector('#advice').textContent === ''");
     assert_eq!(page.evaluate(SMALL_TEXTS), json!([]));
     assert_eq!(page.evaluate("document.querySelector('#sequence').offsetHeight > 550"), true);
 }
