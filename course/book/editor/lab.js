@@ -278,6 +278,8 @@ class Lab {
     if (result.isSolved && !against) {
       draft.keep("solved", { text: request.program, modules: {} });
       this.section.dispatchEvent(new CustomEvent("archipel-solved", { bubbles: true, detail: this.name }));
+    } else if (result.isSolved) {
+      document.dispatchEvent(new CustomEvent("archipel-solved", { detail: `${against}:harder` }));
     }
   }
 

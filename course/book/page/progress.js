@@ -1,7 +1,8 @@
 // What the reader has done: the ticks, and the place where they have stopped.
 //
 // A tick is a name: that of a question, an exercise, a lab, a project or its stage, or the path of a page or of a
-// session's part that was read to its end. A lab with two starters also gets `LAB:short` or `LAB:full`.
+// session's part that was read to its end. A lab with two starters also gets `LAB:short` or `LAB:full`. A
+// session's program that passes the harder check of a later lab gets `LAB:harder`, which does not solve that lab.
 //
 // A static site has only the browser's storage. Under `archipel learn`, the record is on the server, and the browser
 // has a copy, which `editor/progress-record.js` keeps equal to it. Ticks are only added, so copies cannot conflict.
@@ -66,6 +67,8 @@
     list: () => [...ticks],
     has(name) {
       if (ticks.has(name)) return true;
+      // In a terminal, the harder check is the ordinary check of the later lab.
+      if (name.endsWith(":harder")) return ticks.has(name.replace(/:harder$/, ""));
       // Version 0.5.0 did not store which starter was solved, and ticked the page of the full lab in either case.
       const lab = name.replace(/:full$/, "");
       return ticks.has(lab) && !ticks.has(`${lab}:short`);

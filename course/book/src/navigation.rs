@@ -26,10 +26,11 @@ pub(crate) struct Navigation<'a> {
     pub(crate) language: Language,
 }
 
-/// The questions and exercises in a text, each after a space.
-fn questions_in(text: &str) -> String {
+/// The ticks of the questions, exercises and harder checks in a text, each after a space.
+fn tasks_in(text: &str) -> String {
     let name = |(kind, name)| match kind {
         "question" | "exercise" => Some(format!(" {name}")),
+        "harder-check" => Some(format!(" {name}:harder")),
         _ => None,
     };
     text.lines().filter_map(insert_of).filter_map(name).collect()
@@ -56,7 +57,7 @@ pub(crate) fn tasks(name: &str) -> &'static str {
                     format!("{lab}:full")
                 }
                 [lab] => lab.to_owned(),
-                _ => format!("{path}{}", questions_in(text)),
+                _ => format!("{path}{}", tasks_in(text)),
             };
             Some((path.to_owned(), tasks))
         };
@@ -66,7 +67,7 @@ pub(crate) fn tasks(name: &str) -> &'static str {
                 let name = format!("{}#{}", session.path, part.id);
                 let labs = labs_in(&text).join(" ");
                 let first = if labs.is_empty() { &name } else { &labs };
-                let names = format!("{first}{}", questions_in(&text));
+                let names = format!("{first}{}", tasks_in(&text));
                 tasks.insert(name, names);
             }
         }

@@ -36,6 +36,10 @@ const FORMER_QUESTIONS: [(usize, &str, &str); 6] = [
     (10, "diagram", "shorter-log"),
 ];
 
+/// The sessions whose part "test" has a harder check, which version 0.5.0 did not require. `page/progress.js` counts a
+/// lab that was solved under that version as `LAB:full`.
+const FORMER_TESTS: [(usize, &str); 2] = [(2, "work-queue:full"), (10, "raft-log:full")];
+
 /// One of the seven parts that every session has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionPart {
@@ -151,6 +155,10 @@ impl CourseSession {
 
     /// The tasks that earned a part's tick in an earlier release, if they differ. A learner keeps such a tick.
     pub(crate) fn former_tasks(&self, part: SessionPart) -> Option<String> {
+        if part.id == "test" {
+            let (_, tick) = FORMER_TESTS.iter().find(|(number, _)| *number == self.number)?;
+            return Some((*tick).to_owned());
+        }
         if part.id != "review" {
             let (.., questions) = FORMER_QUESTIONS
                 .iter()

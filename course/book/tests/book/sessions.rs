@@ -52,6 +52,16 @@ fn the_table_of_contents_links_to_each_page_once_and_only_a_passed_check_ticks_a
 }
 
 #[test]
+fn a_test_with_a_harder_check_needs_that_check_for_its_tick() {
+    let html = site_file("en/index.html").expect("the book has a first page").text;
+    for (lab, later) in [("work-queue", "durable-queue"), ("raft-log", "raft-clients")] {
+        let link =
+            format!("#test\" data-tasks=\"{lab} {later}:harder\" data-former-tasks=\"{lab}:full\"");
+        assert!(html.contains(&link), "{link}");
+    }
+}
+
+#[test]
 fn the_rust_on_the_page_of_a_lab_is_folded() {
     for lab in labs::labs() {
         let name = format!("en/{}.html", lab.page(Language::English).location());

@@ -160,7 +160,7 @@ fn a_second_browser_shows_what_the_first_has_stored_under_version_0_5_0() {
     second.wait_for("document.querySelector('#unnoticed-crash').matches('.solved')");
 }
 
-/// Solves the short lab of session 2, leaves without reading on, and finds it counted.
+/// Solves the short lab of session 2 and passes its harder check, leaves without reading on, and finds each counted.
 fn solve_a_lab_and_look_at_the_map(address_of: impl Fn(&str) -> String) {
     let browser = &mut Browser::start();
     browser.resize(1366, 680);
@@ -173,6 +173,16 @@ fn solve_a_lab_and_look_at_the_map(address_of: impl Fn(&str) -> String) {
     let solution = code(Lab::named("work-queue").unwrap(), Python, Version::ShortSolution);
     let verdict = check(browser, &solution);
     assert!(verdict.contains("You have solved"), "{verdict}");
+    browser.open(&address_of("index"));
+    expect_text(browser, ".course-map .primary", "Continue with the test");
+    expect_text(browser, "#contents .session + .session .progress", "1/7");
+
+    open_lab(browser, &format!("{folder}02.html#test"), Python);
+    click(browser, ".harder-check button");
+    let verdict = result(browser);
+    assert!(verdict.contains("passed the harder check"), "{verdict}");
+    browser.wait_for("archipelProgress.list().includes('durable-queue:harder')");
+    assert_eq!(browser.evaluate("archipelProgress.has('durable-queue')"), false);
     browser.open(&address_of("index"));
     expect_text(browser, ".course-map .primary", "Continue with the demo");
     expect_text(browser, "#contents .session + .session .progress", "2/7");
