@@ -63,3 +63,14 @@ impl Lab {
         !is_of_starter && !hints.is_empty() && earlier.any(|lab| lab.hints_about(rule) == hints)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Lab, Translated};
+
+    #[test]
+    fn the_hint_for_a_crash_also_covers_a_program_that_cannot_be_parsed() {
+        let Translated { english, french } = Lab::named("echo").unwrap().hints_about("exit")[0];
+        assert!(english.contains("`SyntaxError`") && french.contains("`SyntaxError`"));
+    }
+}
