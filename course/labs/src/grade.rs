@@ -669,6 +669,7 @@ mod tests {
         );
         let (stopped, _) = grade(Plan { stops_at_first_failure: true, ..plan() }, first, 0);
         assert_eq!(stopped.scenes.len(), 1);
+        assert!(stopped.counts().ends_with("not played. The check ends early after a failure."));
         let (undecided, seeds) = grade(plan(), "", 2);
         assert_eq!((undecided.verdict(), seeds), (LabVerdict::Undecided, vec![1, 4, 2]));
         assert_eq!(undecided.seeds_passed, 2);

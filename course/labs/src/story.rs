@@ -79,8 +79,10 @@ impl Grade {
                 let verb = if skipped == 1 { "was" } else { "were" };
                 translate!(
                     plan.language,
-                    "{passed} of {scenes} scenes passed, {failed} failed, and {skipped} {verb} not played.",
-                    "Scènes réussies : {passed} sur {scenes}. En échec : {failed}. Non jouées : {skipped}."
+                    "{passed} of {scenes} scenes passed, {failed} failed, and {skipped} {verb} not played. The \
+                     check ends early after a failure.",
+                    "Scènes réussies : {passed} sur {scenes}. En échec : {failed}. Non jouées : {skipped}, car la \
+                     vérification s'arrête plus tôt après un échec."
                 )
             }
             (_, false) => translate!(

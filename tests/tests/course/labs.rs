@@ -353,6 +353,6 @@ fn the_scene_that_failed_last_time_in_this_folder_is_played_first() {
     assert!(first.contains("\n\n  ok      two-payments"), "{first}");
     assert!(second.contains("\n\n  FAILED  lost-reply"), "{second}");
     assert_eq!(other, first);
-    let counts = "1 of 7 scenes passed, 5 failed, and 1 was not played.";
+    let counts = "1 of 7 scenes passed, 5 failed, and 1 was not played. The check ends early";
     assert_eq!(first.split_once(counts).unwrap().1, second.split_once(counts).unwrap().1);
 }
