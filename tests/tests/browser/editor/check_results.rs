@@ -133,6 +133,9 @@ fn a_crash_and_a_timeout_and_a_story_of_five_nodes_fit_a_laptop() {
     // No line has sent anything wrong, so none is blamed.
     let note = browser.evaluate("document.querySelector('.error-line').dataset.note");
     assert!(note.as_str().unwrap().starts_with("Look around here: this line "), "{note}");
+    let long_note_ends_in_its_row = "((row) => { row.dataset.note = 'long '.repeat(100); \
+        return parseFloat(getComputedStyle(row, '::after').right) > -1; })(document.querySelector('.error-line'))";
+    assert_eq!(browser.evaluate(long_note_ends_in_its_row), true);
 
     open_lab(browser, &address(&learn, "consensus-labs/raft-vote"), Python);
     check(browser, &read_program("raft-vote > counts a copied vote", Python));
