@@ -102,6 +102,21 @@ pub fn missing_line_break(line: &[u8], language: Language) -> String {
     )
 }
 
+/// Says that an outdated `node.ts` has let a print through to standard output, and how to update it.
+#[must_use]
+pub fn leaked_print(line: &[u8], language: Language) -> String {
+    let line = quote(line);
+    translate!(
+        language,
+        "has written `{line}` to standard output, which is for messages only. Your node.ts is from an earlier \
+         release, and does not send `console.dir` or `process.stdout.write` to the log. Print with `console.log`, or \
+         copy the node.ts that `archipel lab new pay-once --typescript --dir fresh` writes.",
+        "a écrit `{line}` sur la sortie standard, qui est réservée aux messages. Votre node.ts date d'une version \
+         antérieure, et n'envoie au log ni `console.dir` ni `process.stdout.write`. Affichez avec `console.log`, ou \
+         copiez le node.ts qu'écrit `archipel lab new pay-once --typescript --dir fresh`."
+    )
+}
+
 /// Says that the node has sent `lab` a message of an unknown type.
 #[must_use]
 pub fn unknown_message_to_lab(line: &[u8], language: Language) -> String {

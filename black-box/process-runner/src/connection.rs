@@ -13,7 +13,7 @@ use node_tester::{
     advice,
     blame::{self, LOG_LINE_CHARACTERS_MAX, shorten},
     call_stack::CallStack,
-    language::Language,
+    language::{CodeLanguage, Language},
     message::{LAB, Message},
     traceback::Activity,
     translate,
@@ -375,7 +375,7 @@ impl Connection {
     /// Adds a line of standard output to the node's output. Returns the body if it is an `idle` message.
     pub(crate) fn accept(&mut self, line: &[u8]) -> Result<Option<Value>, Misbehaviour> {
         let mut message = Message::parse(line)
-            .map_err(|error| self.blame("bad-line", &error.blame(&quote(line), self.language)))?;
+            .map_err(|error| self.blame_printed(line, &error.blame(&quote(line), self.language)))?;
         self.has_sent_message = true;
         match (message.dest == LAB, message.kind()) {
             (false, _) => self.output.messages.push(message),
@@ -519,7 +519,25 @@ impl Connection {
     }
 
     pub(crate) fn blame_missing_line_break(&mut self, text: &[u8]) -> Misbehaviour {
-        self.blame("bad-line", &blame::missing_line_break(text, self.language))
+        self.blame_printed(text, &blame::missing_line_break(text, self.language))
+    }
+
+    /// Describes output that is no message. With an outdated library, it may be a print that was meant for the log.
+    fn blame_printed(&mut self, text: &[u8], predicate: &str) -> Misbehaviour {
+        if self.imported_node_ts().is_some_and(|library| is_leaked_print(text, &library)) {
+            return self.blame("bad-line", &blame::leaked_print(text, self.language));
+        }
+        self.blame("bad-line", predicate)
+    }
+
+    /// The text of the learner's `node.ts`, if the program imports it.
+    fn imported_node_ts(&self) -> Option<String> {
+        let toolchain = self.program.toolchain()?;
+        let (_, main) = self.program.main_file()?;
+        if toolchain.language != CodeLanguage::TypeScript || !toolchain.imports_library(&main) {
+            return None;
+        }
+        read_beside(&self.program, "node.ts")
     }
 
     /// Describes a misbehaviour. The node's name is put before `predicate`. If the log shows that the machine has
@@ -548,6 +566,27 @@ impl Connection {
     }
 }
 
+/// True if `text` is on standard output only because `library` is the `node.ts` of version 0.5.0 or earlier, which
+/// redirects `console.log` but not `console.dir` or `process.stdout.write`.
+fn is_leaked_print(text: &[u8], library: &str) -> bool {
+    library.contains("Object.assign(console, { log: printLine") && !text.starts_with(br#"{"src":"#)
+}
+
 pub(crate) fn size_text(bytes: u64) -> String {
     if bytes >= 1 << 20 { format!("{} MiB", bytes >> 20) } else { format!("{} KiB", bytes >> 10) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{CodeLanguage, is_leaked_print};
+
+    #[test]
+    fn a_print_is_blamed_on_the_library_only_if_that_is_outdated() {
+        let outdated =
+            "Object.assign(console, { log: printLine, info: printLine, debug: printLine });";
+        let (_, current) = CodeLanguage::TypeScript.companions()[0];
+        assert!(is_leaked_print(b"{ src: 'c1', dest: 'n0' }", outdated));
+        assert!(!is_leaked_print(b"{ src: 'c1', dest: 'n0' }", current));
+        assert!(!is_leaked_print(br#"{"src":"n0","dest":7,"body":{}}"#, outdated));
+    }
 }

@@ -170,3 +170,28 @@ fn node_programs_misbehave_with_the_same_reports_in_virtual_time_as_in_real_time
         }
     }
 }
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+fn a_print_that_an_outdated_library_lets_through_is_explained_with_the_way_to_update() {
+    let library = "const printLine = console.error;
+        Object.assign(console, { log: printLine, info: printLine, debug: printLine });
+        export const name = 'n0';";
+    let import = "import { name } from \"./node.ts\";";
+    let cases = [
+        (import, "console.dir({ src: name })", true),
+        (import, "process.stdout.write('.')", true),
+        ("", "console.dir({ src: 'n0' })", false),
+    ];
+    for node in nodes() {
+        for (import, print, is_explained) in cases {
+            let main = format!("{import}\nprocess.stdin.on('data', () => {print});");
+            let package = r#"{ "type": "module" }"#;
+            let files = [("main.ts", &*main), ("node.ts", library), ("package.json", package)];
+            let program = Program::from_files_with(Some(node.clone()), &files).unwrap();
+            let found = misbehaviour_of(program, false, 1);
+            assert_eq!(found.kind, "bad-line", "{found:?}");
+            assert_eq!(found.sentence.contains("copy the node.ts"), is_explained, "{found:?}");
+        }
+    }
+}
