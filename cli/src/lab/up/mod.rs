@@ -156,6 +156,9 @@ async fn serve(options: &UpOptions) -> CommandResult {
     let first_port =
         options.port.or_else(|| (access.port == PAGE_PORT).then_some(plan.system.port));
     let report: fn(&str) = if options.attached { |_| {} } else { say };
+    if let Some(warning) = plan.library_warning() {
+        report(warning);
+    }
     let system = RunningSystem::start(Arc::new(plan), first_port.filter(|port| *port > 0), report)?;
     let mut signals = StopSignals::listen()?;
     let _file = AccessFile::create(&own_folder, &access).map_err(unwritable)?;

@@ -209,13 +209,37 @@ impl Plan {
         toolchain.imports_library(&read(main))
             && read(self.folder.file(library)).contains(LIBRARY_REFUSAL)
     }
+
+    /// A warning if the learner's copy of the library can make the page name a wrong cause.
+    pub(super) fn library_warning(&self) -> Option<&'static str> {
+        let library = fs::read_to_string(self.folder.file("node.go")).ok()?;
+        (self.uses_library() && runs_timers_between_probes(&library)).then(|| {
+            self.language.choose([
+                "Your node.go is from an earlier release, so the page may blame a message for what a timer did. \
+                 Copy the node.go that `archipel lab new pay-once --go --dir fresh` writes.",
+                "Votre node.go date d'une version antérieure : la page peut attribuer à un message ce qu'a fait un \
+                 minuteur. Copiez le node.go qu'écrit `archipel lab new pay-once --go --dir fresh`.",
+            ])
+        })
+    }
+}
+
+/// True for the `node.go` of version 0.5.0 or earlier, which releases its lock after each line of input.
+fn runs_timers_between_probes(library: &str) -> bool {
+    library.contains("n.Do(func() { n.handle(parseMessage(line)) })")
 }
 
 #[cfg(test)]
 mod tests {
     use node_tester::language::CodeLanguage;
 
-    use super::LIBRARY_REFUSAL;
+    use super::{LIBRARY_REFUSAL, runs_timers_between_probes};
+
+    #[test]
+    fn only_an_earlier_go_library_is_said_to_run_timers_between_probes() {
+        assert!(runs_timers_between_probes("\t\tn.Do(func() { n.handle(parseMessage(line)) })\n"));
+        assert!(!runs_timers_between_probes(CodeLanguage::Go.companions()[0].1));
+    }
 
     #[test]
     fn the_current_library_is_recognized_in_every_language() {
