@@ -12,6 +12,8 @@ import { svgElement } from "./elements.js";
 /** The room between places that stand side by side, and between those that stand one below the other. */
 const GAP_WIDTH = 64, GAP_HEIGHT = 40;
 const PADDING = 10, TITLE_HEIGHT = 24, NODE_DISTANCE = 44;
+/** How close two nodes may stand if that keeps the places side by side, so that the picture fits a laptop's window. */
+const NODE_DISTANCE_MIN = 30;
 
 /**
  * @param {string | undefined} list
@@ -92,8 +94,11 @@ export function arrangePlaces(places, width, { nodeWidth, nodeHeight, clientHeig
     (nodes.length <= 2 ? [nodes] : [nodes.slice(0, nodes.length >> 1), nodes.slice(nodes.length >> 1)]);
   const rowHeight = nodeHeight + NODE_DISTANCE - 8;
   const top = PADDING + (places.some(({ title }) => title) ? TITLE_HEIGHT : 4);
+  /** @param {number[]} row */
+  const widthOf = ({ length }) => (length < 2 ? nodeWidth + NODE_DISTANCE + PADDING
+    : length * nodeWidth + (length - 1) * NODE_DISTANCE_MIN + 4 * PADDING);
   const needs = places.map((place) => ({
-    width: Math.max(...rowsOf(place).map(({ length }) => length)) * (nodeWidth + NODE_DISTANCE) + PADDING,
+    width: Math.max(...rowsOf(place).map(widthOf)),
     height: top + rowsOf(place).length * rowHeight + (place.clients.length > 0 ? clientHeight : 0),
   }));
   const shared = width - 2 - (places.length - 1) * GAP_WIDTH;

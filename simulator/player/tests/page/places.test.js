@@ -37,3 +37,10 @@ test("places stand side by side if there is room, and each contains its nodes", 
     }
   }
 });
+
+test("two towns with wide nodes stand side by side in a challenge of the book, but not on a phone", () => {
+  const places = parsePlaces("Small town:1 2 c0,Large town:3 4 5 c1");
+  const sizes = { nodeWidth: 116, nodeHeight: 44, clientHeight: 64 };
+  const isRow = (width) => arrangePlaces(places, width, sizes).boxes.every(({ y }) => y === 1);
+  assert.deepEqual([680, 350].map(isRow), [true, false]);
+});
