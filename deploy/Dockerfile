@@ -64,7 +64,7 @@ WORKDIR /data
 EXPOSE 3000 4000
 VOLUME /data
 STOPSIGNAL SIGTERM
-# A node is ready when it knows the leader and serves linearizable reads.
+# A node is ready when it serves linearizable reads and can get writes committed.
 HEALTHCHECK --interval=2s --timeout=4s --start-period=10s --retries=2 \
     CMD ["/usr/local/bin/archipel", "status", "--ready", "--cluster", "127.0.0.1:3000"]
 ENTRYPOINT ["/usr/local/bin/archipel"]
