@@ -3,8 +3,8 @@
 //! ```text
 //! folders ─▶ the log that would win an election among these nodes ─▶ apply all entries ─▶ FILE
 //! ```
-//! Among the folders of a majority, at least one log contains every acknowledged write. With fewer folders, a warning
-//! says what may be missing.
+//! Among the folders of a majority, at least one log contains every acknowledged write, unless nodes have run on old
+//! copies. With fewer folders, or if another log has writes that this one lacks, a warning says what may be missing.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -66,7 +66,9 @@ pub(super) fn back_up(
     };
     let position = identities.iter().position(|identity| identity.node == stopped.node);
     let from = folders[position.expect("its folder was read")].display().to_string();
-    Ok(FinishedBackup { file, from, origin, summary, missing_writes: missing_writes(&stopped) })
+    let warnings = [discarded_writes(folders, &stopped.logs), missing_majority(&stopped)];
+    let missing_writes = warnings.into_iter().flatten().reduce(|all, next| format!("{all} {next}"));
+    Ok(FinishedBackup { file, from, origin, summary, missing_writes })
 }
 
 /// Writes a backup of the leaderless store, whose nodes each have a log of their own.
@@ -191,8 +193,24 @@ fn check_one_history(folders: &[PathBuf], logs: &[LogEnd]) -> CommandResult<()> 
     Err(CommandError::new(Exit::Damaged, message))
 }
 
+/// A warning if other folders contain writes that the backup lacks. The logs do not show whether those writes were
+/// acknowledged.
+fn discarded_writes(folders: &[PathBuf], logs: &[LogEnd]) -> Option<String> {
+    let others = folders.iter().zip(logs).filter(|(_, log)| log.has_discarded_writes);
+    let others: Vec<String> = others.map(|(folder, _)| folder.display().to_string()).collect();
+    if others.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "The backup lacks the last writes in {}. If a node has been started on an older copy of its folder, they may \
+         be acknowledged writes: follow \"The members have diverged\" in `archipel docs copies`. Otherwise no client \
+         was told that they succeeded, because a later leader has replaced them.",
+        enumerate(&others)
+    ))
+}
+
 /// A warning if the folders are not those of a majority, so that acknowledged writes may be missing.
-fn missing_writes(stopped: &StoppedNode) -> Option<String> {
+fn missing_majority(stopped: &StoppedNode) -> Option<String> {
     let StoppedNode { membership, electors, .. } = stopped;
     if raft::has_quorum(membership, |node| electors.contains(&node)) {
         return None;

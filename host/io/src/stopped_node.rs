@@ -48,20 +48,28 @@ pub struct LogEnd {
     pub last_write_ms: Option<u64>,
     /// True if it has committed entries that the most up-to-date log lacks. Only a rollback of other nodes causes that.
     pub has_diverged: bool,
+    /// True if the most up-to-date log lacks its last command. A deposed leader leaves such commands behind, which
+    /// nobody has acknowledged. After a rollback of other nodes they may be acknowledged writes, because a node records
+    /// a commit only some time later.
+    pub has_discarded_writes: bool,
 }
 
-/// The last entry that a node has recorded as committed.
-struct CommittedEntry {
+/// An entry of one log, to look for in another log.
+struct ComparedEntry {
     id: EntryId,
     /// The entry itself, unless it was compacted.
     entry: Option<Entry>,
 }
 
-impl CommittedEntry {
-    fn of(data: &StoppedNodeData) -> Self {
+impl ComparedEntry {
+    fn of(entry: &Entry) -> Self {
+        Self { id: entry.id(), entry: Some(entry.clone()) }
+    }
+
+    /// The last entry that a node has recorded as committed.
+    fn last_committed(data: &StoppedNodeData) -> Self {
         let index = data.commit.max(data.meta.applied.index).min(data.last.index);
-        let entry = data.entry_at(index).cloned();
-        Self { id: entry.as_ref().map_or(data.base, Entry::id), entry }
+        data.entry_at(index).map_or(Self { id: data.base, entry: None }, Self::of)
     }
 
     /// True if `log` lacks the entry. `None` if that log has been compacted beyond it.
@@ -107,8 +115,9 @@ pub fn read_stopped_nodes<S: StateMachine>(
             last: data.last,
             last_write_ms: last_write.map(|entry| entry.head().wall_ms),
             has_diverged: fence == Some(Fence::Diverged),
+            has_discarded_writes: false,
         };
-        ends.push((end, CommittedEntry::of(&data)));
+        ends.push((end, ComparedEntry::last_committed(&data), last_write.map(ComparedEntry::of)));
         // Logs are compared as in an election: by the last term, then by length (§5.4.1).
         if longest.as_ref().is_none_or(|(_, longest)| longest.last < data.last) {
             longest = Some((position, data));
@@ -116,10 +125,12 @@ pub fn read_stopped_nodes<S: StateMachine>(
     }
     let (position, data) = longest.expect("there is at least one folder");
     let config = &configs[position];
-    let compare = |(end, committed): (LogEnd, CommittedEntry)| {
+    let compare = |(end, committed, last_write): (LogEnd, ComparedEntry, Option<ComparedEntry>)| {
         // Where the logs no longer overlap, only the node's own finding is left.
         let has_diverged = committed.is_missing_from(&data).unwrap_or(end.has_diverged);
-        LogEnd { has_diverged, ..end }
+        let has_discarded_writes =
+            last_write.is_some_and(|write| write.is_missing_from(&data) == Some(true));
+        LogEnd { has_diverged, has_discarded_writes, ..end }
     };
     let logs = ends.into_iter().map(compare).collect();
     let unreadable = |error| StartError::Tables { error };

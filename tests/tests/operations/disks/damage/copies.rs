@@ -199,3 +199,32 @@ fn a_diverged_member_returns_once_the_others_run_on_their_current_folders() {
     cluster.start_all();
     cluster.wait_until_replicated("booking", "Ben14");
 }
+
+/// The third node has usually not recorded the commit of the last write, so its log does not prove a divergence.
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_backup_never_leaves_out_the_last_write_before_a_crash_silently() {
+    let mut cluster = Cluster::start("diverged-unrecorded", 3, &[]);
+    let port = cluster.nodes[2].client_port;
+    put_key(port, "booking", "Ada");
+    cluster.wait_until_replicated("booking", "Ada");
+    let snapshots =
+        Vec::from_iter(cluster.nodes[..2].iter().map(|node| copy_running(node, "snapshot")));
+    put_key(port, "booking", "Ben");
+    cluster.wait_until_replicated("booking", "Ben");
+    cluster.kill_all();
+    for (node, snapshot) in cluster.nodes.iter_mut().zip(&snapshots) {
+        replace_folder(node, snapshot);
+        node.start();
+    }
+    cluster.wait_until_nodes_are_ready(&[0, 1]);
+    cluster.kill_all();
+
+    let folders = Vec::from_iter(cluster.nodes.iter().map(|node| node.folder.to_str().unwrap()));
+    let file = cluster.folder.join("all.backup");
+    let file = file.to_str().unwrap();
+    let all = run(&["backup", "--dir", folders[0], "--dir", folders[1], "--dir", folders[2], file]);
+    let is_refused = all.stderr.contains("No backup can keep all writes");
+    let warning = format!("The backup lacks the last writes in {}.", folders[2]);
+    assert!(is_refused || all.stdout.contains(&warning), "{all:?}");
+}
