@@ -97,6 +97,7 @@ pub(crate) async fn run(
     let server = Arc::new(server);
     tokio::spawn(framework::exposure::watch(Arc::clone(&server)));
     tokio::spawn(framework::cut_off::watch(Arc::clone(&server)));
+    tokio::spawn(framework::leader_probe::watch(Arc::clone(&server)));
     tokio::spawn(removal::watch(Arc::clone(&server)));
     if options.security.require_root {
         tokio::spawn(root::create(Arc::clone(&server), security.root_password_hash.is_some()));

@@ -19,7 +19,7 @@ use tokio::{sync::watch, time::sleep};
 use crate::{CommonServer, Isolation, error::ApiError};
 
 /// How often the node is checked for a leader.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Since when the node has been isolated. Receivers are notified on every check during a dismissal, and at no other
 /// time.

@@ -4,7 +4,7 @@
 //! still report its status and that list, marked with the reason for the isolation, because operators need both most
 //! when a cluster has no majority.
 
-use std::sync::PoisonError;
+use std::sync::{PoisonError, atomic::Ordering};
 
 use crate::{error::ApiError, node_server::CommonServer};
 
@@ -55,14 +55,15 @@ impl Isolation {
 }
 
 impl CommonServer {
-    /// Why the node is out of contact with its cluster; `None` while it has a leader. A node of a leaderless system is
-    /// isolated only if it is fenced: see also [`Exclusion`](crate::Exclusion).
+    /// Why the node is out of contact with its cluster; `None` while it has a leader that it can reach. A node of a
+    /// leaderless system is isolated only if it is fenced: see also [`Exclusion`](crate::Exclusion).
     #[must_use]
     pub fn isolation(&self) -> Option<Isolation> {
         if self.node.bootstrap().is_fenced {
             return Some(Isolation::Fenced);
         }
-        if self.node.replica()?.status().leader.is_some() {
+        let has_leader = self.node.replica()?.status().leader.is_some();
+        if has_leader && !self.is_leader_unreachable.load(Ordering::Relaxed) {
             return None;
         }
         Some(*self.leaderless_cause.lock().unwrap_or_else(PoisonError::into_inner))

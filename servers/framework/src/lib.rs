@@ -30,6 +30,7 @@ mod half_close;
 pub mod handshake;
 pub mod head_timeout;
 mod isolation;
+pub mod leader_probe;
 pub mod level;
 mod limits;
 pub mod members;

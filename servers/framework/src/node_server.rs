@@ -133,6 +133,8 @@ pub struct CommonServer {
     /// The isolation to report while the node has no leader.
     pub(crate) leaderless_cause: Mutex<Isolation>,
     pub(crate) isolated_since: IsolatedSince,
+    /// True if the leader's messages arrive, but it responds to none of this node's requests.
+    pub(crate) is_leader_unreachable: AtomicBool,
 }
 
 /// Counters for connections and requests.
@@ -205,6 +207,7 @@ impl CommonServer {
             is_open: AtomicBool::new(true),
             leaderless_cause: Mutex::new(Isolation::NoLeader),
             isolated_since: IsolatedSince::default(),
+            is_leader_unreachable: AtomicBool::new(false),
         }
     }
 

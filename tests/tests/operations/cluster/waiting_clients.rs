@@ -142,6 +142,31 @@ fn consumers_of_the_queue_are_sent_away_and_served_again_after_the_partition() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn consumers_are_sent_away_from_a_follower_that_hears_its_leader_but_cannot_send_to_it() {
+    let (mut cluster, ports) =
+        start("waiting-one-way", &["--system", "queue"], Some("--beanstalkd-address"));
+    cluster.transfer_leadership(2);
+    let reserve = begin(ports[FIRST], "reserve\r\n");
+    let long_poll = begin_http(&cluster, "GET", "/dequeue?wait=60", "");
+    wait_for_consumers(&cluster, 2);
+
+    cluster.network().cut(FIRST, 1);
+    cluster.network().cut(FIRST, 2);
+    assert_eq!(read_to_end(reserve), "");
+    expect_dismissal(long_poll);
+    assert_eq!(cluster.status(FIRST).unwrap()["isolation"], "no-leader");
+
+    heal(&mut cluster);
+    wait_until("the node reaches its leader", || {
+        cluster.status(FIRST).is_some_and(|status| status["isolation"].is_null())
+    });
+    let reserve = begin(ports[FIRST], "reserve\r\n");
+    put_task(&cluster, "default");
+    assert!(read_line(&reserve).starts_with("RESERVED "));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_worker_command_and_the_rust_client_move_to_the_majority() {
     let (mut cluster, _) = start("waiting-workers", &["--system", "queue"], None);
     let (_worker, taking) = at_first_node(&mut cluster, |cluster, addresses| {
