@@ -1,7 +1,7 @@
 //! The file `controls` in the folder of a running cluster. With it, `archipel fault` finds the controls.
 
 use std::{
-    fs,
+    fs::{self, File},
     io::{self, Write},
     path::{Path, PathBuf},
 };
@@ -9,6 +9,9 @@ use std::{
 use super::Access;
 
 const FILE: &str = "controls";
+
+/// The file that `archipel up` and `archipel lab up` keep locked while they run in its folder.
+pub const LOCK_FILE: &str = "up.lock";
 
 /// The file, which is removed when this value is dropped.
 #[derive(Debug)]
@@ -27,7 +30,11 @@ impl AccessFile {
 
     /// The access to the controls of the cluster in `folder`; `None` if it is not running.
     pub fn read(folder: &Path) -> Option<Access> {
-        fs::read_to_string(folder.join(FILE)).ok()?.parse().ok()
+        let access = fs::read_to_string(folder.join(FILE)).ok()?.parse().ok()?;
+        // The copy of a running cluster's folder contains the access to the original, but nobody holds its lock.
+        let is_unlocked =
+            File::open(folder.join(LOCK_FILE)).is_ok_and(|lock| lock.try_lock_shared().is_ok());
+        if is_unlocked { None } else { Some(access) }
     }
 }
 

@@ -11,7 +11,7 @@ mod access_file;
 mod action;
 
 pub use access::{Access, Sender, sender};
-pub use access_file::AccessFile;
+pub use access_file::{AccessFile, LOCK_FILE};
 pub use action::{Action, ActionKind};
 
 /// The folder of the cluster of `archipel up`, unless an option names another one.

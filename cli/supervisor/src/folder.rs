@@ -8,6 +8,7 @@ use std::{
 };
 
 use command::exit::{CommandError, CommandResult};
+use controls::LOCK_FILE;
 use node::{
     PEER_PORT_OFFSET,
     system::{self, System},
@@ -17,7 +18,6 @@ use toml::{Table, Value};
 use crate::options::UpOptions;
 
 const CLUSTER_FILE: &str = "cluster.toml";
-const LOCK_FILE: &str = "up.lock";
 /// The highest port for the first node that still leaves enough ports for the other nodes.
 const LAST_FIRST_PORT: u16 = 65_000;
 const HEADER: &str =

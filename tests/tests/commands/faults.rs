@@ -182,6 +182,15 @@ fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
     let _up = Up::start(folder.path(), port, 1, &[]);
     let controls = Controls::of(&folder);
     assert_eq!(controls.with_token("GET /").status, 200);
+
+    // The token in a copy of the folder does not lead `archipel fault` to the original.
+    let copy = Folder::new("controls-copy");
+    for file in ["controls", "up.lock"] {
+        fs::copy(folder.join(file), copy.join(file)).unwrap();
+    }
+    assert_eq!(fault(&copy, &["list"]).0, Some(3));
+    assert_eq!(fault(&folder, &["list"]).0, Some(0));
+
     let stop = r#"{"action":"stop","nodes":["node1"]}"#;
     for headers in ["", "authorization: Bearer x\r\n"] {
         assert_eq!(controls.send("POST /actions", headers, stop).status, 401, "{headers}");

@@ -36,7 +36,7 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
-use controls::{Access, AccessFile};
+use controls::{Access, AccessFile, LOCK_FILE};
 use folder::{CourseError, LearnerFolder};
 use framework::server::{listen, wait_for_stop};
 use node_tester::translate;
@@ -212,7 +212,7 @@ fn lock(own_folder: &Path) -> io::Result<Option<File>> {
         .write(true)
         .create(true)
         .truncate(false)
-        .open(own_folder.join("up.lock"))?;
+        .open(own_folder.join(LOCK_FILE))?;
     // Some network drives do not support locks, so only `WouldBlock` counts as another running system.
     Ok((!matches!(file.try_lock(), Err(TryLockError::WouldBlock))).then_some(file))
 }
