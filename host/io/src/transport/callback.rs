@@ -23,7 +23,7 @@ pub const NOT_AT_ADDRESS: &str = "does not answer at the member's address";
 
 /// What a node says about itself, after its name, if its original answers at its address.
 pub const ADDRESS_TAKEN: &str =
-    "runs on a copy of a data folder whose member is running at its own address";
+    "runs on a copy of a data folder whose member has answered at its own address";
 
 /// Whether this node may call the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -145,7 +145,8 @@ fn check_memory(report: &NodeReport) -> Option<Finding> {
     let finding = Finding::problem(
         "little-memory",
         format!(
-            "The data of {} does not fit into its {} MiB of memory, so some requests wait for the disk.",
+            "Not all data of {} is in its {} MiB of memory, so some requests wait for the disk. After a deletion or a \
+             burst of large requests, the node needs a few minutes to reload what fits.",
             report.name(),
             memory.limit_mib
         ),
