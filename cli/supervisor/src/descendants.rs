@@ -41,11 +41,12 @@ impl Descendants {
     /// Remembers new descendants before they can become orphans. Never returns. Cancel safe.
     pub async fn follow(&mut self) -> Infallible {
         if ADOPTS_ORPHANS {
-            pending::<()>().await;
-        }
-        loop {
-            sleep(FOLLOW_INTERVAL).await;
-            self.list();
+            pending().await
+        } else {
+            loop {
+                sleep(FOLLOW_INTERVAL).await;
+                self.list();
+            }
         }
     }
 

@@ -10,8 +10,6 @@ use std::{
     thread,
 };
 
-use tokio::runtime::Builder;
-
 use super::{
     draw,
     endpoint::Endpoint,
@@ -21,7 +19,7 @@ use super::{
     run::{Difference, Pair},
 };
 use crate::{
-    etcd::servers::{Cluster, Program},
+    etcd::servers::{Cluster, Program, block_on_long},
     support::shrink::shrink,
 };
 
@@ -99,8 +97,7 @@ pub(crate) fn run(
         let second = Cluster::new(plan.second, plan.members).start_with(options);
         (first.join().expect("etcd starts"), second)
     });
-    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
+    block_on_long(async {
         let first = &first.url(0);
         let second = &second.url(0);
         let (first, second) = tokio::join!(Endpoint::connect(first), Endpoint::connect(second));
