@@ -77,6 +77,8 @@ use command::{
     stop_signals, table,
 };
 use serde_json::json;
+// `Cargo.toml` explains why the program names these two packages.
+use {memchr as _, once_cell as _};
 
 use arguments::{Arguments, Command, ParsedArguments};
 
