@@ -1,8 +1,8 @@
 //! [`Isolation`]: why a running node is out of contact with its cluster.
 //!
-//! An isolated node must never name a leader, or return a definite error that is based on its own member list. It must
-//! still report its status and that list, marked with the reason for the isolation, because operators need both most
-//! when a cluster has no majority.
+//! An isolated node must never name a leader that it does not hear, or return a definite error that is based on its own
+//! member list. It must still report its status and that list, marked with the reason for the isolation, because
+//! operators need both most when a cluster has no majority.
 
 use std::sync::{PoisonError, atomic::Ordering};
 
