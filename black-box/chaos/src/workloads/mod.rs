@@ -376,32 +376,6 @@ mod tests {
     }
 
     #[test]
-    fn a_write_is_lost_if_the_last_replica_that_had_it_drops_it_before_the_review() {
-        let rule = |reviewed_nodes: &[usize]| {
-            let write = json!({ "type": "write", "key": "k", "value": "a" });
-            let mut operations = vec![completed(0, 0, write, json!({}))];
-            let before = [(0, None), (1, Some("a"))].into_iter();
-            for (node, value) in before.chain(reviewed_nodes.iter().map(|node| (*node, None))) {
-                let read = json!({ "type": "read", "key": "k" });
-                operations.push(completed(operations.len(), node, read, json!({ "value": value })));
-            }
-            let mut workload = create_with(2, "");
-            workload.begin_review(3, true);
-            let circumstances = Circumstances {
-                is_overdue: false,
-                waited_from: Duration::ZERO,
-                first_fault: Duration::MAX,
-            };
-            match workload.check(&operations, circumstances) {
-                Err(Stop::Violated(violation)) => violation.rule.name(),
-                other => panic!("{other:?}"),
-            }
-        };
-        assert_eq!(rule(&[0, 1]), "lost-write");
-        assert_eq!(rule(&[0]), "stale-read", "the second node may still have the write");
-    }
-
-    #[test]
     fn the_queue_check_reports_duplicate_deliveries_at_once_and_lost_tasks_after_a_timeout() {
         let put = |task| (json!({ "type": "put", "task": task }), json!({}));
         let take = (json!({ "type": "take" }), json!({ "task": "task-a" }));

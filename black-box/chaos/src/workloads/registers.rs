@@ -528,17 +528,10 @@ fn explain(
         })
         .collect();
     let is_reviewed = later.last().is_some_and(|last| *last >= review_first);
-    // Before the review, a replica may still return the write until it copies the state of a node that has lost it.
-    let last_at_node: BTreeMap<usize, usize> =
-        later.iter().map(|index| (all[*index].node, *index)).collect();
-    let mut final_reads =
-        later.iter().filter(|index| **index >= review_first).chain(last_at_node.values());
-    let write = found(&all[newer]).map_or(Some(newer), writer_of);
-    if let Some(write) = write.filter(|write| all[*write].is_acknowledged_write())
+    if all[newer].is_acknowledged_write()
         && is_reviewed
-        && final_reads.all(|index| found(&all[*index]) == value)
+        && later.iter().all(|index| found(&all[*index]) == value)
     {
-        evidence.push(write);
         evidence.extend(later.last());
         return Finding {
             rule: BrokenRule::LostWrite,
