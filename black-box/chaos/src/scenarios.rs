@@ -153,13 +153,16 @@ impl Scenario {
     }
 }
 
+/// How often [`hit_leader`] tries each node at most.
+const ROUNDS_MAX: usize = 3;
+
 /// Injects a fault into the presumed leader. If the other nodes are unaffected, the guess was wrong and the next node
-/// is tried. A repair may move leadership to a node that was already tried, so a cluster that has failed over before
-/// gets two rounds.
+/// is tried. A repair may move leadership to a node that was already tried, so a cluster that may have held an election
+/// gets up to [`ROUNDS_MAX`] rounds.
 fn hit_leader(trial: &mut Trial<'_>, kind: FaultKind, ms: u64) -> Step {
     let count = trial.all_but(&[]).len();
     let mut tried = Vec::new();
-    let attempts_max = if trial.pace().has_takeover() { 2 * count } else { count };
+    let mut round_began = trial.elapsed();
     loop {
         // Exclude only the nodes that were tried in the current round.
         let leader = trial.leader_other_than(&tried[tried.len() / count * count..])?;
@@ -167,8 +170,17 @@ fn hit_leader(trial: &mut Trial<'_>, kind: FaultKind, ms: u64) -> Step {
         let has_effect = trial.wait_for_takeover(leader)?;
         trial.wait(ms)?;
         tried.push(leader);
-        if has_effect || trial.has_violation() || tried.len() == attempts_max {
+        if has_effect || trial.has_violation() {
             return Ok(());
+        }
+        if tried.len().is_multiple_of(count) {
+            let rounds = tried.len() / count;
+            let may_have_moved =
+                rounds == 1 && trial.pace().has_takeover() || trial.has_paused_since(round_began);
+            if !may_have_moved || rounds == ROUNDS_MAX {
+                return Ok(());
+            }
+            round_began = trial.elapsed();
         }
         trial.recover()?;
     }

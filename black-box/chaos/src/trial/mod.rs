@@ -174,6 +174,19 @@ impl Trial<'_> {
         self.bed.schedule.pace
     }
 
+    /// The time since the trial began.
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.bed.began.elapsed()
+    }
+
+    /// True if, after `since`, no write was acknowledged for as long as an election takes.
+    pub(crate) fn has_paused_since(&self, since: Duration) -> bool {
+        let operations = self.bed.recorder.operations.iter();
+        let writes = operations.filter(|operation| operation.is_acknowledged_write());
+        let times = writes.filter_map(|write| write.ended).filter(|ended| *ended >= since);
+        isolation::contains_election(times.collect())
+    }
+
     /// True if a violation is certain already, so further faults are pointless.
     pub(crate) fn has_violation(&self) -> bool {
         self.bed.watch.violation().is_some()
