@@ -226,5 +226,7 @@ fn a_backup_never_leaves_out_the_last_write_before_a_crash_silently() {
     let all = run(&["backup", "--dir", folders[0], "--dir", folders[1], "--dir", folders[2], file]);
     let is_refused = all.stderr.contains("No backup can keep all writes");
     let warning = format!("The backup lacks the last writes in {}.", folders[2]);
-    assert!(is_refused || all.stdout.contains(&warning), "{all:?}");
+    // After an election between the snapshots and the crash, the third node's log can still be the most up to date.
+    let is_complete = all.stdout.contains("with 2 changes");
+    assert!(is_refused || is_complete || all.stdout.contains(&warning), "{all:?}");
 }
