@@ -7,16 +7,17 @@
 //!   no leader ──── Limits::election_time ───▶ cut off ──── Limits::request_timeout, if longer ───▶ dismissal
 //!   timeouts of waits are held back           Redis' role and etcd's `hasleader`                   waits end
 //! ```
-//! A node that is fenced or removed is in the last state at once.
+//! A node that is fenced or removed is in the last state at once. A follower that is
+//! [left behind](crate::leader_probe) passes through the same states as a node without a leader.
 
 use std::{
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
     time::{Duration, Instant},
 };
 
 use tokio::{sync::watch, time::sleep};
 
-use crate::{CommonServer, Isolation, error::ApiError};
+use crate::{CommonServer, error::ApiError};
 
 /// How often the node is checked for a leader.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -31,7 +32,8 @@ pub struct DismissedError;
 
 impl From<DismissedError> for ApiError {
     fn from(_: DismissedError) -> Self {
-        let message = "This node has lost contact with the cluster, so waiting here is of no use. Use another node.";
+        let message = "This node has lost contact with the cluster or has fallen behind, so waiting here is of no use. \
+                       Use another node.";
         Self::unavailable("no_leader", message)
     }
 }
@@ -39,7 +41,7 @@ impl From<DismissedError> for ApiError {
 /// Keeps track of how long the node has been isolated, as long as it runs.
 pub async fn watch(server: Arc<CommonServer>) {
     while !server.node.is_stopped() {
-        let is_isolated = server.isolation().is_some();
+        let is_isolated = server.misses_commits();
         server.isolated_since.send_if_modified(|since| {
             *since = is_isolated.then(|| since.unwrap_or_else(Instant::now));
             false
@@ -52,7 +54,8 @@ pub async fn watch(server: Arc<CommonServer>) {
 }
 
 impl CommonServer {
-    /// True if the node has had no leader for longer than an election takes, or will never have one again.
+    /// True if the node has had no leader, or has been left behind, for longer than an election takes; or if it will
+    /// never have a leader again.
     #[must_use]
     pub fn is_cut_off(&self) -> bool {
         self.is_isolated_for(self.limits.election_time)
@@ -66,13 +69,16 @@ impl CommonServer {
     }
 
     fn is_isolated_for(&self, duration: Duration) -> bool {
-        match self.isolation() {
-            None => false,
-            Some(Isolation::NoLeader) => {
-                self.isolated_since.borrow().is_some_and(|since| since.elapsed() >= duration)
-            }
-            Some(_) => true,
+        if self.permanent_isolation().is_some() {
+            return true;
         }
+        self.misses_commits()
+            && self.isolated_since.borrow().is_some_and(|since| since.elapsed() >= duration)
+    }
+
+    /// True if the cluster may be committing entries that do not reach this node.
+    fn misses_commits(&self) -> bool {
+        self.isolation().is_some() || self.is_left_behind.load(Ordering::Relaxed)
     }
 
     /// Waits until clients that wait must be sent away. Cancel safe.
@@ -91,7 +97,7 @@ impl CommonServer {
     /// # Errors
     /// If the client must be sent away instead.
     pub async fn confirm_timeout(&self) -> Result<(), DismissedError> {
-        while self.isolation().is_some() {
+        while self.misses_commits() {
             if self.dismisses_waiters() || self.node.is_stopped() {
                 return Err(DismissedError);
             }

@@ -135,6 +135,8 @@ pub struct CommonServer {
     pub(crate) isolated_since: IsolatedSince,
     /// True if the leader's messages arrive, but it responds to none of this node's requests.
     pub(crate) is_leader_unreachable: AtomicBool,
+    /// True if the cluster commits entries that this node's disk does not take.
+    pub(crate) is_left_behind: AtomicBool,
 }
 
 /// Counters for connections and requests.
@@ -208,6 +210,7 @@ impl CommonServer {
             leaderless_cause: Mutex::new(Isolation::NoLeader),
             isolated_since: IsolatedSince::default(),
             is_leader_unreachable: AtomicBool::new(false),
+            is_left_behind: AtomicBool::new(false),
         }
     }
 

@@ -138,8 +138,8 @@ async fn wait_for_end(
 
 /// The status is not 503, which would say that the order was not placed.
 fn unknown_result(_: DismissedError) -> ApiError {
-    let message = "The order was placed, but this node has lost contact with the cluster, and cannot tell its result. \
-                   Repeat the request at another node.";
+    let message = "The order was placed, but this node has lost contact with the cluster or has fallen behind, and \
+                   cannot tell its result. Repeat the request at another node.";
     ApiError::new(StatusCode::GATEWAY_TIMEOUT, "unknown", message)
 }
 

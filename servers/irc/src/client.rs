@@ -162,8 +162,8 @@ impl Client {
                 }
                 () = sleep_until_deadline(has_unread.then_some(may_ping_at)) => self.ping_if_needed(false),
                 _ = server.wait_for_dismissal() => {
-                    self.connection.put_line("ERROR :This node has lost contact with the cluster. Reconnect to \
-                                              another node.");
+                    self.connection.put_line("ERROR :This node has lost contact with the cluster or has fallen behind. \
+                                              Reconnect to another node.");
                     return Err(Disconnect::Lost);
                 }
                 () = wait_for_stop(&mut stop) => {

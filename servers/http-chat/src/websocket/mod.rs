@@ -183,7 +183,8 @@ impl Client {
                     Box::pin(self.send_heartbeat()).await
                 }
                 _ = server.wait_for_dismissal() => {
-                    let why = "This node has lost contact with the cluster. Your messages would not be delivered.";
+                    let why = "This node has lost contact with the cluster or has fallen behind. Your messages would \
+                               not be delivered.";
                     Box::pin(self.redirect(why)).await;
                     return Disconnect::Lost;
                 }

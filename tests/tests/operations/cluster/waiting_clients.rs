@@ -1,4 +1,5 @@
-//! Clients that wait at a partitioned node are sent away, and move to another node. An election disturbs none of them.
+//! Clients that wait at a node that is partitioned or left behind are sent away, and move to another node. An election
+//! disturbs none of them.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -16,7 +17,13 @@ use harness::{
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use crate::chat::websocket_client::WebSocketClient;
+use crate::{
+    chat::websocket_client::WebSocketClient,
+    operations::disks::{
+        full::{OPTIONS, SmallDisk, VALUE_BYTES},
+        hanging::Frozen,
+    },
+};
 
 /// The node that is partitioned.
 const FIRST: usize = 0;
@@ -163,6 +170,86 @@ fn consumers_are_sent_away_from_a_follower_that_hears_its_leader_but_cannot_send
     let reserve = begin(ports[FIRST], "reserve\r\n");
     put_task(&cluster, "default");
     assert!(read_line(&reserve).starts_with("RESERVED "));
+}
+
+/// Starts a queue that the third node leads, and a consumer of each protocol at the first node.
+fn start_consumers_at_follower(cluster: &mut Cluster) -> (TcpStream, TcpStream) {
+    let ports = cluster.add_ports("--beanstalkd-address");
+    cluster.add_options(&[OPTIONS, ["--system", "queue"]].concat());
+    cluster.start_all();
+    cluster.transfer_leadership(2);
+    let reserve = begin(ports[FIRST], "reserve\r\n");
+    let long_poll = begin_http(cluster, "GET", "/dequeue?wait=60", "");
+    wait_for_consumers(cluster, 2);
+    (reserve, long_poll)
+}
+
+/// Sends the leader a large task for which nobody waits. Its outcome does not matter.
+fn put_ballast(cluster: &Cluster) {
+    let task = json!({ "type": "t", "payload": "x".repeat(VALUE_BYTES), "queue": "ballast" });
+    let _ = cluster.client_without_retries(2).post("/task", &task);
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn consumers_are_sent_away_from_a_follower_whose_disk_is_full() {
+    let mut cluster = Cluster::new("waiting-full", 3);
+    let disk = SmallDisk::mount(&mut cluster, 100);
+    let (reserve, long_poll) = start_consumers_at_follower(&mut cluster);
+
+    disk.fill();
+    wait_until("the log is full", || {
+        put_ballast(&cluster);
+        cluster.nodes[FIRST].lines().contains("this node accepts no writes")
+    });
+    put_task(&cluster, "default");
+    assert_eq!(read_to_end(reserve), "");
+    expect_dismissal(long_poll);
+
+    disk.make_room();
+    wait_until("the node lets consumers wait again", || {
+        get(cluster.nodes[FIRST].client_port, "/dequeue?wait=1&queue=empty").status == 204
+    });
+    cluster.kill_all();
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn consumers_are_sent_away_from_a_follower_whose_disk_hangs() {
+    let mut cluster = Cluster::new("waiting-hanging", 3);
+    let disk = SmallDisk::format(&mut cluster, "ext4", 320);
+    cluster.add_options(&["--memory-mib", "256"]);
+    let (reserve, _) = start_consumers_at_follower(&mut cluster);
+
+    let frozen = Frozen::freeze(&disk.path);
+    let applied = |index| cluster.status(index).unwrap()["applied"].as_u64().unwrap();
+    reserve.set_nonblocking(true).unwrap();
+    wait_until("the connection is closed", || {
+        // The follower keeps up for as long as its memory holds the entries.
+        if applied(2) <= applied(FIRST) + 5 {
+            put_ballast(&cluster);
+        }
+        matches!(reserve.peek(&mut [0]), Ok(0))
+    });
+    expect_dismissal(begin_http(&cluster, "GET", "/dequeue?wait=60", ""));
+    drop(frozen);
+    cluster.kill_all();
+}
+
+/// No other node could serve them.
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn consumers_keep_waiting_if_all_disks_are_full() {
+    let mut cluster = Cluster::new("waiting-all-full", 3);
+    let disks = [0, 1, 2].map(|index| SmallDisk::mount_for(&mut cluster, index, 100));
+    let (reserve, _) = start_consumers_at_follower(&mut cluster);
+
+    wait_until("the disks are full", || {
+        disks.iter().for_each(SmallDisk::fill);
+        (0..3).all(|index| cluster.status(index).is_some_and(|status| status["diskFull"] == true))
+    });
+    expect_silence(Duration::from_secs(15), &[&reserve]);
+    cluster.kill_all();
 }
 
 #[test]

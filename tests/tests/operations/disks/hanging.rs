@@ -16,10 +16,10 @@ use crate::{operations::disks::full::SmallDisk, support::report::report};
 const HANGS_FOR: Duration = Duration::from_secs(6);
 
 /// A file system whose writes wait until this value is dropped.
-struct Frozen(PathBuf);
+pub(crate) struct Frozen(PathBuf);
 
 impl Frozen {
-    fn freeze(path: &Path) -> Self {
+    pub(crate) fn freeze(path: &Path) -> Self {
         run(command("fsfreeze").arg("--freeze").arg(path)).success();
         Self(path.to_owned())
     }

@@ -3,7 +3,7 @@
 pub(crate) mod damage;
 mod file_systems;
 pub(crate) mod full;
-mod hanging;
+pub(crate) mod hanging;
 #[cfg(target_os = "linux")]
 mod recovery;
 pub(crate) mod reserve;
