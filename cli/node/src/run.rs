@@ -86,14 +86,7 @@ pub(crate) async fn run(
     let scheme = if security.credentials.is_some() { "https" } else { "http" };
     // A signal that comes while the process begins to listen is lost, so it listens before anybody hears that it runs.
     let stop_signals = stop_signals.map_or_else(StopSignals::listen, Ok)?;
-    tracing::info!(
-        "{}, a node of {}, is ready for clients at {scheme}://{} and for other nodes at {}. Its data is in {}.",
-        options.name,
-        options.system,
-        addresses.client,
-        addresses.peer,
-        folder.display()
-    );
+    status_log::log_start(options, &addresses, scheme, &running.node);
     let server = Arc::new(server);
     tokio::spawn(framework::exposure::watch(Arc::clone(&server)));
     tokio::spawn(framework::cut_off::watch(Arc::clone(&server)));

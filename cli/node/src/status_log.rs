@@ -1,4 +1,4 @@
-//! Logs changes of a node's status: leader, term, members, a full disk.
+//! Logs a node's start, and changes of its status: leader, term, members, a full disk.
 
 use std::{sync::Arc, time::Duration};
 
@@ -6,6 +6,11 @@ use framework::{LeaderlessNode, NodeKind};
 use kernel::{ClusterId, NodeId, Role, Term};
 use raft::Status;
 use tokio::time::sleep;
+
+use crate::{
+    options::NodeOptions,
+    plan::{self, Addresses},
+};
 
 /// How often to read the status.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -22,6 +27,41 @@ struct LoggedState {
     members: Vec<NodeId>,
     disk_full: bool,
     uncertain: bool,
+}
+
+/// Logs where the node listens, and warns if the other members will call it somewhere else.
+pub(crate) fn log_start(
+    options: &NodeOptions,
+    addresses: &Addresses,
+    scheme: &str,
+    node: &NodeKind,
+) {
+    let name = &options.name;
+    let other_address = stored_peer_address(name, node).filter(|stored| *stored != addresses.peer);
+    let state = if other_address.is_some() { "listens" } else { "is ready" };
+    tracing::info!(
+        "{name}, a node of {}, {state} for clients at {scheme}://{} and for other nodes at {}. Its data is in {}.",
+        options.system,
+        addresses.client,
+        addresses.peer,
+        plan::folder(options).display()
+    );
+    if let Some(stored) = other_address {
+        tracing::warn!(
+            "The other members call {name} at {stored}. Unless that address leads to this process, the node never \
+             becomes ready: start it at that address, or see `archipel docs copies`."
+        );
+    }
+}
+
+/// The address at which other members call the member with this name; `None` if there are no others.
+fn stored_peer_address(name: &str, node: &NodeKind) -> Option<String> {
+    let members = node.membership().members;
+    if members.len() < 2 {
+        return None;
+    }
+    let member = members.into_values().find(|member| member.name == name)?;
+    Some(member.peer_address)
 }
 
 /// Logs each change, for as long as the node runs.

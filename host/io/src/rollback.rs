@@ -46,7 +46,7 @@ pub const fn fence_advice(fence: Fence) -> &'static str {
     match fence {
         Fence::OldCopy => {
             "It may have forgotten votes and acknowledged writes, and deleting the file `old-copy` can lose them for \
-             good. See `archipel docs copies`."
+             good. If its current folder still exists, start the node on that folder. See `archipel docs copies`."
         }
         Fence::Diverged => {
             "Most members were probably restored from older copies. Keep this node's data folder, which may be the \
