@@ -13,7 +13,7 @@ use std::{
 
 use command::exit::{CommandError, CommandResult, Exit};
 use host_io::{
-    FolderIdentity, HostConfig, LogEnd, StartError, StartMode, StoppedNode,
+    FolderIdentity, HostConfig, LastWrites, LogEnd, StartError, StartMode, StoppedNode,
     backup::{BackupEncoder, BackupHeader, Row, TableRows},
 };
 use http_dynamo::backup::JoinedTables;
@@ -66,7 +66,11 @@ pub(super) fn back_up(
     };
     let position = identities.iter().position(|identity| identity.node == stopped.node);
     let from = folders[position.expect("its folder was read")].display().to_string();
-    let warnings = [discarded_writes(folders, &stopped.logs), missing_majority(&stopped)];
+    let warnings = [
+        discarded_writes(folders, &stopped.logs),
+        unverified_writes(folders, &stopped.logs),
+        missing_majority(&stopped),
+    ];
     let missing_writes = warnings.into_iter().flatten().reduce(|all, next| format!("{all} {next}"));
     Ok(FinishedBackup { file, from, origin, summary, missing_writes })
 }
@@ -196,17 +200,29 @@ fn check_one_history(folders: &[PathBuf], logs: &[LogEnd]) -> CommandResult<()> 
 /// A warning if other folders contain writes that the backup lacks. The logs do not show whether those writes were
 /// acknowledged.
 fn discarded_writes(folders: &[PathBuf], logs: &[LogEnd]) -> Option<String> {
-    let others = folders.iter().zip(logs).filter(|(_, log)| log.has_discarded_writes);
-    let others: Vec<String> = others.map(|(folder, _)| folder.display().to_string()).collect();
-    if others.is_empty() {
-        return None;
-    }
+    let others = folders_with(LastWrites::Discarded, folders, logs)?;
     Some(format!(
-        "The backup lacks the last writes in {}. If a node has been started on an older copy of its folder, they may \
-         be acknowledged writes: follow \"The members have diverged\" in `archipel docs copies`. Otherwise no client \
-         was told that they succeeded, because a later leader has replaced them.",
-        enumerate(&others)
+        "The backup lacks the last writes in {others}. If a node has been started on an older copy of its folder, they \
+         may be acknowledged writes: follow \"The members have diverged\" in `archipel docs copies`. Otherwise no \
+         client was told that they succeeded, because a later leader has replaced them."
     ))
+}
+
+/// A warning if other folders are so far behind that their writes cannot be looked up in the chosen log.
+fn unverified_writes(folders: &[PathBuf], logs: &[LogEnd]) -> Option<String> {
+    let others = folders_with(LastWrites::Unknown, folders, logs)?;
+    Some(format!(
+        "The last writes in {others} cannot be compared with the backup, because the newest log has been compacted \
+         beyond them. That is harmless unless a node has been started on an older copy of its folder: in that case, \
+         follow \"The members have diverged\" in `archipel docs copies`."
+    ))
+}
+
+/// The folders whose last writes are in this state, as a list for a sentence; `None` if there are none.
+fn folders_with(state: LastWrites, folders: &[PathBuf], logs: &[LogEnd]) -> Option<String> {
+    let selected = folders.iter().zip(logs).filter(|(_, log)| log.last_writes == state);
+    let paths: Vec<String> = selected.map(|(folder, _)| folder.display().to_string()).collect();
+    (!paths.is_empty()).then(|| enumerate(&paths))
 }
 
 /// A warning if the folders are not those of a majority, so that acknowledged writes may be missing.

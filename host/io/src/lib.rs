@@ -116,7 +116,7 @@ pub use rollback::{DIVERGED, OLD_COPY, fence_advice, fence_reason, stored_fence}
 pub use running::{Running, lower_priority};
 pub use start::{Boot, Hosted, create_with_tables, start};
 pub use start_error::{REPLACE_NODE_ADVICE, StartError, is_transient, listen_advice};
-pub use stopped_node::{LogEnd, StoppedNode, check_folder, read_stopped_nodes};
+pub use stopped_node::{LastWrites, LogEnd, StoppedNode, check_folder, read_stopped_nodes};
 pub use timing::{Times, Timing};
 pub use traces::{
     Span, TraceContext, TracedWork, Traces, current_trace_context, with_trace_context,

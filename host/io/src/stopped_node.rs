@@ -48,10 +48,71 @@ pub struct LogEnd {
     pub last_write_ms: Option<u64>,
     /// True if it has committed entries that the most up-to-date log lacks. Only a rollback of other nodes causes that.
     pub has_diverged: bool,
-    /// True if the most up-to-date log lacks its last command. A deposed leader leaves such commands behind, which
-    /// nobody has acknowledged. After a rollback of other nodes they may be acknowledged writes, because a node records
-    /// a commit only some time later.
-    pub has_discarded_writes: bool,
+    /// Whether the most up-to-date log contains its last commands.
+    pub last_writes: LastWrites,
+}
+
+/// What the most up-to-date log shows about the last commands in another log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LastWrites {
+    /// It contains them.
+    Kept,
+    /// It lacks them. A deposed leader leaves such commands behind, which nobody has acknowledged. After a rollback of
+    /// other nodes they may be acknowledged writes, because a node records a commit only some time later.
+    Discarded,
+    /// It has been compacted beyond them, so it shows nothing.
+    Unknown,
+}
+
+/// What is kept of each log until the most up-to-date one is known.
+struct LogSummary {
+    last: ComparedEntry,
+    last_committed: ComparedEntry,
+    last_write: Option<Entry>,
+    fence: Option<Fence>,
+}
+
+impl LogSummary {
+    fn of(data: &StoppedNodeData, fence: Option<Fence>) -> Self {
+        let commit = data.commit.max(data.meta.applied.index).min(data.last.index);
+        let last_write = data.entries.iter().rfind(|entry| entry.kind() == EntryKind::Command);
+        Self {
+            last: ComparedEntry::at(data, data.last.index),
+            last_committed: ComparedEntry::at(data, commit),
+            last_write: last_write.cloned(),
+            fence,
+        }
+    }
+
+    fn compare_with(&self, longest: &StoppedNodeData) -> LogEnd {
+        // Where the logs no longer overlap, only the node's own finding is left.
+        let has_found_divergence = self.fence == Some(Fence::Diverged);
+        LogEnd {
+            last: self.last.id,
+            last_write_ms: self.last_write.as_ref().map(|entry| entry.head().wall_ms),
+            has_diverged: self
+                .last_committed
+                .is_missing_from(longest)
+                .unwrap_or(has_found_divergence),
+            last_writes: self.last_writes_in(longest),
+        }
+    }
+
+    fn last_writes_in(&self, longest: &StoppedNodeData) -> LastWrites {
+        // Two logs that share an entry also share all entries before it (§5.3), compacted or not.
+        let is_shared = |entry: &ComparedEntry| entry.is_missing_from(longest) == Some(false);
+        if is_shared(&self.last) {
+            return LastWrites::Kept;
+        }
+        let last_write = self.last_write.as_ref().map(ComparedEntry::of);
+        let is_committed = |write: &ComparedEntry| write.id.index <= self.last_committed.id.index;
+        let witness = last_write.as_ref().filter(|write| !is_committed(write));
+        match witness.unwrap_or(&self.last_committed).is_missing_from(longest) {
+            Some(false) => LastWrites::Kept,
+            Some(true) => LastWrites::Discarded,
+            None => LastWrites::Unknown,
+        }
+    }
 }
 
 /// An entry of one log, to look for in another log.
@@ -66,9 +127,8 @@ impl ComparedEntry {
         Self { id: entry.id(), entry: Some(entry.clone()) }
     }
 
-    /// The last entry that a node has recorded as committed.
-    fn last_committed(data: &StoppedNodeData) -> Self {
-        let index = data.commit.max(data.meta.applied.index).min(data.last.index);
+    /// The entry at `index`, or the last compacted one if the log begins after `index`.
+    fn at(data: &StoppedNodeData, index: Index) -> Self {
         data.entry_at(index).map_or(Self { id: data.base, entry: None }, Self::of)
     }
 
@@ -100,7 +160,7 @@ pub fn read_stopped_nodes<S: StateMachine>(
 ) -> Result<StoppedNode, StartError> {
     let mut folders = Vec::new();
     let mut certain: Vec<(NodeId, DiskId)> = Vec::new();
-    let mut ends = Vec::new();
+    let mut summaries = Vec::new();
     let mut longest: Option<(usize, StoppedNodeData)> = None;
     for (position, config) in configs.iter().enumerate() {
         let folder = Folder::open_read_only(config)?;
@@ -110,14 +170,7 @@ pub fn read_stopped_nodes<S: StateMachine>(
             certain.push((config.node, folder.identity().disk));
         }
         folders.push(folder);
-        let last_write = data.entries.iter().rfind(|entry| entry.kind() == EntryKind::Command);
-        let end = LogEnd {
-            last: data.last,
-            last_write_ms: last_write.map(|entry| entry.head().wall_ms),
-            has_diverged: fence == Some(Fence::Diverged),
-            has_discarded_writes: false,
-        };
-        ends.push((end, ComparedEntry::last_committed(&data), last_write.map(ComparedEntry::of)));
+        summaries.push(LogSummary::of(&data, fence));
         // Logs are compared as in an election: by the last term, then by length (§5.4.1).
         if longest.as_ref().is_none_or(|(_, longest)| longest.last < data.last) {
             longest = Some((position, data));
@@ -125,14 +178,7 @@ pub fn read_stopped_nodes<S: StateMachine>(
     }
     let (position, data) = longest.expect("there is at least one folder");
     let config = &configs[position];
-    let compare = |(end, committed, last_write): (LogEnd, ComparedEntry, Option<ComparedEntry>)| {
-        // Where the logs no longer overlap, only the node's own finding is left.
-        let has_diverged = committed.is_missing_from(&data).unwrap_or(end.has_diverged);
-        let has_discarded_writes =
-            last_write.is_some_and(|write| write.is_missing_from(&data) == Some(true));
-        LogEnd { has_diverged, has_discarded_writes, ..end }
-    };
-    let logs = ends.into_iter().map(compare).collect();
+    let logs = summaries.iter().map(|summary| summary.compare_with(&data)).collect();
     let unreadable = |error| StartError::Tables { error };
     let latest = last_configuration(&data.entries).map_err(unreadable)?;
     let membership = latest.unwrap_or_else(|| data.membership.clone());

@@ -67,6 +67,12 @@ fn copies_that_start_at_other_addresses_change_nothing_in_the_cluster() {
         let copies = start_stray_copies(&cluster, cloned);
         wait_for_finding(&copies[0].address(), finding);
         assert_eq!(get(copies[0].client_port, "/ready").status, 503);
+        if !cloned {
+            let stored = format!("call node1 at 127.0.0.1:{}.", cluster.nodes[0].peer_port);
+            let lines = copies[0].lines();
+            assert!(lines.contains(&stored) && !lines.contains("is ready for"), "{lines}");
+        }
+        assert!(!cluster.nodes[0].lines().contains("never becomes ready"));
         put_key(cluster.nodes[1].client_port, "booking", "Ben");
 
         // The originals now get the start counts that the copies have had.
@@ -229,4 +235,37 @@ fn a_backup_never_leaves_out_the_last_write_before_a_crash_silently() {
     // After an election between the snapshots and the crash, the third node's log can still be the most up to date.
     let is_complete = all.stdout.contains("with 2 changes");
     assert!(is_refused || is_complete || all.stdout.contains(&warning), "{all:?}");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_backup_warns_if_the_newest_log_is_compacted_beyond_the_writes_in_another_folder() {
+    let options = ["--segment-mib", "8", "--retain-mib", "1"];
+    let mut cluster = Cluster::start_steady("diverged-compacted", 3, &options);
+    put_key(cluster.nodes[2].client_port, "booking", "Ada");
+    cluster.wait_until_replicated("booking", "Ada");
+    cluster.nodes[2].kill();
+    let segments = |node: &Node| -> BTreeSet<PathBuf> {
+        let files = fs::read_dir(node.folder.join("log")).unwrap();
+        files.map(|file| file.unwrap().path()).collect()
+    };
+    let first_segments = Vec::from_iter(cluster.nodes[..2].iter().map(segments));
+    let value = "v".repeat(1_000_000);
+    wait_until("both logs are compacted", || {
+        put_key(cluster.nodes[0].client_port, "ballast", &value);
+        let mut logs = cluster.nodes.iter().zip(&first_segments);
+        logs.all(|(node, first)| segments(node).is_disjoint(first))
+    });
+    cluster.kill_all();
+
+    let folders = Vec::from_iter(cluster.nodes.iter().map(|node| node.folder.to_str().unwrap()));
+    let all = cluster.folder.join("all.backup");
+    let all = all.to_str().unwrap();
+    let all = run(&["backup", "--dir", folders[0], "--dir", folders[1], "--dir", folders[2], all]);
+    let warning = format!("The last writes in {} cannot be compared", folders[2]);
+    assert!(all.code == Some(0) && all.stdout.contains(&warning), "{all:?}");
+    let current = cluster.folder.join("current.backup");
+    let current =
+        run(&["backup", "--dir", folders[0], "--dir", folders[1], current.to_str().unwrap()]);
+    assert!(current.code == Some(0) && !current.stdout.contains("last writes"), "{current:?}");
 }
