@@ -175,8 +175,10 @@ fn hit_leader(trial: &mut Trial<'_>, kind: FaultKind, ms: u64) -> Step {
         }
         if tried.len().is_multiple_of(count) {
             let rounds = tried.len() / count;
-            let may_have_moved =
-                rounds == 1 && trial.pace().has_takeover() || trial.has_paused_since(round_began);
+            // A cluster that has elected a leader before gets a second round even if its elections are too quick to
+            // leave a pause in the writes.
+            let has_second_chance = rounds == 1 && trial.pace().has_takeover();
+            let may_have_moved = has_second_chance || trial.has_paused_since(round_began);
             if !may_have_moved || rounds == ROUNDS_MAX {
                 return Ok(());
             }

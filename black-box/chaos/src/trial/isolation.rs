@@ -3,13 +3,13 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Step, Testbed, Trial, crossings, faults, schedule::RESERVE};
+use super::{
+    Step, Testbed, Trial, crossings, faults, schedule::RESERVE, takeover::CONVINCING_TAKEOVER_MIN,
+};
 use crate::{Effect, LeaderFault, config::node_name};
 
 /// How long a node of a leaderless cluster is cut off at least. What it serves earlier may be due to a lease.
 const LEADERLESS_CUT_MIN: Duration = Duration::from_secs(5);
-/// A quicker takeover that was only inferred from a pause in the writes may be a hiccup of a leaderless cluster.
-const CONVINCING_TAKEOVER_MIN: Duration = Duration::from_millis(400);
 /// How long both sides get to contradict each other once the isolated node serves.
 const SPLIT_BRAIN_TIME: Duration = Duration::from_millis(600);
 /// How long to wait for traffic between nodes, which may only poll each other occasionally.
@@ -30,16 +30,6 @@ pub(crate) fn prolong(trial: &mut Trial<'_>) -> Step {
         Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => {}
     }
     wait_for_stopped_message(bed)
-}
-
-/// True if the writes that were acknowledged at these times have a pause that suggests an election. The pause must also
-/// be far longer than the usual one, which a low `rate` lengthens.
-pub(super) fn contains_election(mut times: Vec<Duration>) -> bool {
-    times.sort_unstable();
-    let (Some(first), Some(last)) = (times.first(), times.last()) else { return false };
-    let mean_pause = (*last - *first) / u32::try_from(times.len()).unwrap_or(u32::MAX);
-    let pause_min = CONVINCING_TAKEOVER_MIN.max(5 * mean_pause);
-    times.windows(2).any(|pair| pair[1] - pair[0] >= pause_min)
 }
 
 /// Gives a deposed leader time to notice the partition, which it may do later than its successor.
@@ -98,21 +88,4 @@ fn wait_for_stopped_message(bed: &mut Testbed<'_>) -> Step {
         bed.hold_until(Instant::now() + SILENCE_MAX, has_stopped)?;
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Duration, contains_election};
-
-    #[test]
-    fn only_an_unusually_long_pause_in_the_writes_suggests_an_election() {
-        let suggests_election = |interval_ms: u64, pause_ms: u64| {
-            let time_ms = |write| write * interval_ms + if write < 50 { 0 } else { pause_ms };
-            contains_election((0..100).rev().map(time_ms).map(Duration::from_millis).collect())
-        };
-        assert!(suggests_election(20, 500));
-        assert!(!suggests_election(20, 200));
-        assert!(!suggests_election(500, 500), "the writes are rare anyway");
-        assert!(!contains_election(Vec::new()));
-    }
 }

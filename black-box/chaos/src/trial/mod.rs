@@ -184,7 +184,7 @@ impl Trial<'_> {
         let operations = self.bed.recorder.operations.iter();
         let writes = operations.filter(|operation| operation.is_acknowledged_write());
         let times = writes.filter_map(|write| write.ended).filter(|ended| *ended >= since);
-        isolation::contains_election(times.collect())
+        takeover::contains_election(times.collect())
     }
 
     /// True if a violation is certain already, so further faults are pointless.

@@ -17,6 +17,10 @@ const SHORT_FAULT: Duration = Duration::from_secs(2);
 /// The shortest plausible election. If writes resume sooner after a fault, or within three times their usual latency,
 /// there was no election.
 const ELECTION_MIN: Duration = Duration::from_millis(100);
+/// A quicker takeover that was only inferred from a pause in the writes may be a hiccup of a leaderless cluster.
+pub(super) const CONVINCING_TAKEOVER_MIN: Duration = Duration::from_millis(400);
+/// A pause in the writes is unusual if it is this many times as long as their mean interval.
+const UNUSUAL_PAUSE_FACTOR: u32 = 5;
 /// The minimum interval between the probe writes that detect a takeover. A low `rate` lengthens the interval.
 const PROBE_INTERVAL_MIN: Duration = Duration::from_millis(200);
 /// How many recent operations are examined to determine the cluster's state before a fault.
@@ -365,4 +369,31 @@ fn probe_nodes(bed: &mut Testbed<'_>, limit: Duration) -> Step {
 fn ask_for_leaders(bed: &mut Testbed<'_>) -> Step<Vec<usize>> {
     let answers = questions::ask(bed, Topic::Leader, &bed.unharmed_nodes())?;
     Ok(answers.into_iter().filter(|answer| answer.is_yes).map(|answer| answer.node).collect())
+}
+
+/// True if the writes that were acknowledged at these times have a pause that suggests an election. The pause must also
+/// be far longer than the usual one, which a low `rate` lengthens.
+pub(super) fn contains_election(mut times: Vec<Duration>) -> bool {
+    times.sort_unstable();
+    let (Some(first), Some(last)) = (times.first(), times.last()) else { return false };
+    let mean_pause = (*last - *first) / u32::try_from(times.len()).unwrap_or(u32::MAX);
+    let pause_min = CONVINCING_TAKEOVER_MIN.max(UNUSUAL_PAUSE_FACTOR * mean_pause);
+    times.windows(2).any(|pair| pair[1] - pair[0] >= pause_min)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, contains_election};
+
+    #[test]
+    fn only_an_unusually_long_pause_in_the_writes_suggests_an_election() {
+        let suggests_election = |interval_ms: u64, pause_ms: u64| {
+            let time_ms = |write| write * interval_ms + if write < 50 { 0 } else { pause_ms };
+            contains_election((0..100).rev().map(time_ms).map(Duration::from_millis).collect())
+        };
+        assert!(suggests_election(20, 500));
+        assert!(!suggests_election(20, 200));
+        assert!(!suggests_election(500, 500), "the writes are rare anyway");
+        assert!(!contains_election(Vec::new()));
+    }
 }
