@@ -10,6 +10,7 @@ use std::{
 use serde_json::Value;
 
 use crate::{
+    os::is_in_memory,
     ports::free_port,
     process::{Process, command, last_lines},
     program::program,
@@ -70,6 +71,12 @@ impl Node {
         let mut command = command(&self.program);
         command.args(["node", "--name", &self.name, "--port", &self.client_port.to_string()]);
         command.args(["--peer-port", &self.peer_port.to_string(), "--dir"]).arg(folder);
+        // A node begins by writing two segments of zeros. On a disk, as in the long tests, they keep the default size.
+        let has_segment_size =
+            self.options.iter().any(|option| option.starts_with("--segment-mib"));
+        if is_in_memory(folder) && !has_segment_size {
+            command.args(["--segment-mib", "8"]);
+        }
         command.args(&self.options);
         command
     }

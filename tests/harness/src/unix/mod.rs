@@ -12,4 +12,4 @@ pub use open_files::require_open_files;
 pub use process_state::{command_line, is_paused, is_running};
 pub(crate) use signals::launcher;
 pub use signals::{pause, signal};
-pub(crate) use temporary::temporary_folder;
+pub(crate) use temporary::{is_in_memory, temporary_folder};

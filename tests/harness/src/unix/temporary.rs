@@ -1,7 +1,10 @@
-//! The location of temporary folders. They are kept in memory if there is room, because each node begins by writing 32
+//! The location of temporary folders. They are kept in memory if there is room, because each node begins by writing many
 //! MiB of zeros, and the tests start hundreds of nodes. `TMPDIR` overrides the location; CI sets it for the long tests.
 
-use std::{env, path::PathBuf};
+use std::{
+    env,
+    path::{Path, PathBuf},
+};
 
 use rustix::fs::{StatVfsMountFlags, statvfs};
 
@@ -13,6 +16,10 @@ const MEMORY_BYTES_MIN: u64 = 4 << 30;
 const NO_PROGRAMS: StatVfsMountFlags = StatVfsMountFlags::NOEXEC;
 #[cfg(not(target_os = "linux"))]
 const NO_PROGRAMS: StatVfsMountFlags = StatVfsMountFlags::empty();
+
+pub(crate) fn is_in_memory(folder: &Path) -> bool {
+    folder.starts_with(MEMORY)
+}
 
 pub(crate) fn temporary_folder() -> PathBuf {
     // The folder must allow execution, because some tests write programs and run them.
