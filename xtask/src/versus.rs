@@ -113,6 +113,8 @@ fn build(root: &Path, what: &[&str], arguments: &[&str]) -> Result<Command, Stri
     let folder = crate::target_folder(root).join("release");
     let mut compare = Command::new(folder.join("archipel-compare"));
     compare.args(what).args(arguments).current_dir(root);
+    // `.cargo/config.toml` sets this for the compiler. Redis uses the same allocator, and must run with its defaults.
+    compare.env_remove("MALLOC_CONF");
     if !arguments.iter().any(|arg| matches!(*arg, "--archipel" | "--help" | "-h")) {
         // `archipel` is built on its own, so that it gets the same features as the release build that users get.
         build(["--bin", "archipel"])?;

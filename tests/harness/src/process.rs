@@ -14,8 +14,8 @@ use crate::{
     wait::{TIMEOUT, poll, wait_until},
 };
 
-/// Variables that configure `archipel`. A developer's own values must not reach a test.
-const SETTINGS: [&str; 13] = [
+/// Variables that configure `archipel`, or the allocator of Redis. A developer's own values must not reach a test.
+const SETTINGS: [&str; 14] = [
     "ARCHIPEL_NAME",
     "ARCHIPEL_PEERS",
     "ARCHIPEL_PORT",
@@ -29,6 +29,7 @@ const SETTINGS: [&str; 13] = [
     "ARCHIPEL_USER",
     "LC_ALL",
     "LC_MESSAGES",
+    "MALLOC_CONF",
 ];
 
 /// The number of lines that are shown when a test fails.
