@@ -12,7 +12,8 @@ use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use kernel::{
-    DiskSpace, Entry, EntryId, Incarnation, Index, NodeId, PeerId, Ticket, Wire, checksum::crc32c,
+    DiskSpace, Entry, EntryId, Incarnation, Index, NodeId, PeerId, SnapshotMeta, Ticket, Wire,
+    checksum::crc32c,
 };
 
 use crate::{
@@ -66,6 +67,18 @@ impl Raft {
             } => self.find_namesake(EntryId::from_bytes(id.clone()).ok()?, *ticket),
             _ => None,
         }
+    }
+
+    /// The evidence, if a snapshot beyond the commit index cannot contain the committed entries. Cluster time never
+    /// decreases within a log, but a cluster that was rolled back counts on from an earlier time.
+    pub(crate) fn find_earlier_snapshot(&self, snapshot: &SnapshotMeta) -> Option<String> {
+        let commit = self.hard_state.commit;
+        (snapshot.cluster_time < self.log.cluster_time_at(commit)?).then(|| {
+            format!(
+                "this node has committed the entries up to {commit}, but the snapshot {} is of an earlier time",
+                snapshot.last
+            )
+        })
     }
 
     /// A term has one leader (§5.2), and a leader that restarts cannot win its term again.
