@@ -141,7 +141,10 @@ impl Transport {
         let admission = &mut self.admission;
         check_cluster(me, peer)?;
         if peer.node == me.node {
-            return Err(format!("two nodes are running as node {}. Stop one of them.", me.node));
+            return Err(format!(
+                "two nodes are running as node {}. Stop the copy: see `archipel docs copies`.",
+                me.node
+            ));
         }
         if handshake.to != me.node {
             return Err(format!(

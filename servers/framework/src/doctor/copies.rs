@@ -27,9 +27,24 @@ pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
     }
     let is_stray = |report: &&NodeReport| {
         is_reported(std::slice::from_ref(report), &report.status.node.id, ADDRESS_TAKEN)
+            || has_original(report, reports)
     };
     findings.extend(reports.iter().filter(is_stray).map(stray_copy));
     findings
+}
+
+/// True if another process responds as the same member, at the member's own address. A copy that was started while its
+/// original was down does not find that out by itself.
+fn has_original(report: &NodeReport, reports: &[NodeReport]) -> bool {
+    let own = &report.status.node;
+    let Some(member) = report.members().iter().find(|member| member.id == own.id) else {
+        return false;
+    };
+    let at_member_address = reports.iter().filter(|other| other.address == member.client_address);
+    at_member_address.map(|other| &other.status.node).any(|other| {
+        other.id == own.id
+            && (other.incarnation, other.process_id) != (own.incarnation, own.process_id)
+    })
 }
 
 /// True if the node with this id is fenced because of a copy of a data folder, according to itself or to another node.
@@ -79,4 +94,29 @@ fn stray_copy(report: &NodeReport) -> Finding {
         ),
         "Stop the copy. To make a second cluster from the same data, see `archipel docs copies`.",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{NodeReport, check};
+
+    fn report(address: &str, process_id: u64) -> NodeReport {
+        let status = json!({
+            "node": { "id": "7", "name": "node1", "incarnation": 2, "processId": process_id },
+            "members": [{ "id": "7", "name": "node1", "clientAddress": "host1:3000" }],
+        });
+        NodeReport { address: address.to_owned(), ..NodeReport::of(status) }
+    }
+
+    #[test]
+    fn a_second_process_of_a_member_is_a_stray_copy_but_a_second_address_is_not() {
+        let original = report("host1:3000", 100);
+        let findings_beside = |other| check(&[original.clone(), other], &original);
+        let findings = findings_beside(report("host1:4000", 200));
+        assert_eq!(findings.len(), 1);
+        assert!(format!("{findings:?}").contains("node1 at host1:4000 runs on a copy"));
+        assert!(findings_beside(report("localhost:3000", 100)).is_empty());
+    }
 }
