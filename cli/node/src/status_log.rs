@@ -168,7 +168,8 @@ fn log_difference(old: &LoggedState, new: &LoggedState, status: &Status) {
     }
     match (old.disk_full, new.disk_full) {
         (false, true) => tracing::warn!(
-            "The disk is full. Writes are refused until there is free space; reads and elections go on."
+            "The disk is full. Writes are refused until there is free space. Elections go on, and so do reads unless \
+             this node falls behind."
         ),
         (true, false) => tracing::info!("The disk has free space again; writes are accepted."),
         _ => {}

@@ -53,7 +53,7 @@ pub fn timeout_error(is_write: bool) -> ApiError {
     }
     ApiError::unavailable(
         "no_leader",
-        "There was no response in time. Is a majority of the nodes up?",
+        "There was no response in time. Is a majority of the nodes up, and can this node write to its disk?",
     )
 }
 
@@ -124,7 +124,7 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
         Refusal::DiskFull => ApiError::new(
             StatusCode::INSUFFICIENT_STORAGE,
             "disk_full",
-            explain("Reads still work. Delete data or add space: `archipel docs disks` says how."),
+            explain("Delete data or add space: `archipel docs disks` says how."),
         ),
         Refusal::TooLarge { limit } => {
             ApiError::too_large("body_too_large", explain("Send less.")).with_limit(*limit as usize)

@@ -31,8 +31,8 @@ const TRIAL_WORK_MAX: u64 = TURN_WORK_MAX / 4;
 const MISS_EVENT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The error for a request that timed out waiting for a majority. Clients retry on this error.
-pub(super) const NO_MAJORITY: &str = "LOADING This node cannot reach a majority of the cluster, so nothing was done. \
-                                      Try again, or ask another node.";
+pub(super) const NO_MAJORITY: &str = "LOADING This node cannot reach a majority of the cluster or has fallen behind, \
+                                      so nothing was done. Try again, or ask another node.";
 
 /// How an attempt at a group of reads has ended.
 enum ReadProgress {
@@ -391,8 +391,8 @@ pub(super) fn error_text(error: &RequestError) -> io::Result<String> {
             NO_MAJORITY.to_owned()
         }
         RequestError::Refused(Refusal::DiskFull) => {
-            "MISCONF The disk is full, or has no room for the result, so nothing was written. Reads still work. Delete \
-             keys or add space: see `archipel docs disks`."
+            "MISCONF The disk is full, or has no room for the result, so nothing was written. Delete keys or add \
+             space: see `archipel docs disks`."
                 .to_owned()
         }
         RequestError::Refused(Refusal::NotCaughtUp { .. }) => {

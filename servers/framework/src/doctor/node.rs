@@ -111,7 +111,8 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
         return Some(Finding::problem(
             "full-disk",
             format!(
-                "The disk of {name} is full. Requests that need space are refused; reads and elections go on."
+                "The disk of {name} is full. Requests that need space are refused, and reads fail too if {name} falls \
+                 behind the other nodes."
             ),
             "Delete data, or free some space on that disk. The node then continues by itself. `archipel docs disks` \
              lists the commands.",

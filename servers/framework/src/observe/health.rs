@@ -101,13 +101,13 @@ fn leaderless_ready(node: &dyn LeaderlessNode) -> Result<ApiResponse, ApiError> 
 }
 
 async fn replica_ready(node: &NodeHandle, format: FormatVersion) -> Result<ApiResponse, ApiError> {
-    node.read(Request::Read).await.map_err(outcome::read_error)?;
     // A node that has only its reserve left stays ready, because the deletions that free its disk must reach it.
     if node.metrics().disk_full {
         let message =
             "The node's log has no room for any write. Add space: `archipel docs disks` says how.";
         return Err(ApiError::unavailable("disk_full", message));
     }
+    node.read(Request::Read).await.map_err(outcome::read_error)?;
     // This request reaches the leader as a write does, but adds nothing to the log. A short stall is no failure.
     while format >= READ_STALL_SINCE
         && !node.request(Request::ReadStall).await.map_err(outcome::read_error)?.is_empty()
