@@ -1,5 +1,6 @@
-//! The location of temporary folders. They are kept in memory if there is room, because each node begins by writing many
-//! MiB of zeros, and the tests start hundreds of nodes. `TMPDIR` overrides the location; CI sets it for the long tests.
+//! The location of temporary folders. They are kept in memory if there is room, because each node begins by writing
+//! many megabytes of zeros, and the tests start hundreds of nodes. `TMPDIR` overrides the location; CI sets it for the
+//! long tests.
 
 use std::{
     env,
