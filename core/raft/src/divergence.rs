@@ -73,6 +73,9 @@ impl Raft {
     /// decreases within a log, but a cluster that was rolled back counts on from an earlier time.
     pub(crate) fn find_earlier_snapshot(&self, snapshot: &SnapshotMeta) -> Option<String> {
         let commit = self.hard_state.commit;
+        if snapshot.last.index <= commit {
+            return None;
+        }
         (snapshot.cluster_time < self.log.cluster_time_at(commit)?).then(|| {
             format!(
                 "this node has committed the entries up to {commit}, but the snapshot {} is of an earlier time",

@@ -445,7 +445,10 @@ impl Node for Raft {
                 self.on_applied(index, durable, next_deadline);
             }
             Input::Fetched { id, outcome } => self.on_fetched(id, outcome),
-            Input::SnapshotReady { meta, generation } => self.on_snapshot_ready(meta, generation),
+            Input::SnapshotReady { meta, generation } => match self.find_earlier_snapshot(&meta) {
+                Some(evidence) => self.fail(FatalError::Diverged(evidence)),
+                None => self.on_snapshot_ready(meta, generation),
+            },
             Input::SnapshotSent { to, delivered } => self.on_snapshot_sent(to, delivered),
             Input::SnapshotInstalled { index } => self.on_snapshot_installed(index),
             Input::Unreachable { peer } => self.on_unreachable(peer),

@@ -6,9 +6,7 @@
 
 use alloc::vec;
 
-use kernel::{
-    Effect, FatalError, Generation, Index, NodeId, PeerId, PersistNumber, Record, SnapshotMeta,
-};
+use kernel::{Effect, Generation, Index, NodeId, PeerId, PersistNumber, Record, SnapshotMeta};
 
 use crate::{
     commitment::ApplyPipeline,
@@ -50,10 +48,6 @@ impl Raft {
         if self.log.contains(meta.last) {
             // The log already has the snapshot's last entry, and maybe acknowledged ones after it, so it is kept (B18).
             self.commit_to(meta.last.index);
-            return;
-        }
-        if let Some(evidence) = self.find_earlier_snapshot(&meta) {
-            self.fail(FatalError::Diverged(evidence));
             return;
         }
         // The log lacks the snapshot's last entry, so none of its later entries is committed and it can be discarded.
