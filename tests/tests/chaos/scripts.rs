@@ -11,6 +11,7 @@ use super::{
 };
 
 const MINE: [&str; 2] = ["--scenario", "mine"];
+const RESTART: &str = "steps = ['kill all', 'restart', 'wait for write']";
 
 /// The toy cluster, with additional settings and a scenario called `mine`.
 fn toy(keys: &str, scenario: &str) -> Setup {
@@ -55,8 +56,17 @@ fn a_restart_of_running_nodes_kills_them_first_and_so_reveals_a_lost_write() {
 
 #[test]
 fn after_a_restart_a_read_is_served_before_a_write_can_hide_a_loss() {
-    let setup = toy("", "steps = ['kill all', 'restart', 'wait for write']");
-    let scenario = only_scenario(&setup, "mine");
+    expect_reads_first(&toy("", RESTART));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn reads_come_first_even_if_the_nodes_take_longer_to_start_than_an_election() {
+    expect_reads_first(&toy("env.START_DELAY = 5", RESTART));
+}
+
+fn expect_reads_first(setup: &Setup) {
+    let scenario = only_scenario(setup, "mine");
     assert_eq!(scenario["verdict"], "violated", "{scenario}");
 
     let restarted = seconds(&scenario["faults"][0], "ended");

@@ -88,6 +88,7 @@ class Server(ThreadingTCPServer):
     request_queue_size = 128
 
 
+time.sleep(float(os.environ.get("START_DELAY", "0")))
 # With PEER_ADDRESS, the node has a second server for its peers.
 if "PEER_ADDRESS" in os.environ:
     own = os.environ["PEER_ADDRESS"].split(",")[int(name[1:]) - 1]

@@ -266,13 +266,17 @@ impl Trial<'_> {
         self.bed.wait_for_write(self.election_deadline()).map(drop)
     }
 
-    /// See [`Testbed::read_without_writing`].
+    /// See [`Testbed::read_after_restart`].
     pub(crate) fn read_without_writing(&mut self) -> Step {
-        self.bed.read_without_writing(self.election_deadline())
+        self.bed.read_after_restart(self.election_time())
     }
 
     /// Returns a deadline that leaves enough time for a leader election.
     fn election_deadline(&self) -> Instant {
-        Instant::now() + Duration::from_secs(3) + 2 * self.pace().takeover()
+        Instant::now() + self.election_time()
+    }
+
+    fn election_time(&self) -> Duration {
+        Duration::from_secs(3) + 2 * self.pace().takeover()
     }
 }

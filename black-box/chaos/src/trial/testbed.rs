@@ -16,11 +16,13 @@ use super::{
     Schedule, Step, Stop, exits,
     fault_log::FaultLog,
     load::{Load, Mix},
+    service,
     watch::ViolationWatch,
 };
 use crate::{
     Config, FaultKind, Operation, Outcome, clients,
     cluster::Cluster,
+    fault_kind::Repair,
     recorder::Recorder,
     workloads::{self, Circumstances, FollowUp, Workload},
 };
@@ -159,11 +161,11 @@ impl<'a> Testbed<'a> {
         self.wait_until(Instant::now() + Duration::from_millis(ms), |_| false).map(drop)
     }
 
-    /// Sends only reads, until several have succeeded or the time `until` has come. A write would bring a new leader up
-    /// to date, which would hide the bug of serving reads too early.
-    pub(super) fn read_without_writing(&mut self, until: Instant) -> Step {
+    /// Sends only reads, until several have succeeded or the time `until` has come; returns false in the second case. A
+    /// write would bring a new leader up to date, which would hide the bug of serving reads too early.
+    pub(super) fn read_without_writing(&mut self, until: Instant) -> Step<bool> {
         if self.workload.recent_read(&mut self.rng).is_none() {
-            return Ok(());
+            return Ok(true);
         }
         let first = self.recorder.operations.len();
         let has_read = |bed: &Self| {
@@ -171,9 +173,35 @@ impl<'a> Testbed<'a> {
                 >= 8
         };
         self.load.mix = Mix::ReadsOnly;
-        self.wait_until(until, has_read)?;
+        let has_read = self.wait_until(until, has_read)?;
         self.load.mix = Mix::Usual;
+        Ok(has_read)
+    }
+
+    /// Like [`Self::read_without_writing`], for nodes that have just been restarted. `election_time` begins when they
+    /// accept connections, which may take longer than the election itself.
+    pub(super) fn read_after_restart(&mut self, election_time: Duration) -> Step {
+        let first = self.recorder.operations.len();
+        let mut started = Instant::now();
+        let start_deadline = started + service::limit(self);
+        while !self.read_without_writing(started + election_time)? {
+            match self.last_failed_connection(first) {
+                Some(failed) if failed > started && failed < start_deadline => started = failed,
+                _ => break,
+            }
+        }
         Ok(())
+    }
+
+    /// When a node that should be running last accepted no connection, among the operations from `first` on.
+    fn last_failed_connection(&self, first: usize) -> Option<Instant> {
+        let down = self.faults.nodes_awaiting(Repair::Restart);
+        let failed = self.recorder.operations[first..].iter().filter(|operation| {
+            operation.outcome == Outcome::NotDone
+                && !operation.is_answered
+                && !down.contains(&operation.node)
+        });
+        failed.map(|operation| self.began + operation.began).max()
     }
 
     /// Returns right after the next write is acknowledged. Returns false if the time `until` comes first.
