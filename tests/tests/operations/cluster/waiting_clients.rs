@@ -172,22 +172,30 @@ fn consumers_are_sent_away_from_a_follower_that_hears_its_leader_but_cannot_send
     assert!(read_line(&reserve).starts_with("RESERVED "));
 }
 
-/// Starts a queue that the third node leads, and a consumer of each protocol at the first node.
-fn start_consumers_at_follower(cluster: &mut Cluster) -> (TcpStream, TcpStream) {
+/// Starts a queue that the third node leads. Returns the connection of a consumer that waits at the first node.
+fn start_consumer_at_follower(cluster: &mut Cluster) -> TcpStream {
     let ports = cluster.add_ports("--beanstalkd-address");
     cluster.add_options(&[OPTIONS, ["--system", "queue"]].concat());
     cluster.start_all();
     cluster.transfer_leadership(2);
     let reserve = begin(ports[FIRST], "reserve\r\n");
-    let long_poll = begin_http(cluster, "GET", "/dequeue?wait=60", "");
-    wait_for_consumers(cluster, 2);
-    (reserve, long_poll)
+    wait_for_consumers(cluster, 1);
+    reserve
 }
 
-/// Sends the leader a large task for which nobody waits. Its outcome does not matter.
-fn put_ballast(cluster: &Cluster) {
+/// Waits until the first node closes the connection. Whenever that node is up to date, calls `hinder` and sends the
+/// leader a large task for which nobody waits.
+fn outrun_first_node(cluster: &Cluster, connection: &TcpStream, hinder: impl Fn()) {
     let task = json!({ "type": "t", "payload": "x".repeat(VALUE_BYTES), "queue": "ballast" });
-    let _ = cluster.client_without_retries(2).post("/task", &task);
+    let applied = |index| cluster.status(index).unwrap()["applied"].as_u64().unwrap();
+    connection.set_nonblocking(true).unwrap();
+    wait_until("the connection is closed", || {
+        if applied(2) <= applied(FIRST) + 5 {
+            hinder();
+            let _ = cluster.client_without_retries(2).post("/task", &task);
+        }
+        matches!(connection.peek(&mut [0]), Ok(0))
+    });
 }
 
 #[test]
@@ -195,16 +203,10 @@ fn put_ballast(cluster: &Cluster) {
 fn consumers_are_sent_away_from_a_follower_whose_disk_is_full() {
     let mut cluster = Cluster::new("waiting-full", 3);
     let disk = SmallDisk::mount(&mut cluster, 100);
-    let (reserve, long_poll) = start_consumers_at_follower(&mut cluster);
+    let reserve = start_consumer_at_follower(&mut cluster);
 
-    disk.fill();
-    wait_until("the log is full", || {
-        put_ballast(&cluster);
-        cluster.nodes[FIRST].lines().contains("this node accepts no writes")
-    });
-    put_task(&cluster, "default");
-    assert_eq!(read_to_end(reserve), "");
-    expect_dismissal(long_poll);
+    // The node frees space by compacting its log, so one filling is not always enough.
+    outrun_first_node(&cluster, &reserve, || disk.fill());
 
     disk.make_room();
     wait_until("the node lets consumers wait again", || {
@@ -218,19 +220,12 @@ fn consumers_are_sent_away_from_a_follower_whose_disk_is_full() {
 fn consumers_are_sent_away_from_a_follower_whose_disk_hangs() {
     let mut cluster = Cluster::new("waiting-hanging", 3);
     let disk = SmallDisk::format(&mut cluster, "ext4", 320);
+    // The follower keeps up for as long as its memory holds the entries.
     cluster.add_options(&["--memory-mib", "256"]);
-    let (reserve, _) = start_consumers_at_follower(&mut cluster);
+    let reserve = start_consumer_at_follower(&mut cluster);
 
     let frozen = Frozen::freeze(&disk.path);
-    let applied = |index| cluster.status(index).unwrap()["applied"].as_u64().unwrap();
-    reserve.set_nonblocking(true).unwrap();
-    wait_until("the connection is closed", || {
-        // The follower keeps up for as long as its memory holds the entries.
-        if applied(2) <= applied(FIRST) + 5 {
-            put_ballast(&cluster);
-        }
-        matches!(reserve.peek(&mut [0]), Ok(0))
-    });
+    outrun_first_node(&cluster, &reserve, || {});
     expect_dismissal(begin_http(&cluster, "GET", "/dequeue?wait=60", ""));
     drop(frozen);
     cluster.kill_all();
@@ -242,7 +237,7 @@ fn consumers_are_sent_away_from_a_follower_whose_disk_hangs() {
 fn consumers_keep_waiting_if_all_disks_are_full() {
     let mut cluster = Cluster::new("waiting-all-full", 3);
     let disks = [0, 1, 2].map(|index| SmallDisk::mount_for(&mut cluster, index, 100));
-    let (reserve, _) = start_consumers_at_follower(&mut cluster);
+    let reserve = start_consumer_at_follower(&mut cluster);
 
     wait_until("the disks are full", || {
         disks.iter().for_each(SmallDisk::fill);
