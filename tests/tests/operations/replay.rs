@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs, io,
+    fs,
     panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
 };
@@ -16,6 +16,7 @@ use kernel::{
 use raft::{Config, Message, MessageBody, Raft};
 use serde_json::Value;
 
+use super::disks::damage::{data_folder::copy, rollback::replace_folder};
 use crate::support::steady::{run, start_cluster};
 
 const ME: PeerId = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
@@ -143,30 +144,16 @@ fn an_unusable_file_gives_exit_code_2() {
     assert!(replay(&path, &[]).1.contains("cannot be read"));
 }
 
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            copy_folder(&entry.path(), &target)?;
-        } else {
-            fs::copy(entry.path(), target)?;
-        }
-    }
-    Ok(())
-}
-
 /// A node whose folder was replaced by an older copy lacks entries that it has acknowledged. It notices this from its
 /// leader's messages, stops, and names the file to replay. The replay ends with the same message.
 #[test]
 fn a_node_that_stops_on_a_broken_invariant_writes_a_replay_file() {
     // The leader must not change here: a new one would not know what the node has acknowledged.
     let (mut cluster, leader) = start_cluster("kv", &[]);
-    let copy = cluster.folder.join("copy");
+    let snapshot = cluster.folder.join("copy");
     let node = &mut cluster.nodes[2];
     assert_eq!(node.stop().code(), Some(0));
-    copy_folder(&node.folder, &copy).unwrap();
+    copy(&node.folder, &snapshot);
     node.start();
     (0..30).for_each(|number| put_key(leader, &format!("k{number}"), "v"));
     node.wait_until_ready();
@@ -175,8 +162,7 @@ fn a_node_that_stops_on_a_broken_invariant_writes_a_replay_file() {
         metric(leader, r#"archipel_raft_peer_matched_index{peer="node3"}"#) >= Some(last)
     });
     assert_eq!(node.stop().code(), Some(0));
-    fs::remove_dir_all(&node.folder).unwrap();
-    copy_folder(&copy, &node.folder).unwrap();
+    replace_folder(node, &snapshot);
     node.start();
     // The node's data is damaged. The other nodes still have it.
     assert_eq!(node.wait_for_end().code(), Some(6));

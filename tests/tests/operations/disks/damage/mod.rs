@@ -5,6 +5,6 @@ mod copies;
 pub(crate) mod data_folder;
 mod pages;
 mod repair;
-mod rollback;
+pub(crate) mod rollback;
 mod startup_checks;
 mod torn_write;

@@ -6,7 +6,7 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use harness::{
@@ -32,8 +32,13 @@ pub(super) fn take_snapshot(node: &mut Node) -> PathBuf {
 }
 
 /// Stops a node, and replaces its folder with a copy of `source`.
-pub(super) fn replace_folder(node: &mut Node, source: &Path) {
+///
+/// Two starts from the same state are ordered by time in steps of 256 ms, and at random within a step. The wait makes
+/// the next start the later one, as it is when a person restores a folder.
+pub(crate) fn replace_folder(node: &mut Node, source: &Path) {
     node.kill();
+    let stopped = Instant::now();
+    wait_until("the next start is later", || stopped.elapsed() > Duration::from_millis(256));
     fs::remove_dir_all(&node.folder).unwrap();
     copy(source, &node.folder);
 }
