@@ -25,12 +25,13 @@ pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
         let fenced = names.iter().filter(|(id, _)| is_reported(reports, id, fence_reason(fence)));
         findings.extend(fenced.map(|(_, name)| fence_finding(name, fence).with(severity)));
     }
-    let is_stray = |report: &&NodeReport| {
-        is_reported(std::slice::from_ref(report), &report.status.node.id, ADDRESS_TAKEN)
-            || has_original(report, reports)
-    };
-    findings.extend(reports.iter().filter(is_stray).map(stray_copy));
     findings
+}
+
+/// True if the report is from a copy that runs beside its original.
+pub(super) fn is_stray(report: &NodeReport, reports: &[NodeReport]) -> bool {
+    is_reported(std::slice::from_ref(report), &report.status.node.id, ADDRESS_TAKEN)
+        || has_original(report, reports)
 }
 
 /// True if another process responds as the same member, at the member's own address. A copy that was started while its
@@ -84,7 +85,7 @@ pub fn fence_finding(name: &str, fence: Fence) -> Finding {
     }
 }
 
-fn stray_copy(report: &NodeReport) -> Finding {
+pub(super) fn stray_copy(report: &NodeReport) -> Finding {
     Finding::problem(
         "stray-copy",
         format!(
@@ -100,7 +101,8 @@ fn stray_copy(report: &NodeReport) -> Finding {
 mod tests {
     use serde_json::json;
 
-    use super::{NodeReport, check};
+    use super::{NodeReport, OLD_COPY};
+    use crate::doctor::check;
 
     fn report(address: &str, process_id: u64) -> NodeReport {
         let status = json!({
@@ -113,10 +115,24 @@ mod tests {
     #[test]
     fn a_second_process_of_a_member_is_a_stray_copy_but_a_second_address_is_not() {
         let original = report("host1:3000", 100);
-        let findings_beside = |other| check(&[original.clone(), other], &original);
+        let findings_beside = |other| check(&[original.clone(), other], |_, _| Vec::new());
         let findings = findings_beside(report("host1:4000", 200));
         assert_eq!(findings.len(), 1);
         assert!(format!("{findings:?}").contains("node1 at host1:4000 runs on a copy"));
         assert!(findings_beside(report("localhost:3000", 100)).is_empty());
+    }
+
+    #[test]
+    fn the_fence_of_a_stray_copy_is_not_blamed_on_its_original() {
+        let fenced = |address| {
+            let mut json = report(address, 200).json;
+            json["bootstrap"] =
+                json!({ "state": "fenced", "conflicts": [format!("node 7 {OLD_COPY}")] });
+            NodeReport { address: address.to_owned(), ..NodeReport::of(json) }
+        };
+        let findings = |reports: &[NodeReport]| format!("{:?}", check(reports, |_, _| Vec::new()));
+        let beside = findings(&[fenced("host1:4000"), report("host1:3000", 100)]);
+        assert!(beside.contains("stray-copy") && !beside.contains("fenced"), "{beside}");
+        assert!(findings(&[fenced("host1:3000")]).contains("old-copy"));
     }
 }

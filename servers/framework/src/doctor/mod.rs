@@ -31,10 +31,15 @@ pub type ClusterRules = fn(&[NodeReport], &NodeReport) -> Vec<Finding>;
 /// Checks the nodes of a cluster, and the cluster as a whole.
 #[must_use]
 pub fn check(reports: &[NodeReport], rules: ClusterRules) -> Vec<Finding> {
-    let mut findings = match reference(reports) {
-        Some(reference) => bootstrap::check(reports, reference, rules),
-        None => vec![cluster::no_response(reports)],
-    };
-    findings.extend(node::check(reports));
+    // A stray copy has the name and id of a member, so whatever it reports would be blamed on that member.
+    let (strays, reports): (Vec<NodeReport>, Vec<NodeReport>) =
+        reports.iter().cloned().partition(|report| copies::is_stray(report, reports));
+    let mut findings = Vec::from_iter(strays.iter().map(copies::stray_copy));
+    match reference(&reports) {
+        Some(reference) => findings.extend(bootstrap::check(&reports, reference, rules)),
+        None if strays.is_empty() => findings.push(cluster::no_response(&reports)),
+        None => {}
+    }
+    findings.extend(node::check(&reports));
     findings
 }
