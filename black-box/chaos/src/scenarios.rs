@@ -201,7 +201,7 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.wait_for_write()?;
     trial.inject(KillAll, &trial.all_but(&[]))?;
     trial.restart(&trial.all_but(&[]))?;
-    trial.read_without_writing()
+    trial.read_after_restart()
 }
 
 /// Cuts the power of the leader, and then of all nodes. The whole cluster loses power at least twice, because a single
@@ -235,7 +235,7 @@ fn power_cycle(trial: &mut Trial<'_>, nodes: &[usize]) -> Step {
     trial.wait_for_write()?;
     trial.inject(PowerCut, nodes)?;
     trial.restart(nodes)?;
-    trial.read_without_writing()
+    trial.read_after_restart()
 }
 
 /// Checks that followers flush their writes too, by restarting them while the leader stays down.
@@ -339,7 +339,7 @@ fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
     trial.inject(KillAll, &trial.all_but(&behind))?;
     trial.heal()?;
     trial.restart(&trial.all_but(&[leader]))?;
-    trial.read_without_writing()?;
+    trial.read_after_restart()?;
     trial.wait_for_takeover(leader)?;
     trial.wait(400)
 }

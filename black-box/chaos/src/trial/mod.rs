@@ -267,7 +267,7 @@ impl Trial<'_> {
     }
 
     /// See [`Testbed::read_after_restart`].
-    pub(crate) fn read_without_writing(&mut self) -> Step {
+    pub(crate) fn read_after_restart(&mut self) -> Step {
         self.bed.read_after_restart(self.election_time())
     }
 

@@ -146,6 +146,6 @@ fn write_and_cut_power(
     trial.bed.load.mix = Mix::Usual;
     let moments = trial.bed.cluster.disks().flat_map(Disk::take_moments).collect();
     trial.restart(&nodes)?;
-    trial.read_without_writing()?;
+    trial.read_after_restart()?;
     Ok(moments)
 }

@@ -49,7 +49,7 @@ impl Round<'_, '_> {
             self.repair(Repair::Restart, &down)?;
         }
         if std::mem::take(&mut self.is_read_due) {
-            self.trial.read_without_writing()?;
+            self.trial.read_after_restart()?;
         }
         Ok(())
     }
