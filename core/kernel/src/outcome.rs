@@ -21,7 +21,8 @@ pub enum Refusal {
     Busy,
     /// A leadership transfer is in progress, which takes a moment.
     Transferring,
-    /// The disk is full, or has no room for the result of the command. Reads and elections continue to work.
+    /// The disk is full, or has no room for the result of the command. Elections continue, and so do reads
+    /// unless the replica has fallen behind.
     DiskFull,
     /// The command is larger than an entry may be.
     TooLarge {
