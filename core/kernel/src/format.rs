@@ -69,7 +69,8 @@ impl FormatVersion {
     /// 20. The store publishes events and aborts a `WATCH` when Redis does. Scripts can call `INFO` and `PUBSUB`.
     /// 21. The store refuses a write or a script that does not fit into the memory of its smallest member.
     /// 22. So does the key/value store, which also ends a large lease in steps. The store counts more of its lists.
-    pub const LATEST: Self = Self(22);
+    /// 23. The tables record the first entry of each term, so that members notice if their histories have forked.
+    pub const LATEST: Self = Self(23);
 
     /// The format that the group writes, according to its tables.
     ///

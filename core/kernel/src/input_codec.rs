@@ -8,7 +8,7 @@
 //!   5 Storage            1 failed, 2 full, 3 available, 4 and the level of space, 5 and the limits
 //!   6 Applied            index u64 | durable u64 | next deadline (0, or 1 and u64)
 //!   7 Fetched            id u64 | 1 and the entries, 2 compacted, 3 failed
-//!   8 SnapshotReady      meta | generation u64
+//!   8 SnapshotReady      meta | generation u64 | lineage
 //!   9 SnapshotSent       to u64 | delivered (0, or 1 and u64)
 //!  10 SnapshotInstalled  index u64
 //!  11 Unreachable        peer u64
@@ -19,6 +19,7 @@
 use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
     ids::{Generation, Index, NodeId, PeerId, PersistNumber, Ticket},
+    lineage::Lineage,
     node::{FetchId, FetchOutcome, Input, QueryId},
     outcome::LogDiskStatus,
     record::SnapshotMeta,
@@ -51,9 +52,10 @@ impl<Message: Wire, Request: Wire> Wire for Input<Message, Request> {
                 id.encode(writer);
                 outcome.encode(writer);
             }
-            Self::SnapshotReady { meta, generation } => {
+            Self::SnapshotReady { meta, generation, lineage } => {
                 meta.encode(writer);
                 generation.encode(writer);
+                lineage.encode(writer);
             }
             Self::SnapshotSent { to, delivered } => {
                 to.encode(writer);
@@ -91,6 +93,7 @@ impl<Message: Wire, Request: Wire> Wire for Input<Message, Request> {
             8 => Self::SnapshotReady {
                 meta: SnapshotMeta::decode(reader)?,
                 generation: Generation::decode(reader)?,
+                lineage: Lineage::decode(reader)?,
             },
             9 => {
                 Self::SnapshotSent { to: NodeId::decode(reader)?, delivered: reader.take_option()? }
@@ -235,7 +238,11 @@ mod tests {
             fetched(FetchOutcome::Entries(vec![Entry::new(head, b"data")])),
             fetched(FetchOutcome::Compacted),
             fetched(FetchOutcome::Failed),
-            Input::SnapshotReady { meta: SnapshotMeta::default(), generation: Generation(17) },
+            Input::SnapshotReady {
+                meta: SnapshotMeta::default(),
+                generation: Generation(17),
+                lineage: crate::Lineage::default(),
+            },
             Input::SnapshotSent { to: NodeId(18), delivered: Some(Index(19)) },
             Input::SnapshotSent { to: NodeId(18), delivered: None },
             Input::SnapshotInstalled { index: Index(20) },

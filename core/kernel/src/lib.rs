@@ -25,6 +25,7 @@ pub mod ids;
 mod incarnation;
 mod input_codec;
 pub mod lease;
+pub mod lineage;
 pub mod membership;
 pub mod memory_ceiling;
 pub mod node;
@@ -47,6 +48,7 @@ pub use ids::{
     PersistNumber, Term, Ticket,
 };
 pub use incarnation::StartTag;
+pub use lineage::Lineage;
 pub use membership::{Member, Membership};
 pub use memory_ceiling::{CeilingRow, MemoryCeiling};
 pub use node::{Effect, Effects, FetchId, FetchOutcome, Image, Input, Node, QueryId, Role};

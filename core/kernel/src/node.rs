@@ -9,6 +9,7 @@ use crate::{
     codec::{DecodeError, Wire},
     entry::Entry,
     ids::{Generation, Index, NodeId, PeerId, PersistNumber, Term, Ticket},
+    lineage::Lineage,
     membership::Membership,
     outcome::{FatalError, LogDiskStatus, Refusal},
     record::{Record, SnapshotMeta},
@@ -154,6 +155,8 @@ pub enum Input<Message, Request> {
         meta: SnapshotMeta,
         /// The generation of the tables that contains it.
         generation: Generation,
+        /// The lineage in these tables.
+        lineage: Lineage,
     },
     /// The transfer of a snapshot to another member has ended.
     SnapshotSent {

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use kernel::{ClusterTime, Entry, EntryId, HardState, Index, Membership, PeerId};
+use kernel::{ClusterTime, Entry, EntryId, HardState, Index, Lineage, Membership, PeerId};
 
 use crate::image::image;
 
@@ -106,6 +106,8 @@ pub struct Boot {
     pub entries: Vec<Entry>,
     /// The last entry that the durable tables contain.
     pub applied: Index,
+    /// The lineage in the durable tables.
+    pub lineage: Lineage,
     /// Set if the log may have lost acknowledged entries at its end. Until the log on disk ends with this entry or a
     /// later one, the replica neither votes nor starts elections.
     pub uncertain_until: Option<EntryId>,

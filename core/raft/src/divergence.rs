@@ -6,14 +6,16 @@
 //! writes.
 //!
 //! Two leaders of one term create different entries with the same term and index, which the check of `AppendEntries`
-//! takes for equal (§5.3). So a leader sends the *fingerprint* of the entry at which it first tries a member's log.
+//! takes for equal (§5.3). So a leader sends its [`Lineage`] before each probe of a member's log and each snapshot.
+//! Leaders without a clock can begin a term with identical entries, so a leader also sends the *fingerprint* of the
+//! entry that it probes.
 
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use kernel::{
-    DiskSpace, Entry, EntryId, Incarnation, Index, NodeId, PeerId, SnapshotMeta, Ticket, Wire,
-    checksum::crc32c,
+    DiskSpace, Entry, EntryId, FatalError, Generation, Incarnation, Index, Lineage, NodeId, PeerId,
+    SnapshotMeta, Ticket, Wire, checksum::crc32c,
 };
 
 use crate::{
@@ -26,10 +28,21 @@ use crate::{
 /// to 0.5.0 ignore the message. The ticket is the entry's checksum, and the response is its id.
 const FINGERPRINT: Incarnation = Incarnation(u64::MAX);
 
+/// A lineage is sent in the same way, as the response.
+const LINEAGE: Incarnation = Incarnation(u64::MAX - 1);
+
 /// How long a replica has written nothing before it spends a flush on its commit index.
 const IDLE_TIME: Duration = Duration::from_secs(1);
 
 impl Raft {
+    pub(crate) fn send_lineage(&mut self, to: NodeId) {
+        let outcome = ForwardOutcome::Done(self.lineage.to_bytes());
+        self.send(
+            to,
+            MessageBody::ForwardReply { to_incarnation: LINEAGE, ticket: Ticket(0), outcome },
+        );
+    }
+
     /// Sends the fingerprint of the entry at `index`, if that is in memory.
     pub(crate) fn send_fingerprint(&mut self, to: NodeId, index: Index) {
         let Some(entry) = self.cached_entry(index) else { return };
@@ -65,17 +78,46 @@ impl Raft {
                 ticket,
                 outcome: ForwardOutcome::Done(id),
             } => self.find_namesake(EntryId::from_bytes(id.clone()).ok()?, *ticket),
+            MessageBody::ForwardReply {
+                to_incarnation: LINEAGE,
+                outcome: ForwardOutcome::Done(lineage),
+                ..
+            } => self.find_fork(&Lineage::from_bytes(lineage.clone()).ok()?),
             _ => None,
         }
     }
 
-    /// The evidence, if a snapshot beyond the commit index cannot contain the committed entries. Cluster time never
-    /// decreases within a log, but a cluster that was rolled back counts on from an earlier time.
-    pub(crate) fn find_earlier_snapshot(&self, snapshot: &SnapshotMeta) -> Option<String> {
-        let commit = self.hard_state.commit;
-        if snapshot.last.index <= commit {
-            return None;
+    /// Passes on a received snapshot, unless installing it would destroy committed entries.
+    pub(crate) fn on_snapshot_received(
+        &mut self,
+        meta: SnapshotMeta,
+        generation: Generation,
+        lineage: Lineage,
+    ) {
+        if meta.last.index > self.hard_state.commit
+            && let Some(evidence) =
+                self.find_earlier_snapshot(&meta).or_else(|| self.find_fork(&lineage))
+        {
+            return self.fail(FatalError::Diverged(evidence));
         }
+        let base = self.log.base();
+        self.on_snapshot_ready(meta, generation);
+        let has_replaced_log = self.log.base() != base;
+        if has_replaced_log {
+            self.lineage = lineage;
+        }
+    }
+
+    fn find_fork(&self, leaders_lineage: &Lineage) -> Option<String> {
+        let index = self.hard_state.commit;
+        let committed = EntryId { term: self.log.term_at(index)?, index };
+        self.lineage.find_fork(committed, leaders_lineage)
+    }
+
+    /// Snapshots of older formats have no lineage. But cluster time never decreases within a log, and a cluster that
+    /// was rolled back counts on from an earlier time.
+    fn find_earlier_snapshot(&self, snapshot: &SnapshotMeta) -> Option<String> {
+        let commit = self.hard_state.commit;
         (snapshot.cluster_time < self.log.cluster_time_at(commit)?).then(|| {
             format!(
                 "this node has committed the entries up to {commit}, but the snapshot {} is of an earlier time",
@@ -104,7 +146,8 @@ impl Raft {
         }
         let mut before = previous;
         for entry in entries {
-            if !self.log.contains(entry.id()) {
+            let is_compacted = entry.index() < self.log.base().index;
+            if !is_compacted && !self.log.contains(entry.id()) {
                 return self.find_earlier_time(before, entry);
             }
             if let Some(evidence) = self.find_namesake(entry.id(), fingerprint(entry)) {

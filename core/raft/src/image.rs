@@ -13,7 +13,7 @@ use core::time::Duration;
 
 use kernel::{
     Bytes, ClusterTime, DecodeError, DiskLimits, DiskSpace, Entry, EntryId, FetchId, Generation,
-    HardState, Image, Incarnation, Index, Instant, Membership, NodeId, Origin, PeerId,
+    HardState, Image, Incarnation, Index, Instant, Lineage, Membership, NodeId, Origin, PeerId,
     PersistNumber, Reader, Rng, Role, SnapshotMeta, Term, Ticket, Wire, Writer,
 };
 
@@ -129,6 +129,7 @@ as_on_the_wire!(
     HardState,
     Incarnation,
     Index,
+    Lineage,
     Membership,
     NodeId,
     PeerId,

@@ -8,8 +8,8 @@ use alloc::{collections::BTreeMap, vec::Vec};
 
 use kernel::{
     Bytes, ClusterTime, DiskSpace, Effect, Effects, Entry, EntryId, EntryKind, FatalError, FetchId,
-    FetchOutcome, HardState, Index, Input, Instant, LogDiskStatus, Membership, Node, NodeId,
-    PeerId, PersistNumber, Record, Rng, Role, Term,
+    FetchOutcome, HardState, Index, Input, Instant, Lineage, LogDiskStatus, Membership, Node,
+    NodeId, PeerId, PersistNumber, Record, Rng, Role, Term,
 };
 
 use crate::{
@@ -48,6 +48,8 @@ pub struct Raft {
     /// When the last write to the log was issued.
     pub(crate) persisted_at: Instant,
     pub(crate) log: RaftLog,
+    /// The terms of the log, including compacted ones.
+    pub(crate) lineage: Lineage,
     pub(crate) history: MembershipHistory,
     pub(crate) durability: PersistProgress,
     /// Committed entries that the state machine has not applied yet.
@@ -124,6 +126,7 @@ impl Raft {
         history.take_change();
         // 64 cut points in the retained part of the log, but neither tiny nor huge intervals.
         let cut_interval_bytes = (config.retain_bytes / 64).clamp(2048, 1024 * 1024);
+        let lineage = boot.lineage.with_log(boot.base, &boot.entries);
         let log = RaftLog::new(boot.base, boot.base_cluster_time, boot.entries, cut_interval_bytes);
         assert!(boot.applied >= boot.base.index, "the tables contain all compacted entries");
         assert!(boot.applied <= log.last().index, "the tables are never ahead of the log");
@@ -144,6 +147,7 @@ impl Raft {
             hard_state,
             durability: PersistProgress::new(log.last().index),
             log,
+            lineage,
             history,
             pipeline: ApplyPipeline::new(boot.applied),
             applied: boot.applied,
@@ -277,6 +281,7 @@ impl Raft {
             assert!(self.leader_state().is_none(), "a leader only appends to its log");
             self.log.truncate(from);
             self.history.truncate(from);
+            self.lineage.truncate(from);
             records.push(Record::Truncate(from));
         }
         for entry in &entries {
@@ -285,6 +290,7 @@ impl Raft {
             }
             self.wall_clock.note_entry(entry);
             self.history.append(entry);
+            self.lineage.append(self.log.last(), entry);
             self.log.append(entry.clone());
         }
         if !entries.is_empty() {
@@ -445,10 +451,9 @@ impl Node for Raft {
                 self.on_applied(index, durable, next_deadline);
             }
             Input::Fetched { id, outcome } => self.on_fetched(id, outcome),
-            Input::SnapshotReady { meta, generation } => match self.find_earlier_snapshot(&meta) {
-                Some(evidence) => self.fail(FatalError::Diverged(evidence)),
-                None => self.on_snapshot_ready(meta, generation),
-            },
+            Input::SnapshotReady { meta, generation, lineage } => {
+                self.on_snapshot_received(meta, generation, lineage);
+            }
             Input::SnapshotSent { to, delivered } => self.on_snapshot_sent(to, delivered),
             Input::SnapshotInstalled { index } => self.on_snapshot_installed(index),
             Input::Unreachable { peer } => self.on_unreachable(peer),
@@ -503,7 +508,7 @@ image!(struct Raft {
     me, config, rng, now, role_state, hard_state, persisted_hard_state, log, history, durability, pipeline, applied,
     flushed, flush_limit, next_deadline, pending_snapshot, tickets, proposal_queue, reads, fetches, fetch_count,
     uncertain_until, disk_full, election_timeout_at, is_work_scheduled, is_stopped, has_started, reported_role,
-    space, wall_clock, persisted_at,
+    space, wall_clock, persisted_at, lineage,
 } without { effects });
 
 image!(enum RoleState {

@@ -55,6 +55,9 @@ impl Raft {
                 SendAction::Snapshot => {
                     let applied = self.applied;
                     self.update_progress(to, |progress| progress.become_snapshot(applied));
+                    if self.config.detects_divergence {
+                        self.send_lineage(to);
+                    }
                     self.emit(Effect::SendSnapshot { to });
                     return;
                 }
@@ -116,13 +119,14 @@ impl Raft {
         let last = entries.last().map_or(previous.index, Entry::index);
         let commit = self.hard_state.commit;
         let round = self.leader_state().map_or(0, |leader_state| leader_state.round);
-        let mut is_unmatched = false;
+        let mut is_probe = false;
         self.update_progress(to, |progress| {
-            is_unmatched = progress.matched == Index(0) && !progress.is_replicating();
+            is_probe = !progress.is_replicating();
             progress.record_sent(last, size, round);
             progress.sent_commit = commit;
         });
-        if is_unmatched && self.config.detects_divergence {
+        if is_probe && self.config.detects_divergence {
+            self.send_lineage(to);
             self.send_fingerprint(to, previous.index);
         }
         self.send(to, MessageBody::Append { previous, entries, commit });

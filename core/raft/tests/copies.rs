@@ -15,7 +15,7 @@ use std::{
 use archipel_raft::{Boot, Config, Raft, Request};
 use kernel::{
     Bytes, ClusterTime, Effect, EntryId, HardState, Image, Incarnation, Index, Input, Instant,
-    Member, Membership, Node, NodeId, PeerId, Ticket, Wire, Writer,
+    Lineage, Member, Membership, Node, NodeId, PeerId, Ticket, Wire, Writer,
 };
 
 /// The size of a small command of the store.
@@ -41,6 +41,7 @@ impl Leader {
             membership,
             entries: Vec::new(),
             applied: Index(0),
+            lineage: Lineage::default(),
             uncertain_until: None,
         };
         let raft = Raft::new(Config::default(), boot, Instant(0));

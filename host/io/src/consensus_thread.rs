@@ -252,8 +252,8 @@ impl<N: Hosted> ConsensusThread<N> {
             Event::Queried { id, result } => {
                 self.handle_input(now, Input::Queried { id, result });
             }
-            Event::SnapshotReady { meta, generation } => {
-                self.handle_input(now, Input::SnapshotReady { meta, generation });
+            Event::SnapshotReady { meta, generation, lineage } => {
+                self.handle_input(now, Input::SnapshotReady { meta, generation, lineage });
             }
             Event::SnapshotSent { to, delivered } => {
                 self.handle_input(now, Input::SnapshotSent { to, delivered });

@@ -3,8 +3,8 @@
 use std::{net::SocketAddr, sync::Mutex};
 
 use kernel::{
-    Bytes, ClusterTime, FatalError, FetchId, FetchOutcome, Generation, Index, LogDiskStatus, Node,
-    NodeId, PersistNumber, QueryId, SnapshotMeta, Ticket,
+    Bytes, ClusterTime, FatalError, FetchId, FetchOutcome, Generation, Index, Lineage,
+    LogDiskStatus, Node, NodeId, PersistNumber, QueryId, SnapshotMeta, Ticket,
 };
 use replica::SnapshotMessage;
 use tokio::sync::oneshot;
@@ -25,7 +25,7 @@ pub(crate) enum Event {
     /// The tables have answered a query of the node.
     Queried { id: QueryId, result: Bytes },
     /// A snapshot was received completely.
-    SnapshotReady { meta: SnapshotMeta, generation: Generation },
+    SnapshotReady { meta: SnapshotMeta, generation: Generation, lineage: Lineage },
     /// A snapshot transfer has completed or was abandoned.
     SnapshotSent { to: NodeId, delivered: Option<Index> },
     /// The tables now contain the snapshot.

@@ -10,7 +10,7 @@ use std::{
 use bytes::Bytes;
 use kernel::{
     ClusterTime, Entry, EntryId, EntryKind, FatalError, Generation, HardState, Incarnation, Index,
-    Membership, StartTag, Tables, TablesMeta, Term, Wire,
+    Lineage, Membership, StartTag, Tables, TablesMeta, Term, Wire,
 };
 use log::{
     DiskOperation, Identity, InitialState, Log, LogIntegrity, Recovered, Recovery, RecoveryError,
@@ -183,6 +183,8 @@ pub(crate) struct StoppedNodeData {
     pub(crate) is_uncertain: bool,
     /// The configuration before the first entry.
     pub(crate) membership: Membership,
+    /// The lineage of the tables and the log.
+    pub(crate) lineage: Lineage,
     pub(crate) tables: Arc<FileDatabase>,
     pub(crate) meta: TablesMeta,
 }
@@ -204,6 +206,7 @@ pub(crate) fn read_folder(
     check_has_other_voter(folder, &recovered)?;
     let (tables, meta) = open_tables(config, folder, &recovered, Duration::MAX)?;
     Ok(StoppedNodeData {
+        lineage: read_lineage(&tables, &meta)?.with_log(recovered.base, &recovered.entries),
         base: recovered.base,
         commit: recovered.hard_state.commit,
         last: recovered.log.last(),
@@ -213,6 +216,15 @@ pub(crate) fn read_folder(
         tables,
         meta,
     })
+}
+
+/// The lineage in the durable tables.
+pub(crate) fn read_lineage(
+    tables: &Arc<FileDatabase>,
+    meta: &TablesMeta,
+) -> Result<Lineage, StartError> {
+    let read = |storage| Lineage::read(&Tables::new(storage, meta.clone()).read_view());
+    tables.begin_read().and_then(read).map_err(|error| StartError::Tables { error })
 }
 
 /// The last configuration among `entries`, if there is one.

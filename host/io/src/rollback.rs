@@ -49,8 +49,8 @@ pub const fn fence_advice(fence: Fence) -> &'static str {
              good. If its current folder still exists, start the node on that folder. See `archipel docs copies`."
         }
         Fence::Diverged => {
-            "Most members were probably restored from older copies. Keep this node's data folder, which may be the \
-             only one with the newest writes, and follow \"The members have diverged\" in `archipel docs copies`."
+            "Some members were probably restored from older copies. Keep this node's data folder, which may be the \
+             only one with some writes, and follow \"The members have diverged\" in `archipel docs copies`."
         }
     }
 }

@@ -3,7 +3,9 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use kernel::{FatalError, Generation, Node, NodeId, PeerId, ReadView, SnapshotMeta, TablesMeta};
+use kernel::{
+    FatalError, Generation, Lineage, Node, NodeId, PeerId, ReadView, SnapshotMeta, TablesMeta,
+};
 use replica::{ReceiverEffect, SenderEffect, SnapshotMessage, SnapshotReceiver, SnapshotSender};
 
 use crate::{
@@ -126,7 +128,9 @@ impl<N: Node> SnapshotThread<N> {
             match effect {
                 ReceiverEffect::Begin { generation } => self.begin(generation)?,
                 ReceiverEffect::Store { pairs } => self.bulk_load()?.store(&pairs)?,
-                ReceiverEffect::Finish { meta, generation } => self.finish(meta, generation)?,
+                ReceiverEffect::Finish { meta, generation, lineage } => {
+                    self.finish(meta, generation, lineage)?;
+                }
                 ReceiverEffect::Reply { to, message } => {
                     self.shared.inbox.push(Event::SendSnapshot { to, message });
                 }
@@ -154,7 +158,12 @@ impl<N: Node> SnapshotThread<N> {
         })
     }
 
-    fn finish(&mut self, meta: SnapshotMeta, generation: Generation) -> Result<(), FatalError> {
+    fn finish(
+        &mut self,
+        meta: SnapshotMeta,
+        generation: Generation,
+        lineage: Lineage,
+    ) -> Result<(), FatalError> {
         self.bulk_load()?;
         let Some((started, database, Some(bulk_load))) = self.streams.receiving.take() else {
             return Ok(());
@@ -173,7 +182,7 @@ impl<N: Node> SnapshotThread<N> {
         result?;
         self.shared.generations.insert(generation, database);
         self.shared.metrics.snapshots_received.add(1);
-        self.shared.inbox.push(Event::SnapshotReady { meta, generation });
+        self.shared.inbox.push(Event::SnapshotReady { meta, generation, lineage });
         Ok(())
     }
 

@@ -4,8 +4,8 @@ use std::net::{TcpListener, ToSocketAddrs};
 
 use bytes::Bytes;
 use kernel::{
-    ClusterTime, Entry, EntryId, FatalError, HardState, Image, Index, Instant, Membership, Node,
-    PeerId, StateMachine, Tables, Wire,
+    ClusterTime, Entry, EntryId, FatalError, HardState, Image, Index, Instant, Lineage, Membership,
+    Node, PeerId, StateMachine, Tables, Wire,
 };
 use replica::Applier;
 
@@ -68,6 +68,8 @@ pub struct Boot {
     pub entries: Vec<Entry>,
     /// The last entry that the durable tables contain.
     pub applied: Index,
+    /// The lineage in the durable tables.
+    pub lineage: Lineage,
     /// The log may have lost acknowledged entries. The node must not vote until it has this entry again.
     pub uncertain_until: Option<EntryId>,
 }
@@ -91,7 +93,8 @@ where
     let contents = recover::open(&config, &mut folder)?;
     let clock = Clock::start();
     let me = PeerId { node: config.node, incarnation: contents.incarnation };
-    let (node, machine) = boot(boot_state(me, clock, &contents));
+    let lineage = recover::read_lineage(&contents.tables, &contents.tables_meta)?;
+    let (node, machine) = boot(boot_state(me, clock, &contents, lineage));
     if let Some(limit) = config.limits.resident {
         crate::resident::keep_resident(&contents.tables, limit);
     }
@@ -133,7 +136,7 @@ pub fn create_with_tables(
     folder.begin_incarnation(incarnation)
 }
 
-fn boot_state(me: PeerId, clock: Clock, contents: &FolderContents) -> Boot {
+fn boot_state(me: PeerId, clock: Clock, contents: &FolderContents, lineage: Lineage) -> Boot {
     Boot {
         me,
         seed: random_u64(),
@@ -144,6 +147,7 @@ fn boot_state(me: PeerId, clock: Clock, contents: &FolderContents) -> Boot {
         membership: contents.membership.clone(),
         entries: contents.entries.clone(),
         applied: contents.tables_meta.applied.index,
+        lineage,
         uncertain_until: contents.uncertain_until,
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use bootstrap::Fence;
 use kernel::{
-    DiskId, Entry, EntryId, EntryKind, FatalError, Incarnation, Index, Membership, NodeId, PeerId,
-    ReadView, StateMachine, Tables,
+    DiskId, Entry, EntryId, EntryKind, FatalError, Incarnation, Index, Lineage, Membership, NodeId,
+    PeerId, ReadView, StateMachine, Tables,
 };
 use replica::Applier;
 
@@ -69,6 +69,7 @@ struct LogSummary {
     last: ComparedEntry,
     last_committed: ComparedEntry,
     last_write: Option<Entry>,
+    lineage: Lineage,
     fence: Option<Fence>,
 }
 
@@ -80,20 +81,20 @@ impl LogSummary {
             last: ComparedEntry::at(data, data.last.index),
             last_committed: ComparedEntry::at(data, commit),
             last_write: last_write.cloned(),
+            lineage: data.lineage.clone(),
             fence,
         }
     }
 
     fn compare_with(&self, longest: &StoppedNodeData) -> LogEnd {
-        // Where the logs no longer overlap, only the node's own finding is left.
+        let has_forked = self.lineage.find_fork(self.last_committed.id, &longest.lineage).is_some();
+        // Where neither the logs nor their lineages overlap, only the node's own finding is left.
         let has_found_divergence = self.fence == Some(Fence::Diverged);
+        let lacks_commit = self.last_committed.is_missing_from(longest);
         LogEnd {
             last: self.last.id,
             last_write_ms: self.last_write.as_ref().map(|entry| entry.head().wall_ms),
-            has_diverged: self
-                .last_committed
-                .is_missing_from(longest)
-                .unwrap_or(has_found_divergence),
+            has_diverged: has_forked || lacks_commit.unwrap_or(has_found_divergence),
             last_writes: self.last_writes_in(longest),
         }
     }

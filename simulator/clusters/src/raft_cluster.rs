@@ -182,6 +182,7 @@ impl<S: System> SimulatedSystem for RaftCluster<S> {
             membership: boot.membership,
             entries: boot.entries,
             applied: boot.applied,
+            lineage: boot.lineage,
             uncertain_until,
         };
         RaftNode::new(self.config.clone(), raft_boot, boot.now, self.mutant)

@@ -6,7 +6,7 @@ use alloc::{
 };
 
 use kernel::{
-    Entry, FetchId, Generation, GroupId, Index, Instant, Membership, NodeId, PeerId, Role,
+    Entry, FetchId, Generation, GroupId, Index, Instant, Lineage, Membership, NodeId, PeerId, Role,
     SnapshotMeta, Term, Ticket, tables::Flush,
 };
 use log::DiskOperation;
@@ -96,6 +96,7 @@ impl<C: SimulatedSystem> NodeProcess<C> {
 pub(crate) struct ReceivingSnapshot {
     pub(crate) meta: SnapshotMeta,
     pub(crate) generation: Generation,
+    pub(crate) lineage: Lineage,
     /// Its sender, and the number of the stream.
     pub(crate) source: (PeerId, u64),
     pub(crate) then: VecDeque<ReceiverEffect>,

@@ -247,6 +247,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             membership: recovered.membership,
             entries: recovered.entries,
             applied,
+            lineage: applier.lineage().clone(),
             integrity: recovered.integrity,
         };
         Ok(Some(NodeProcess {

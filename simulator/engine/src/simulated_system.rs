@@ -5,8 +5,8 @@ use core::fmt::{self, Debug};
 
 use bytes::Bytes;
 use kernel::{
-    ClusterTime, Effect, Entry, EntryId, HardState, Index, Input, Instant, Membership, Node,
-    NodeId, PeerId, PersistNumber, ReadView, Rng, Session, StateMachine,
+    ClusterTime, Effect, Entry, EntryId, HardState, Index, Input, Instant, Lineage, Membership,
+    Node, NodeId, PeerId, PersistNumber, ReadView, Rng, Session, StateMachine,
 };
 use log::LogIntegrity;
 use replica::Freshness;
@@ -185,6 +185,8 @@ pub struct Boot {
     pub entries: Vec<Entry>,
     /// The last entry that the durable tables contain.
     pub applied: Index,
+    /// The lineage in the durable tables.
+    pub lineage: Lineage,
     /// The integrity of the log.
     pub integrity: LogIntegrity,
 }

@@ -132,9 +132,14 @@ impl<C: SimulatedSystem> Simulation<C> {
                 ReceiverEffect::Store { pairs } => {
                     tables.store(process.receiving_generation, pairs)
                 }
-                ReceiverEffect::Finish { meta, generation } => {
-                    process.receiving =
-                        Some(ReceivingSnapshot { meta, generation, source, then: effects });
+                ReceiverEffect::Finish { meta, generation, lineage } => {
+                    process.receiving = Some(ReceivingSnapshot {
+                        meta,
+                        generation,
+                        lineage,
+                        source,
+                        then: effects,
+                    });
                     let wait = self.disk_wait_ns(node);
                     let event = ProcessEvent::SnapshotPersisted;
                     self.events.plan(self.now_ns + wait, Event::Process { peer: me, event });
@@ -156,13 +161,13 @@ impl<C: SimulatedSystem> Simulation<C> {
     pub(crate) fn snapshot_persisted(&mut self, node: NodeId) -> Result<(), Finding> {
         let (process, tables) = self.computer(node).process_and_tables();
         let received = process.receiving.take().expect("a snapshot was being made durable");
-        let ReceivingSnapshot { meta, generation, source, then } = received;
+        let ReceivingSnapshot { meta, generation, lineage, source, then } = received;
         if let Err(error) = tables.finish(generation, &meta) {
             self.abort_receiving(node, source, &error)?;
             return self.run_receiver(node);
         }
         self.receiver_effects(node, source, then)?;
-        self.push_input(node, Input::SnapshotReady { meta, generation })?;
+        self.push_input(node, Input::SnapshotReady { meta, generation, lineage })?;
         if self.process(node).is_some() { self.run_receiver(node) } else { Ok(()) }
     }
 

@@ -10,8 +10,8 @@ use std::{
 use harness::{Folder, http::put_key, metric, wait_until};
 use host_io::{FlightRecorder, RecordedNode};
 use kernel::{
-    ClusterTime, EntryId, HardState, Incarnation, Index, Input, Instant, Member, Membership, Node,
-    NodeId, PeerId, Term, Ticket,
+    ClusterTime, EntryId, HardState, Incarnation, Index, Input, Instant, Lineage, Member,
+    Membership, Node, NodeId, PeerId, Term, Ticket,
 };
 use raft::{Config, Message, MessageBody, Raft};
 use serde_json::Value;
@@ -33,6 +33,7 @@ fn replica() -> Raft {
         membership: Membership::of_voters(members),
         entries: Vec::new(),
         applied: Index(0),
+        lineage: Lineage::default(),
         uncertain_until: None,
     };
     Raft::new(Config::default(), boot, Instant(0))

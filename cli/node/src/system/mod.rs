@@ -315,6 +315,7 @@ fn start<S: SystemService>(
             membership: boot.membership,
             entries: boot.entries,
             applied: boot.applied,
+            lineage: boot.lineage,
             uncertain_until: boot.uncertain_until,
         };
         (Raft::new(raft_config, boot, now), machine)

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use kernel::{
-    ClusterTime, Entry, EntryId, EntryKind, Generation, Index, Membership, PeerId, SnapshotMeta,
-    Ticket, Wire,
+    ClusterTime, Entry, EntryId, EntryKind, Generation, Index, Lineage, Membership, PeerId,
+    SnapshotMeta, Ticket, Wire,
 };
 
 use crate::print;
@@ -15,6 +15,7 @@ pub(crate) struct Tables {
     pub(crate) last: EntryId,
     pub(crate) cluster_time: ClusterTime,
     pub(crate) membership: Membership,
+    pub(crate) lineage: Lineage,
     pub(crate) commands: Vec<String>,
 }
 
@@ -66,6 +67,7 @@ impl Applier {
                 "entries are applied in order"
             );
             assert!(entry.is_intact(), "an entry's bytes match its checksum");
+            self.tables.lineage.append(self.tables.last, entry);
             self.tables.last = entry.id();
             self.tables.cluster_time = entry.cluster_time();
             match entry.kind() {

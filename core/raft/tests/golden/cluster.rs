@@ -50,7 +50,7 @@ pub(crate) struct Cluster {
     /// Requests that were refused, and must never be executed.
     refused: BTreeSet<Ticket>,
     leaders: BTreeMap<Term, NodeId>,
-    applied: BTreeMap<Index, EntryId>,
+    pub(crate) applied: BTreeMap<Index, EntryId>,
 }
 
 impl Cluster {
@@ -419,9 +419,14 @@ impl Cluster {
             let test_node = self.node_mut(to)?;
             let newest = test_node.disk.tables.keys().next_back().copied().unwrap_or_default();
             let generation = Generation(newest.0 + 1);
+            let lineage = stream.tables.lineage.clone();
             test_node.disk.tables.insert(generation, stream.tables);
             let header = format!("{to} has received snapshot {} from {from}", meta.last);
-            self.feed(to, header, vec![Input::SnapshotReady { meta: meta.clone(), generation }])?;
+            self.feed(
+                to,
+                header,
+                vec![Input::SnapshotReady { meta: meta.clone(), generation, lineage }],
+            )?;
         }
         let delivered = (!is_broken).then_some(meta.last.index);
         let outcome = if is_broken { "failed" } else { "delivered" };

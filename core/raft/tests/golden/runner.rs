@@ -138,6 +138,8 @@ impl Runner {
                 let hard =
                     HardState { term: Term(*term), vote: vote.map(NodeId), commit: Index(*commit) };
                 self.cluster.node_mut(NodeId(*node))?.disk.write_log_offline(&log.0, hard);
+                // A rewritten disk may begin another history.
+                self.cluster.applied.clear();
             }
             ScriptCommand::Start(nodes) => {
                 for node in nodes {

@@ -76,6 +76,7 @@ impl TestNode {
             membership: contents.membership,
             entries: contents.entries,
             applied: tables.last.index,
+            lineage: tables.lineage.clone(),
             uncertain_until,
         };
         self.applier = Applier::new(tables, contents.generation);

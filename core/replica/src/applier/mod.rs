@@ -30,9 +30,9 @@ use core::time::Duration;
 use bytes::Bytes;
 use kernel::{
     AppliedResponses, ClusterTime, DurableView, Entry, EntryId, EntryKind, FatalError,
-    FormatVersion, Index, Membership, Origin, PeerId, ReadView, Refusal, SnapshotMeta,
-    StateMachine, Tables, TablesMeta, Ticket, Wire, apply_if, space::DISK_LIMITS_SINCE,
-    tables::Flush, wall_clock,
+    FormatVersion, Index, Lineage, Membership, Origin, PeerId, ReadView, Refusal, SnapshotMeta,
+    StateMachine, Tables, TablesMeta, Ticket, Wire, apply_if, lineage::LINEAGE_SINCE,
+    space::DISK_LIMITS_SINCE, tables::Flush, wall_clock,
 };
 
 use crate::{
@@ -123,6 +123,7 @@ pub struct Applier<S> {
     machine: S,
     tables: Tables,
     sessions: Sessions,
+    lineage: Lineage,
     responses: AppliedResponses,
     /// Reads that wait until an index is applied.
     waiting: BTreeMap<Index, Vec<Ticket>>,
@@ -173,6 +174,7 @@ impl<S: StateMachine> Applier<S> {
             machine,
             tables,
             sessions: Sessions::default(),
+            lineage: Lineage::default(),
             responses: AppliedResponses::default(),
             waiting: BTreeMap::new(),
             view: None,
@@ -425,6 +427,12 @@ impl<S: StateMachine> Applier<S> {
         self.tables.meta().applied
     }
 
+    /// The lineage in the tables.
+    #[must_use]
+    pub const fn lineage(&self) -> &Lineage {
+        &self.lineage
+    }
+
     /// The cluster time of the last applied entry, which is the current time for the state machine.
     #[must_use]
     pub fn cluster_time(&self) -> ClusterTime {
@@ -535,6 +543,7 @@ impl<S: StateMachine> Applier<S> {
         self.format = formats::group_format(&view)?;
         self.machine.rebuild(&view)?;
         self.sessions = Sessions::rebuild(&view)?;
+        self.lineage = Lineage::read(&view)?;
         self.growth_limit = GrowthLimit::read(&view)?;
         self.next_deadline = self.machine.deadline(&view)?;
         Ok(())
@@ -572,6 +581,9 @@ impl<S: StateMachine> Applier<S> {
         if self.format >= DISK_LIMITS_SINCE {
             self.sessions.store_size(&mut self.tables)?;
             self.growth_limit.update(entry, &mut self.tables)?;
+        }
+        if self.format >= LINEAGE_SINCE {
+            self.lineage.record(entry, &mut self.tables)?;
         }
         if let Some(short) = short {
             short.budget.count(self.tables.work() - work_before);

@@ -3,7 +3,10 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{Generation, Incarnation, NodeId, PeerId, SnapshotMeta, Wire, tables::pair_hash};
+use kernel::{
+    Generation, Incarnation, Lineage, NodeId, PeerId, SnapshotMeta, Wire, lineage::LINEAGE,
+    tables::pair_hash,
+};
 
 use super::{Chunk, SnapshotMessage, WINDOW, message::chunk_checksum};
 
@@ -28,6 +31,8 @@ pub enum ReceiverEffect {
         meta: SnapshotMeta,
         /// The number of the generation.
         generation: Generation,
+        /// The lineage among the pairs.
+        lineage: Lineage,
     },
     /// Send a message, which may be lost.
     Reply {
@@ -61,6 +66,7 @@ struct Stream {
     out_of_order: BTreeMap<u64, Chunk>,
     last_key: Option<Bytes>,
     digest: u128,
+    lineage: Lineage,
     is_finished: bool,
 }
 
@@ -133,6 +139,7 @@ impl SnapshotReceiver {
             out_of_order: BTreeMap::new(),
             last_key: None,
             digest: 0,
+            lineage: Lineage::default(),
             is_finished: false,
         });
         effects.push(ReceiverEffect::Begin { generation });
@@ -189,6 +196,9 @@ impl Stream {
             if key.is_empty() || self.last_key.as_ref().is_some_and(|last| last >= key) {
                 return false;
             }
+            if key[0] == LINEAGE.0 && self.lineage.push_row(value.clone()).is_err() {
+                return false;
+            }
             self.last_key = Some(key.clone());
             self.digest = self.digest.wrapping_add(pair_hash(key, value));
         }
@@ -202,7 +212,8 @@ impl Stream {
         }
         if chunk.last {
             let meta = self.meta.clone();
-            effects.push(ReceiverEffect::Finish { meta, generation: self.generation });
+            let lineage = core::mem::take(&mut self.lineage);
+            effects.push(ReceiverEffect::Finish { meta, generation: self.generation, lineage });
         }
         true
     }

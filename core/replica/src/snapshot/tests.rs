@@ -67,7 +67,7 @@ impl Disk {
                     assert!(self.started.is_some(), "pairs go into a generation that was begun");
                     self.unfinished.extend(pairs);
                 }
-                ReceiverEffect::Finish { meta, generation } => {
+                ReceiverEffect::Finish { meta, generation, .. } => {
                     assert_eq!(self.started.take(), Some(generation));
                     self.finished.push((meta, generation, core::mem::take(&mut self.unfinished)));
                 }

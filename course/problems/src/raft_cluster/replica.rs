@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kernel::{
     Bytes, ClusterTime, Effect, Entry, EntryHead, EntryId, EntryKind, HardState, Incarnation,
-    Index, Input, Instant, Member, Membership, Node, NodeId, PeerId, Record, Term, Ticket,
+    Index, Input, Instant, Lineage, Member, Membership, Node, NodeId, PeerId, Record, Term, Ticket,
 };
 use raft::{AppendOutcome, Boot, Config, Message, MessageBody, Raft, Request, VoteDecision};
 
@@ -34,6 +34,7 @@ impl Replica {
             membership: Membership::of_voters(members.collect()),
             entries: entries(0, &state.log),
             applied: commit,
+            lineage: Lineage::default(),
             uncertain_until: None,
         };
         let now = Instant::default();

@@ -20,6 +20,7 @@ mod tests;
 use bytes::Bytes;
 use kernel::{
     ClusterTime, EntryId, FatalError, FormatVersion, ReadView, TableId, Tables, format::FORMATS,
+    lineage::LINEAGE,
 };
 
 pub use decoder::{BackupDecoder, BackupError, Frame};
@@ -75,10 +76,11 @@ impl BackupHeader {
     }
 }
 
-/// Writes a row of a backup into the tables of a new replica. Skips the rows that record which formats the old members
-/// can read.
+/// Writes a row of a backup into the tables of a new replica. Skips the rows about the old cluster: which formats its
+/// members can read, and the lineage of its log.
 pub fn restore_row(tables: &mut Tables, (table, key, value): &Row) {
-    if *table != FORMATS || key.is_empty() {
+    let is_member_format = *table == FORMATS && !key.is_empty();
+    if !is_member_format && *table != LINEAGE {
         tables.insert(*table, key, value);
     }
 }

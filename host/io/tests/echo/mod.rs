@@ -326,7 +326,7 @@ impl Node for Echo {
                     self.durable = *index;
                 }
             }
-            Input::SnapshotReady { meta, generation } => {
+            Input::SnapshotReady { meta, generation, .. } => {
                 self.entries.clear();
                 self.base = meta.last.index;
                 self.commit = self.base;

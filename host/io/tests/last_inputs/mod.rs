@@ -146,6 +146,7 @@ fn the_recording_is_bounded_and_its_image_matches_its_inputs() {
         membership: Default::default(),
         entries: Vec::new(),
         applied: Default::default(),
+        lineage: Default::default(),
         uncertain_until: None,
     });
     let mut recorder = FlightRecorder::new(&node, recorded_node);

@@ -8,7 +8,8 @@ use std::{
 use bootstrap::{Admission, Fence, StartId, Starts, TICK};
 use kernel::{
     Bytes, ClusterTime, Datagram, DiskSpace, Effect, Effects, Entry, EntryId, EntryKind, Index,
-    Input, Instant, Node, NodeId, PeerId, PersistNumber, Reader, Rng, StartTag, Ticket, Wire,
+    Input, Instant, Lineage, Node, NodeId, PeerId, PersistNumber, Reader, Rng, StartTag, Ticket,
+    Wire,
 };
 use raft::{Boot, Config, Message, Raft, Request};
 
@@ -75,6 +76,7 @@ impl Process {
             membership: stored.first_members,
             entries: stored.entries,
             applied: Index(0),
+            lineage: Lineage::default(),
             uncertain_until: None,
         };
         let raft = Raft::new(config, boot, now);

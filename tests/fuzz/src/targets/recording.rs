@@ -8,8 +8,8 @@ use std::{collections::BTreeMap, sync::LazyLock};
 
 use host_io::LastInputs;
 use kernel::{
-    Bytes, ClusterTime, EntryId, HardState, Image, Incarnation, Index, Input, Instant, Member,
-    Membership, Node, NodeId, PeerId, Ticket, Wire, Writer, checksum::crc32c,
+    Bytes, ClusterTime, EntryId, HardState, Image, Incarnation, Index, Input, Instant, Lineage,
+    Member, Membership, Node, NodeId, PeerId, Ticket, Wire, Writer, checksum::crc32c,
 };
 use raft::{Boot, Config, Message, Raft, Request};
 
@@ -32,6 +32,7 @@ fn image(nodes: u64) -> Bytes {
         membership: Membership::of_voters(members),
         entries: Vec::new(),
         applied: Index(0),
+        lineage: Lineage::default(),
         uncertain_until: None,
     };
     let mut raft = Raft::new(Config::default(), boot, Instant(0));

@@ -1,6 +1,7 @@
 //! Tests of the applier with a state machine that counts its commands, so that a command executed twice is noticed.
 
 mod cases;
+mod forks;
 mod limits;
 mod random;
 

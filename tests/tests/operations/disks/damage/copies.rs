@@ -14,6 +14,8 @@ use super::{
 };
 use crate::support::steady::run;
 
+const SHORT_LOG: [&str; 4] = ["--segment-mib", "8", "--retain-mib", "1"];
+
 /// Copies the folder of a running node, which is paused meanwhile.
 fn copy_running(node: &Node, extension: &str) -> PathBuf {
     let snapshot = node.folder.with_extension(extension);
@@ -59,13 +61,11 @@ fn wait_for_finding(addresses: &str, text: &str) {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn copies_that_start_at_other_addresses_change_nothing_in_the_cluster() {
-    for (cloned, finding) in
-        [(false, "stray-copy: node1"), (true, "does not answer at the member's address")]
-    {
+    for cloned in [false, true] {
         let mut cluster = Cluster::start("stray-copies", 3, &[]);
         put_key(cluster.nodes[0].client_port, "booking", "Ada");
         let copies = start_stray_copies(&cluster, cloned);
-        wait_for_finding(&copies[0].address(), finding);
+        wait_for_finding(&copies[0].address(), "stray-copy: node1");
         assert_eq!(get(copies[0].client_port, "/ready").status, 503);
         if !cloned {
             let stored = format!("call node1 at 127.0.0.1:{}.", cluster.nodes[0].peer_port);
@@ -83,6 +83,28 @@ fn copies_that_start_at_other_addresses_change_nothing_in_the_cluster() {
         cluster.wait_until_replicated("booking", "Cy");
         assert!(cluster.nodes.iter().all(|node| !node.folder.join("old-copy").exists()));
     }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn the_doctor_blames_no_member_for_copies_that_were_started_before_it() {
+    let mut cluster = Cluster::start("early-copies", 3, &[]);
+    let mut copies = Vec::from_iter(cluster.nodes.iter().map(|node| stray_copy(&cluster, node)));
+    cluster.kill_all();
+    copies.iter_mut().for_each(Node::start);
+    for node in &copies {
+        wait_until("the copy has found no original", || node.lines().contains("an election"));
+    }
+    // The second start is later than that of the copies, whatever the clock shows.
+    cluster.start_all();
+    cluster.kill_all();
+    cluster.start_all();
+    wait_until_fenced(&copies[0], "old-copy");
+
+    let addresses = Vec::from_iter(copies.iter().map(Node::address)).join(",");
+    wait_for_finding(&addresses, "stray-copy: node3");
+    let findings = run(&["doctor", "--cluster", &addresses]).stdout;
+    assert!(!findings.contains("old-copy") && !findings.contains("fenced"), "{findings}");
 }
 
 #[test]
@@ -240,22 +262,11 @@ fn a_backup_never_leaves_out_the_last_write_before_a_crash_silently() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_backup_warns_if_the_newest_log_is_compacted_beyond_the_writes_in_another_folder() {
-    let options = ["--segment-mib", "8", "--retain-mib", "1"];
-    let mut cluster = Cluster::start_steady("diverged-compacted", 3, &options);
+    let mut cluster = Cluster::start_steady("diverged-compacted", 3, &SHORT_LOG);
     put_key(cluster.nodes[2].client_port, "booking", "Ada");
     cluster.wait_until_replicated("booking", "Ada");
     cluster.nodes[2].kill();
-    let segments = |node: &Node| -> BTreeSet<PathBuf> {
-        let files = fs::read_dir(node.folder.join("log")).unwrap();
-        files.map(|file| file.unwrap().path()).collect()
-    };
-    let first_segments = Vec::from_iter(cluster.nodes[..2].iter().map(segments));
-    let value = "v".repeat(1_000_000);
-    wait_until("both logs are compacted", || {
-        put_key(cluster.nodes[0].client_port, "ballast", &value);
-        let mut logs = cluster.nodes.iter().zip(&first_segments);
-        logs.all(|(node, first)| segments(node).is_disjoint(first))
-    });
+    compact_logs(&cluster.nodes[..2]);
     cluster.kill_all();
 
     let folders = Vec::from_iter(cluster.nodes.iter().map(|node| node.folder.to_str().unwrap()));
@@ -268,4 +279,87 @@ fn a_backup_warns_if_the_newest_log_is_compacted_beyond_the_writes_in_another_fo
     let current =
         run(&["backup", "--dir", folders[0], "--dir", folders[1], current.to_str().unwrap()]);
     assert!(current.code == Some(0) && !current.stdout.contains("last writes"), "{current:?}");
+}
+
+/// Writes until these nodes have deleted all segments that they have now.
+fn compact_logs(nodes: &[Node]) {
+    let segments = |node: &Node| BTreeSet::from_iter(node.segments());
+    let first_segments = Vec::from_iter(nodes.iter().map(segments));
+    let value = "v".repeat(1_000_000);
+    wait_until("the logs are compacted", || {
+        put_key(nodes[0].client_port, "ballast", &value);
+        nodes.iter().zip(&first_segments).all(|(node, first)| segments(node).is_disjoint(first))
+    });
+}
+
+/// Rolls back the first two nodes to copies that were made while all nodes were stopped, so both histories usually go
+/// on in the same term. Then the third node must stop, and keep the lost history for a backup.
+fn fork(name: &str, extend_lost: impl Fn(&[Node]), extend_restored: impl Fn(&[Node])) {
+    let mut cluster = Cluster::start(name, 3, &SHORT_LOG);
+    cluster.wait_for_latest_format();
+    cluster.kill_all();
+    for node in &cluster.nodes[..2] {
+        copy(&node.folder, &node.folder.with_extension("snapshot"));
+    }
+    cluster.start_all();
+    put_key(cluster.nodes[2].client_port, "booking", "Ada");
+    cluster.wait_until_replicated("booking", "Ada");
+    extend_lost(&cluster.nodes);
+    // This entry records the commit of the earlier ones.
+    put_key(cluster.nodes[2].client_port, "other", "Ben");
+    cluster.wait_until_replicated("other", "Ben");
+    assert!(cluster.nodes[2].stop().success());
+    for node in &mut cluster.nodes[..2] {
+        node.kill();
+    }
+    for node in &mut cluster.nodes[..2] {
+        let snapshot = node.folder.with_extension("snapshot");
+        replace_folder(node, &snapshot);
+        node.start();
+    }
+    cluster.wait_until_nodes_are_ready(&[0, 1]);
+    put_key(cluster.nodes[0].client_port, "booking", "Cy");
+    extend_restored(&cluster.nodes[..2]);
+
+    let newest = &mut cluster.nodes[2];
+    newest.start();
+    assert_eq!(newest.wait_for_end().code(), Some(6), "{}", newest.last_lines());
+    assert!(newest.folder.join("diverged").exists(), "{}", newest.last_lines());
+    cluster.kill_all();
+    let folders = Vec::from_iter(cluster.nodes.iter().map(|node| node.folder.to_str().unwrap()));
+    let file = cluster.folder.join("newest.backup");
+    let file = file.to_str().unwrap();
+    let all = run(&["backup", "--dir", folders[0], "--dir", folders[1], "--dir", folders[2], file]);
+    assert!(all.stderr.contains("No backup can keep all writes"), "{all:?}");
+    run(&["backup", "--dir", folders[2], file]).success();
+    let mut restored = Cluster::new(&format!("{name}-restored"), 1);
+    restored.add_options(&["--restore", file]);
+    restored.start_all();
+    restored.wait_until_replicated("booking", "Ada");
+}
+
+fn write_small_values(nodes: &[Node]) {
+    (0..100).for_each(|number| put_key(nodes[0].client_port, "small", &number.to_string()));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_member_keeps_its_history_if_a_restored_majority_has_compacted_another() {
+    fork("fork-snapshot", |_| (), compact_logs);
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_member_that_has_compacted_its_history_appends_no_entries_of_another() {
+    fork("fork-longer", compact_logs, write_small_values);
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_member_that_has_compacted_its_history_does_not_follow_a_shorter_one() {
+    let extend = |nodes: &[Node]| {
+        write_small_values(nodes);
+        compact_logs(nodes);
+    };
+    fork("fork-shorter", extend, compact_logs);
 }
