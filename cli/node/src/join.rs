@@ -14,6 +14,7 @@ use command::{
     survey::Survey,
 };
 use framework::{CommonServer, Isolation, NodeHandle, NodeKind};
+use host_io::FORGOTTEN_ADVICE;
 use kernel::{ClusterId, Index, NodeId};
 use tls::Credentials;
 use tokio::time::{Instant, sleep};
@@ -181,7 +182,7 @@ impl Joiner {
     fn removed_message(&self) -> String {
         format!(
             "{} was removed from its cluster, and will not rejoin it. To add this machine as a new member, stop the \
-             node, move its data folder {} away, and start it again.",
+             node, move its data folder {} away, and start it again. {FORGOTTEN_ADVICE}",
             self.name,
             self.folder.display()
         )

@@ -8,6 +8,7 @@ use std::{sync::Arc, time::Duration};
 use client::Cluster;
 use command::{cluster::node_entry, survey::Survey};
 use framework::{CommonServer, Isolation, NodeHandle};
+use host_io::FORGOTTEN_ADVICE;
 use tokio::time::sleep;
 
 /// The pause between two checks. It is longer than an election.
@@ -29,7 +30,8 @@ pub(crate) async fn watch(server: Arc<CommonServer>) {
         let cause = if is_member { Isolation::NoLeader } else { Isolation::Removed };
         if server.set_leaderless_cause(cause) && !is_member {
             tracing::warn!(
-                "This node is no longer a member of the cluster, and serves no clients. It can be stopped."
+                "This node is no longer a member of the cluster, and serves no clients. It can be stopped. \
+                 {FORGOTTEN_ADVICE}"
             );
         }
     }

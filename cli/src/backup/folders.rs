@@ -176,7 +176,7 @@ fn check_one_history(folders: &[PathBuf], logs: &[LogEnd]) -> CommandResult<()> 
     }
     let mut message = String::from(
         "No backup can keep all writes: these folders have different histories, because some of them were restored \
-         from older copies.\n",
+         from older copies. Each history may have writes of its own.\n",
     );
     for (folder, log) in folders.iter().zip(logs) {
         let last_write =

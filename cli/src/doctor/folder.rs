@@ -9,7 +9,7 @@ use command::exit::{CommandError, CommandResult};
 use framework::doctor::{
     Finding, NodeReport, Severity, fence_finding, is_slow, reference, slow_disk,
 };
-use host_io::{FolderIdentity, REPLACE_NODE_ADVICE};
+use host_io::{FORGOTTEN_ADVICE, FolderIdentity, REPLACE_NODE_ADVICE};
 use node::{
     check_folder,
     restore::{UNFINISHED_ADVICE, unfinished_problem},
@@ -183,9 +183,11 @@ fn removed_node(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Opt
     (!is_known).then(|| {
         Finding::problem(
             "not-a-member",
-            format!("The data folder {path} belongs to {}, which was removed from the cluster.", own.name),
-            "To use this machine again, move the folder away and start the node with --join: it then joins as a new \
-             member.",
+            format!("The data folder {path} belongs to {}, which is no longer a member of the cluster.", own.name),
+            format!(
+                "To use this machine again, move the folder away and start the node with --join: it then joins as a \
+                 new member. {FORGOTTEN_ADVICE}"
+            ),
         )
     })
 }

@@ -112,7 +112,9 @@ pub use replica::{
     sessions::{LIFETIME as SESSION_LIFETIME, session_of_user, stored_response},
 };
 pub use resident::{DataMemory, MemoryLimit};
-pub use rollback::{DIVERGED, OLD_COPY, fence_advice, fence_reason, stored_fence};
+pub use rollback::{
+    DIVERGED, FORGOTTEN_ADVICE, OLD_COPY, fence_advice, fence_reason, stored_fence,
+};
 pub use running::{Running, lower_priority};
 pub use start::{Boot, Hosted, create_with_tables, start};
 pub use start_error::{REPLACE_NODE_ADVICE, StartError, is_transient, listen_advice};

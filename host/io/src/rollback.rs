@@ -31,6 +31,11 @@ pub const OLD_COPY: &str = "was started from an old copy of its data folder";
 /// The text that follows the name of a node that has [diverged](Fence::Diverged), and must not change either.
 pub const DIVERGED: &str = "has writes that the other members have forgotten";
 
+/// Ends the advice for a node that its cluster no longer lists. The node cannot tell a removal from a rollback.
+pub const FORGOTTEN_ADVICE: &str = "If the node has been a member and nobody has removed it, the others run on copies \
+    from before it joined: keep its data folder, which may be the only one with some writes, and see `archipel docs \
+    copies`.";
+
 /// Why a node is fenced, as the text that follows its name.
 #[must_use]
 pub const fn fence_reason(fence: Fence) -> &'static str {

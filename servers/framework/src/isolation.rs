@@ -47,7 +47,9 @@ impl Isolation {
             Self::Fenced => {
                 format!("{name} is fenced, because a data folder was lost or is an old copy.")
             }
-            Self::Removed => format!("{name} was removed from the cluster."),
+            Self::Removed => {
+                format!("{name} was removed from the cluster, or the members have forgotten it.")
+            }
             Self::WrongCluster => format!("{name} has joined the wrong cluster."),
             Self::NoLeader => format!("{name} has no contact with a leader."),
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::node::KnownMember;
+use host_io::FORGOTTEN_ADVICE;
 
 use super::{
     LEADERLESS_ROLE,
@@ -155,8 +156,11 @@ fn non_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
                 report.name(),
                 report.address
             ),
-            "The node has no vote and receives no data. If the node was removed, stop it. To use its machine again, \
-             move its data folder away and start it with --join: it then joins as a new member.",
+            format!(
+                "The node has no vote and receives no data. If the node was removed, stop it. To use its machine \
+                 again, move its data folder away and start it with --join: it then joins as a new member. \
+                 {FORGOTTEN_ADVICE}"
+            ),
         )
     };
     reports.iter().filter(is_non_member).map(finding).collect()

@@ -75,7 +75,8 @@ pub fn fence_finding(name: &str, fence: Fence) -> Finding {
             ),
             "If its current folder still exists, start the node on that folder. Otherwise stop the node, move the old \
              copy away, and let the node join as a new member, which needs a majority of the other voters: `archipel \
-             docs replace-disk` lists the commands. If most voters run on copies, see `archipel docs copies`.",
+             docs replace-disk` lists the commands. If other members have run on copies too, this folder may be the \
+             only one with some writes: keep it, and see `archipel docs copies`.",
         ),
         Fence::Diverged => Finding::problem(
             "diverged",

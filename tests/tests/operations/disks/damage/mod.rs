@@ -3,6 +3,7 @@
 
 mod copies;
 pub(crate) mod data_folder;
+mod forks;
 mod pages;
 mod repair;
 pub(crate) mod rollback;
