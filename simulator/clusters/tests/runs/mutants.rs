@@ -30,7 +30,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
         --no-majority-check --weights lost-vote=1"),
     ("b09", Safety, "--seed 16"),
     ("b10", Liveness, "--seed 2"),
-    ("b11", Safety, "--seed 24 --nodes 3 --reads-percent 60 \
+    ("b11", Safety, "--seed 105 --nodes 3 --reads-percent 60 \
         --weights reorder-node=1,transfer-storm=1,isolate-candidate=1"),
     ("b12", Liveness, "--seed 83"),
     ("b13", Liveness, "--seed 29 --nodes 3 --time-limit 500ms --clients 2 --think-time 300ms --majority-check"),
