@@ -8,6 +8,7 @@ import { rewriteModule } from "./module-syntax.js";
 import { createGlobals } from "./node-globals.js";
 import { startNode } from "./node.js";
 import { startPython } from "./python.js";
+import { runStopwatch, waitForHang } from "./stopwatch.js";
 import { texts } from "./texts.js";
 import { loadCompiler } from "./typescript.js";
 import { runWorker } from "./worker.js";
@@ -22,17 +23,19 @@ import { runWorker } from "./worker.js";
 const PARTS =
   { startPython, startNode, loadCompiler, rewriteModule, runModules, createGlobals, createDigest, wordLikeNode };
 
-/** A turn hangs after so many ticks. They are counted, because the clock also runs while a laptop sleeps. */
-const [TICK_MS, TICKS_MAX] = [250, 20];
+/** A turn that has computed for so long hangs. */
+const TURN_MS_MAX = 5000;
 /** A lesson's program does all its work in one turn, which can take many seconds on a slow machine. */
-const LESSON_TICKS_MAX = 120;
+const LESSON_TURN_MS_MAX = 30_000;
 
 const FRAME = `<meta http-equiv="Content-Security-Policy"
   content="default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval' blob:; worker-src blob:">
-  <script>addEventListener("message", ({ data: { script, setup }, ports: [requests, control] }) => {
-    const worker = new Worker(URL.createObjectURL(new Blob([script], { type: "text/javascript" })));
+  <script>addEventListener("message", ({ data: { scripts, setup }, ports: [requests, ticks, control] }) => {
+    const start = (script) => new Worker(URL.createObjectURL(new Blob([script], { type: "text/javascript" })));
+    const [worker, stopwatch] = scripts.map(start);
     worker.postMessage(setup, [requests]);
-    control.onmessage = () => { worker.terminate(); control.postMessage(null); };
+    stopwatch.postMessage(null, [ticks]);
+    control.onmessage = () => { worker.terminate(); stopwatch.terminate(); control.postMessage(null); };
   }, { once: true });</script>`;
 
 /** True if the site has what programs need to run in the browser. */
@@ -73,37 +76,36 @@ async function startWorker(setup) {
   const frame = Object.assign(document.createElement("iframe"), { hidden: true, srcdoc: FRAME });
   frame.setAttribute("sandbox", "allow-scripts");
   await new Promise((resolve) => document.body.append(Object.assign(frame, { onload: resolve })));
-  const [requests, control] = [new MessageChannel(), new MessageChannel()];
+  const [requests, ticks, control] = [new MessageChannel(), new MessageChannel(), new MessageChannel()];
   const script = `(${runWorker})({ ${Object.entries(PARTS).map(([name, part]) => `${name}: ${part}`)} })`;
-  frame.contentWindow?.postMessage({ script, setup }, "*", [requests.port2, control.port2]);
+  const scripts = [script, `(${runStopwatch})()`];
+  frame.contentWindow?.postMessage({ scripts, setup }, "*", [requests.port2, ticks.port2, control.port2]);
   control.port1.onmessage = () => frame.remove();
-  return { port: requests.port1, stop: () => control.port1.postMessage(null) };
+  return { port: requests.port1, stopwatch: ticks.port1, stop: () => control.port1.postMessage(null) };
 }
 
 /**
  * Sends a request to a worker. The result is its response, or the number of a turn that hangs.
- * @param {MessagePort} port
+ * @param {{ port: MessagePort, stopwatch: MessagePort }} worker
  * @param {Request} request
  * @param {(progress: unknown) => void} onProgress
  * @param {AbortSignal} signal
  * @returns {Promise<{ response?: unknown, hangsIn?: number }>}
  */
-function exchange(port, request, onProgress, signal) {
-  const ticksMax = request.ask === "run" ? LESSON_TICKS_MAX : TICKS_MAX;
-  let [turn, ticks, timer] = [0, 0, 0];
+function exchange({ port, stopwatch }, request, onProgress, signal) {
+  const limitMs = request.ask === "run" ? LESSON_TURN_MS_MAX : TURN_MS_MAX;
+  const ended = new AbortController();
+  let turn = 0;
   return new Promise((resolve, reject) => {
     signal.onabort = () => reject(new Error(texts.stopped));
-    timer = setInterval(() => {
-      ticks += 1;
-      if (turn > 0 && ticks > ticksMax) resolve({ hangsIn: turn });
-    }, TICK_MS);
+    waitForHang(stopwatch, () => turn, limitMs, ended.signal).then((hangsIn) => resolve({ hangsIn }));
     port.onmessage = ({ data }) => {
-      if (typeof data === "number") [turn, ticks] = [data, 0];
+      if (typeof data === "number") turn = data;
       else if (data.progress) onProgress(data.progress);
       else resolve(data);
     };
     port.postMessage(request);
-  }).finally(() => clearInterval(timer));
+  }).finally(() => ended.abort());
 }
 
 /** @returns {Session} */
@@ -122,7 +124,7 @@ export function openSandbox() {
           worker.stop();
           throw new Error(texts.stopped);
         }
-        const { response, hangsIn } = await exchange(worker.port, request, onProgress, controller.signal);
+        const { response, hangsIn } = await exchange(worker, request, onProgress, controller.signal);
         if (!hangsIn) return response;
         worker.stop();
         if (!isFirst) throw new Error(texts.hangs);

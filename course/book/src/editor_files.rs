@@ -83,6 +83,7 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
         "rows.js",
         "sandbox.js",
         "solution.js",
+        "stopwatch.js",
         "stored.js",
         "story.js",
         "suggestions.js",

@@ -6,13 +6,14 @@
 use std::{
     env, fs,
     io::{BufRead, BufReader, Write},
+    mem,
     os::{fd::OwnedFd, unix::net::UnixStream},
     path::Path,
     process::Command,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
-use harness::{Folder, Process, TIMEOUT, require_program, wait_for};
+use harness::{Folder, Process, TIMEOUT, require_program, wait_for_within};
 use serde_json::{Value, json};
 
 const OPTIONS: &[&str] = &[
@@ -124,6 +125,16 @@ impl Browser {
         self.call("Page.bringToFront", json!({}));
     }
 
+    /// The ids of the processes that run pages and their workers.
+    pub(crate) fn renderer_processes(&mut self) -> Vec<u32> {
+        let page = mem::take(&mut self.page);
+        let listed = self.call("SystemInfo.getProcessInfo", json!({}));
+        self.page = page;
+        let processes = listed["processInfo"].as_array().expect("the browser lists its processes");
+        let renderers = processes.iter().filter(|process| process["type"] == "renderer");
+        renderers.map(|process| process["id"].as_u64().unwrap().try_into().unwrap()).collect()
+    }
+
     /// Sends a command to the browser, or to its page once there is one, and returns the result.
     #[track_caller]
     pub(crate) fn call(&mut self, method: &str, parameters: Value) -> Value {
@@ -181,10 +192,16 @@ impl Browser {
     /// is being loaded or an element does not exist yet.
     #[track_caller]
     pub(crate) fn wait_for_value(&mut self, script: &str) -> Value {
+        self.wait_for_value_within(TIMEOUT, script)
+    }
+
+    /// Like [`Self::wait_for_value`], for something that takes long even on an idle machine.
+    #[track_caller]
+    pub(crate) fn wait_for_value_within(&mut self, timeout: Duration, script: &str) -> Value {
         let start = Instant::now();
-        wait_for(script, || {
+        wait_for_within(timeout, script, || {
             let result = self.try_evaluate(script);
-            if start.elapsed() >= TIMEOUT {
+            if start.elapsed() >= timeout {
                 let page = self.try_evaluate("document.body.innerText").unwrap_or_default();
                 eprintln!("The result is {result:?}, and the page says:\n{page}");
             }

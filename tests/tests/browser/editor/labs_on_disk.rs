@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use harness::wait_until;
+use harness::{TIMEOUT, wait_until};
 use labs::{CodeLanguage, Lab, Version};
 use node_tester::language::Language;
 use serde_json::{Value, json};
@@ -58,7 +58,9 @@ pub(crate) fn result_of(browser: &mut Browser, lab: &str) -> String {
         let has_changed = format!("document.querySelector({result:?}).textContent !== {seen}");
         let state =
             format!("document.querySelector('{lab} .run').disabled ? {has_changed} : 'ended'");
-        if browser.wait_for_value(&state) == "ended" {
+        // One step of a check can need many seconds of processor time. An endless loop gets five, which last over a
+        // minute on a busy machine.
+        if browser.wait_for_value_within(5 * TIMEOUT, &state) == "ended" {
             return text_of(browser, &result);
         }
     }

@@ -1,5 +1,6 @@
 //! The editor in a lab's page, both with `archipel learn` and on the static site.
 
+mod busy_machine;
 mod check_results;
 mod completion_and_search;
 mod drafts;
