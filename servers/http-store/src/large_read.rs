@@ -88,8 +88,8 @@ pub(super) async fn respond(
         // With its copies, a response takes about twice as much memory here as in the other protocols.
         if server.limits.response_bytes_max.is_some_and(|bytes_max| bytes > bytes_max / 2) {
             return Err(refusal_error(
-                b"OOM This response is longer than this node has memory for (--memory-mib). Read it in parts, \
-                  with /entries or /entry",
+                b"OOM This response is longer than this node has memory for (--memory-mib). Read it in parts: \
+                  keys with /entries, a collection with /entry, and a long string with a Redis client's GETRANGE",
             ));
         }
         room_bytes = permit.wait_to_repeat(bytes).await;
