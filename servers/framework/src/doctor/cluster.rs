@@ -69,11 +69,11 @@ fn unreachable_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Fi
     let members = unresponsive_members(reports, reference).into_iter();
     members
         .filter(|member| !has_fenced_successor(member, reports))
-        .map(unreachable_member)
+        .map(|member| unreachable_member(member, reports))
         .collect()
 }
 
-fn unreachable_member(member: &KnownMember) -> Finding {
+fn unreachable_member(member: &KnownMember, reports: &[NodeReport]) -> Finding {
     let name = &member.name;
     let address = &member.client_address;
     if member.active == Some(true) {
@@ -83,6 +83,19 @@ fn unreachable_member(member: &KnownMember) -> Finding {
             "Clients on this machine cannot reach its address: check names, firewalls and published ports.",
         )
         .with(Severity::Hint);
+    }
+    if let Some(other) = reports.iter().find(|it| it.responded() && it.address == *address) {
+        return Finding::problem(
+            "unreachable",
+            format!(
+                "{name} (id {}) does not respond. Its address, {address}, now belongs to {} (id {}).",
+                member.id,
+                other.name(),
+                other.status.node.id
+            ),
+            "Check that this process was started with the right data folder. If the member's folder is lost for good, \
+             finish its replacement: `archipel docs replace-node` lists the commands.",
+        );
     }
     Finding::problem(
         "unreachable",
@@ -394,6 +407,21 @@ mod tests {
             |is_active| [leader(is_active), node("2", "follower", None), no_response("3")];
         assert_eq!(codes(&reports(false)), [("unreachable", Problem)]);
         assert_eq!(codes(&reports(true)), [("unreachable-from-here", Hint)]);
+    }
+
+    #[test]
+    fn a_member_whose_address_another_node_has_taken_is_told_apart_from_that_node() {
+        let problem = |third| {
+            let leader = node("1", "leader", Some([true, true, false]));
+            let findings = check(&[leader, node("2", "follower", None), third]);
+            findings.into_iter().find(|finding| finding.code == "unreachable").unwrap().problem
+        };
+        assert_eq!(problem(no_response("3")), "node3 does not respond at host3:3000.");
+        let successor = NodeReport { address: "host3:3000".into(), ..node("4", "follower", None) };
+        assert_eq!(
+            problem(successor),
+            "node3 (id 3) does not respond. Its address, host3:3000, now belongs to node4 (id 4)."
+        );
     }
 
     #[test]
