@@ -324,8 +324,9 @@ pub(crate) fn add_node(command: &mut Command) {
     add_to_path(command, harness::foreign("node/bin/node").with_file_name(""));
 }
 
-/// Lets a command find Go.
+/// Lets a command find Go, and the packages that other tests have compiled.
 pub(crate) fn add_go(command: &mut Command) {
+    command.env("GOCACHE", harness::foreign("go").join("cache"));
     add_to_path(command, harness::foreign("go/bin"));
 }
 

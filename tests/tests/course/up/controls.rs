@@ -4,13 +4,17 @@ use std::{fs, net::TcpListener, process::Command, sync::OnceLock};
 
 use harness::{
     Folder, Process, Signal, archipel, free_ports, is_running, run, wait_for, wait_until,
+    wait_until_within,
 };
 use labs::{CodeLanguage, Lab, Version};
 use serde_json::{Value, json};
 
 use crate::{
     browser::editor::labs_on_disk::code,
-    course::learn::machine_access::{Learn, send},
+    course::{
+        labs::CHECK_TIMEOUT,
+        learn::machine_access::{Learn, send},
+    },
 };
 
 /// The controls behind the address of a page.
@@ -78,7 +82,11 @@ impl Up {
         let options = ["lab", "up", "--no-open", "--lang=en", "--port", &port.to_string()];
         let mut command = archipel();
         configure(command.args(options).current_dir(folder.path()));
-        let process = Process::watch(&mut command);
+        let mut process = Process::watch(&mut command);
+        // The first program in Go also compiles the standard library, which takes minutes on a busy machine.
+        wait_until_within(CHECK_TIMEOUT, "the system has started", || {
+            process.output().contains("The page is at") || process.exit_status().is_some()
+        });
         let line = process.wait_for_line("The page is at");
         Self { controls: Controls::at(line.split_whitespace().last().unwrap()), process, folder }
     }
