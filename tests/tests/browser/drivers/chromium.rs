@@ -6,7 +6,6 @@
 use std::{
     env, fs,
     io::{BufRead, BufReader, Write},
-    mem,
     os::{fd::OwnedFd, unix::net::UnixStream},
     path::Path,
     process::Command,
@@ -123,16 +122,6 @@ impl Browser {
     pub(crate) fn switch_to(&mut self, tab: &str) {
         tab.clone_into(&mut self.page);
         self.call("Page.bringToFront", json!({}));
-    }
-
-    /// The ids of the processes that run pages and their workers.
-    pub(crate) fn renderer_processes(&mut self) -> Vec<u32> {
-        let page = mem::take(&mut self.page);
-        let listed = self.call("SystemInfo.getProcessInfo", json!({}));
-        self.page = page;
-        let processes = listed["processInfo"].as_array().expect("the browser lists its processes");
-        let renderers = processes.iter().filter(|process| process["type"] == "renderer");
-        renderers.map(|process| process["id"].as_u64().unwrap().try_into().unwrap()).collect()
     }
 
     /// Sends a command to the browser, or to its page once there is one, and returns the result.
