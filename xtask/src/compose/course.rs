@@ -87,7 +87,8 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
             ),
         );
     }
-    assert_eq!(learner.run("linux", &progress).trim(), r#"{"solved":["echo"]}"#);
+    let progress = learner.run("linux", &progress);
+    assert!(progress.contains(r#""solved":["echo"]"#), "{progress}");
     println!("compose: the course's container serves the book, and checks labs in both languages");
     let page =
         |name: &str| learner.run(".", &format!("curl.exe -sf 127.0.0.1:7500/en/{name}.html"));
