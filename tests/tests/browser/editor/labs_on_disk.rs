@@ -1,6 +1,6 @@
 //! The labs in the book's page through `archipel learn`, which keeps the program on disk and checks it.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, time::Duration};
 
 use harness::{TIMEOUT, wait_until};
 use labs::{CodeLanguage, Lab, Version};
@@ -52,15 +52,18 @@ pub(crate) fn result(browser: &mut Browser) -> String {
 
 /// Like `result`, for the lab that matches a selector on a page with several labs.
 pub(crate) fn result_of(browser: &mut Browser, lab: &str) -> String {
+    result_within(TIMEOUT, browser, lab)
+}
+
+/// Like `result_of`, with a timeout for each step of the check.
+fn result_within(timeout: Duration, browser: &mut Browser, lab: &str) -> String {
     let result = format!("{lab} .result");
     loop {
         let seen = json!(text_of(browser, &result));
         let has_changed = format!("document.querySelector({result:?}).textContent !== {seen}");
         let state =
             format!("document.querySelector('{lab} .run').disabled ? {has_changed} : 'ended'");
-        // One step of a check can need many seconds of processor time. An endless loop gets five, which last over a
-        // minute on a busy machine.
-        if browser.wait_for_value_within(5 * TIMEOUT, &state) == "ended" {
+        if browser.wait_for_value_within(timeout, &state) == "ended" {
             return text_of(browser, &result);
         }
     }
@@ -70,6 +73,14 @@ pub(crate) fn check(browser: &mut Browser, program: &str) -> String {
     type_program(browser, program);
     click(browser, ".lab .run");
     result(browser)
+}
+
+/// Like `check`, for an endless loop. The loop gets five seconds of processor time, which can last for minutes on a
+/// busy machine.
+pub(crate) fn check_endless_loop(browser: &mut Browser, program: &str) -> String {
+    type_program(browser, program);
+    click(browser, ".lab .run");
+    result_within(5 * TIMEOUT, browser, ".lab")
 }
 
 /// Opens the player from a result, and waits for its sequence diagram.

@@ -16,7 +16,8 @@ use crate::{
         click,
         drivers::{chromium::Browser, driver::Driver, firefox::Firefox},
         editor::labs_on_disk::{
-            LEARNER, check, code, load, open_lab, result, text_of, type_program, watch_run,
+            LEARNER, check, check_endless_loop, code, load, open_lab, result, text_of,
+            type_program, watch_run,
         },
     },
     course::learn::machine_access::add_node,
@@ -245,7 +246,7 @@ fn on_the_site_a_program_can_be_stopped_and_is_sandboxed() {
     let mut browser = Browser::start();
     open_lab(&mut browser, &site.page(named("echo")), Python);
     assert!(!site.server.output().contains(".gz"), "only a check loads the modules");
-    assert!(check(&mut browser, "\nwhile True: pass\n").contains("endless loop"));
+    assert!(check_endless_loop(&mut browser, "\nwhile True: pass\n").contains("endless loop"));
     assert_eq!(browser.evaluate("learner.markedLine()"), "while True: pass");
     assert!(check(&mut browser, "while True: print('a' * 999)").contains("floods standard output"));
     for (name, line) in [
@@ -260,7 +261,7 @@ fn on_the_site_a_program_can_be_stopped_and_is_sandboxed() {
 
     open_lab(&mut browser, &site.page(named("echo")), TypeScript);
     assert!(
-        check(&mut browser, "const again = () => true; for (; again(); );")
+        check_endless_loop(&mut browser, "const again = () => true; for (; again(); );")
             .contains("endless loop")
     );
     type_program(&mut browser, "for (;;) {}");

@@ -17,10 +17,7 @@ use crate::{
         editor::labs_on_disk::text_of,
         lab_serve::{submit, wait_for_text},
     },
-    course::{
-        learn::machine_access::add_go,
-        up::{controls::Up, history::start_with_program},
-    },
+    course::up::{controls::Up, history::start_with_program},
 };
 
 /// Copies each write to its peers, and sends heartbeats. It has no timeouts, so a busy machine changes nothing.
@@ -214,7 +211,7 @@ fn the_demo_of_raft_works_in_go() {
     let program =
         program.replace("150 * time.M", "2000 * time.M").replace("300 * time.M", "4000 * time.M");
     fs::write(folder.join("main.go"), program).unwrap();
-    let up = Up::start_with(folder, 0, add_go);
+    let up = Up::start_go(folder);
     let mut page = open(&up);
     let old = leader_other_than(&mut page, "none");
     up.fault(&format!("isolate {old}")).success();

@@ -6,10 +6,7 @@ use std::fs;
 use harness::{Folder, archipel, run, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use crate::course::{
-    learn::machine_access::add_go,
-    up::controls::{Up, solution},
-};
+use crate::course::up::controls::{Up, solution};
 
 /// Takes the place of `node.run()`. It prints what each message does to the program's own variables, without asking
 /// what the program shows. The queue and the chat show nothing, so `SHOWS` does that for them.
@@ -245,7 +242,7 @@ fn the_starter_in_go_shows_its_state_and_no_message_is_blamed_for_the_work_of_a_
         .replace("package main\n", "package main\n\nimport \"time\"\n")
         .replace("\"write\", handleWrite", "\"write\", write");
     fs::write(folder.join("main.go"), program + GO_WRITE).unwrap();
-    let demo = Demo { up: Up::start_with(folder, 0, add_go) };
+    let demo = Demo { up: Up::start_go(folder) };
 
     // A change that differs only in its digits would get no row.
     let names: Vec<String> = ('a'..='t').map(String::from).collect();

@@ -1,9 +1,9 @@
 //! `archipel lab up` with its controls and their guards. These tests need no browser.
 
-use std::{fs, net::TcpListener, process::Command, sync::OnceLock};
+use std::{fs, net::TcpListener, process::Command, sync::OnceLock, time::Duration};
 
 use harness::{
-    Folder, Process, Signal, archipel, free_ports, is_running, run, wait_for, wait_until,
+    Folder, Process, Signal, TIMEOUT, archipel, free_ports, is_running, run, wait_for, wait_until,
     wait_until_within,
 };
 use labs::{CodeLanguage, Lab, Version};
@@ -13,7 +13,7 @@ use crate::{
     browser::editor::labs_on_disk::code,
     course::{
         labs::CHECK_TIMEOUT,
-        learn::machine_access::{Learn, send},
+        learn::machine_access::{Learn, add_go, send},
     },
 };
 
@@ -79,12 +79,25 @@ impl Up {
     }
 
     pub(crate) fn start_with(folder: Folder, port: u16, configure: fn(&mut Command)) -> Self {
+        Self::start_within(TIMEOUT, folder, port, configure)
+    }
+
+    /// The first program in Go also compiles the standard library, which takes minutes on a busy machine.
+    pub(crate) fn start_go(folder: Folder) -> Self {
+        Self::start_within(CHECK_TIMEOUT, folder, 0, add_go)
+    }
+
+    fn start_within(
+        timeout: Duration,
+        folder: Folder,
+        port: u16,
+        configure: fn(&mut Command),
+    ) -> Self {
         let options = ["lab", "up", "--no-open", "--lang=en", "--port", &port.to_string()];
         let mut command = archipel();
         configure(command.args(options).current_dir(folder.path()));
         let mut process = Process::watch(&mut command);
-        // The first program in Go also compiles the standard library, which takes minutes on a busy machine.
-        wait_until_within(CHECK_TIMEOUT, "the system has started", || {
+        wait_until_within(timeout, "the system has started", || {
             process.output().contains("The page is at") || process.exit_status().is_some()
         });
         let line = process.wait_for_line("The page is at");
