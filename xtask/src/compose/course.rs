@@ -87,8 +87,10 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
             ),
         );
     }
-    let progress = learner.run("linux", &progress);
-    assert!(progress.contains(r#""solved":["echo"]"#), "{progress}");
+    assert_eq!(
+        learner.run("linux", &progress).trim(),
+        r#"{"solved":["echo"],"ticks":["echo"],"place":null}"#
+    );
     println!("compose: the course's container serves the book, and checks labs in both languages");
     let page =
         |name: &str| learner.run(".", &format!("curl.exe -sf 127.0.0.1:7500/en/{name}.html"));
