@@ -140,7 +140,9 @@ impl Transport {
         let me = &self.identity;
         let admission = &mut self.admission;
         check_cluster(me, peer)?;
-        if peer.node == me.node {
+        // A node that has taken over the address of another member reaches itself when it calls that member.
+        let is_own_misdirected_call = peer == me && handshake.to != me.node;
+        if peer.node == me.node && !is_own_misdirected_call {
             return Err(format!(
                 "two nodes are running as node {}. Stop the copy: see `archipel docs copies`.",
                 me.node

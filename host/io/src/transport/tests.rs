@@ -211,8 +211,23 @@ fn a_node_with_another_disk_than_before_is_refused() {
 #[test]
 fn a_second_process_with_the_same_id_is_refused() {
     let mut one = TestNode::new(identity(1, 1, 11));
-    let handshake = Handshake::request(identity(1, 1, 12), NodeId(1), None);
-    assert!(one.transport.check_request(&handshake).unwrap_err().contains("two nodes"));
+    for callee in [NodeId(1), NodeId(2)] {
+        let handshake = Handshake::request(identity(1, 1, 12), callee, None);
+        assert!(one.transport.check_request(&handshake).unwrap_err().contains("two nodes"));
+    }
+}
+
+#[test]
+fn a_node_at_the_address_of_another_member_does_not_take_itself_for_a_copy() {
+    let mut one = TestNode::new(identity(1, 1, 11));
+    let mut bystander = TestNode::new(identity(1, 2, 22));
+    one.add_member(3, one.address);
+    one.send(3, 1);
+    run(&mut one, &mut bystander, |one, _| matches!(one.link(), LinkState::Refused(_)));
+    let reason =
+        format!("node 1 expects node 3 at {}, which is node 1. Check the addresses.", one.address);
+    assert_eq!(one.link(), LinkState::Refused(reason));
+    assert!(one.received.is_empty());
 }
 
 /// Node 2 in an incarnation.
