@@ -66,7 +66,9 @@ impl Earlier {
                 "Le TP {name} n'est pas proposé dans le langage de {shown}."
             )
         })?;
-        Ok(Self { main, code_language, lab: earlier, starter: folder.starter(earlier) })
+        let is_full = earlier.lacks_ready_made_code(&folder.text(), code_language);
+        let starter = if is_full { Version::Starter } else { folder.starter(earlier) };
+        Ok(Self { main, code_language, lab: earlier, starter })
     }
 
     /// The learner's program for the latest lab that `lab` continues, in the current folder or beside `target`. If

@@ -3,12 +3,11 @@
 //! That starter cannot store a leader's entries yet, but it appends entries while it leads. So the node leads first,
 //! and gets no acknowledgement, which would oblige it to commit.
 
-use node_tester::{fail, scenes::Stop, tell};
+use node_tester::{scenes::Stop, tell};
 
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, TIMEOUT_MS, write},
     messages::{LogEnd, Sent},
-    rules,
 };
 
 scenes! {
@@ -30,7 +29,8 @@ fn election_restriction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "n2 led term {old_term}, and appended many entries that reached nobody.",
         "Leader du mandat {old_term}, n2 a ajouté de nombreuses entrées que personne n'a reçues."
     );
-    let own = append_as_leader(cluster)?;
+    // A solution of the full starter keeps no log yet. It is correct too, also in the folder of a short starter.
+    let Some(own) = append_as_leader(cluster)? else { return Ok(()) };
     let LogEnd { term: own_term, index } = own;
     tell!(
         cluster,
@@ -53,27 +53,16 @@ fn election_restriction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.obtain_vote("n1", LogEnd { term, index: 2 }).map(drop)
 }
 
-/// Elects the node, sends it writes, and returns the end of its log.
-fn append_as_leader(cluster: &mut Cluster<'_, '_>) -> Result<LogEnd, Stop> {
+/// Elects the node, sends it writes, and returns the end of its log; `None` if it does not replicate the writes.
+fn append_as_leader(cluster: &mut Cluster<'_, '_>) -> Result<Option<LogEnd>, Stop> {
     cluster.elect(&["n1", "n3"])?;
     cluster.connect_only(&[]);
     for value in (1..).take(WRITES) {
         cluster.stage.request(write(value));
     }
     cluster.wait(HEARTBEAT_MS)?;
-    let end = cluster.watch(TIMEOUT_MS, |_, sent| {
+    cluster.watch(TIMEOUT_MS, |_, sent| {
         let Sent::Append(append) = sent else { return None };
         append.places().last().map(|(end, _)| end).filter(|end| end.index >= WRITES)
-    })?;
-    match end {
-        Some(end) => Ok(end),
-        None => fail!(
-            cluster,
-            rules::REPLICATE,
-            "Clients sent you {WRITES} writes while you led, but no `append` carried them. The short starter has \
-             that code in `propose`.",
-            "Des clients vous ont envoyé {WRITES} écritures pendant que vous étiez leader, mais aucun `append` ne les \
-             a transmises. Le code de départ court le fait dans `propose`."
-        ),
-    }
+    })
 }

@@ -54,7 +54,8 @@ impl PageLab {
         let carried = || {
             let earlier = Lab::named(request["earlier"].as_str()?)?;
             let program = request["program"].as_str()?;
-            let is_short = request["short"] == true;
+            let is_short = request["short"] == true
+                && !earlier.lacks_ready_made_code(program, self.code_language);
             let starter = if is_short { Version::ShortStarter } else { Version::Starter };
             self.lab.carry_over(earlier, program, self.code_language, starter, self.language)
         };

@@ -1,5 +1,7 @@
 //! Derives starters and solutions from a lab's `solution.py`, `.ts` and `.go`. `marks` explains how.
 
+use std::collections::BTreeSet;
+
 use node_tester::{
     language::{CodeLanguage, Language, Translated},
     translate,
@@ -134,6 +136,21 @@ impl Lab {
         } else {
             Version::Starter
         }
+    }
+
+    /// True if a program has almost none of the code that only the short starter supplies. A learner may have replaced
+    /// that starter with a solution of the full one.
+    #[must_use]
+    pub fn lacks_ready_made_code(&self, program: &str, code_language: CodeLanguage) -> bool {
+        let [Some(short), Some(full)] = [Version::ShortStarter, Version::Solution]
+            .map(|version| self.code(code_language, version, Language::English))
+        else {
+            return false;
+        };
+        let [short, full, own]: [BTreeSet<&str>; 3] = [&short, &full, program]
+            .map(|text| code_lines(text, code_language).map(str::trim).collect());
+        let ready_made = &short - &full;
+        !is_short(program) && ready_made.intersection(&own).count() < ready_made.len() / 10
     }
 
     /// True if a program differs from this version only in comments, empty lines and the language of its docstrings.

@@ -356,3 +356,23 @@ fn the_scene_that_failed_last_time_in_this_folder_is_played_first() {
     let counts = "1 of 7 scenes passed, 5 failed, and 1 was not played. The check ends early";
     assert_eq!(first.split_once(counts).unwrap().1, second.split_once(counts).unwrap().1);
 }
+
+#[test]
+fn in_a_short_folder_our_solution_is_the_short_one_and_only_that_one_continues_as_a_short_starter()
+{
+    let learner = Learner::new();
+    learner.run(".", "lab new raft-vote --python --short").success();
+    let main = learner.0.join("raft-vote/main.py");
+    let next = "lab new raft-log --short --from raft-vote/main.py";
+
+    fs::write(&main, learner.solution("raft-vote")).unwrap();
+    learner.run(".", next).expect(2, "not based on a short starter");
+
+    fs::write(&main, learner.run("raft-vote", "lab solution").success()).unwrap();
+    learner.run(".", next).success();
+    let starter = fs::read_to_string(learner.0.join("raft-log/main.py")).unwrap();
+    assert!(
+        starter.contains("(Session 10, step 1)") && !starter.contains("(Session 9"),
+        "{starter}"
+    );
+}

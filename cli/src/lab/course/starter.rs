@@ -104,7 +104,7 @@ Examples:
   archipel lab solution pay-once --typescript
   archipel lab solution durable-queue --python --write our-queue
 
-In the folder of a lab, for its language:
+In the folder of a lab, for its language and its starter:
   archipel lab solution")]
 pub(crate) struct SolutionOptions {
     /// The lab or the project. Default: the lab or project in the current folder.
@@ -341,8 +341,13 @@ pub(in crate::lab) fn solution(options: &SolutionOptions) -> CommandResult {
     let lab = here.lab(name, language).map_err(command_error)?;
     let code_language = chosen.or_else(|| lab.code_languages().next());
     let code_language = code_language.expect("a lab has a solution");
-    let solution =
-        Sources::of_lab(lab, code_language, Version::Solution, language).map_err(command_error)?;
+    // A learner compares the printed solution with their own program, or puts it in its place.
+    let is_short = name.is_none()
+        && options.write.is_none()
+        && here.starter(lab) == Version::ShortStarter
+        && lab.has_short_starter_in(code_language);
+    let version = if is_short { Version::ShortSolution } else { Version::Solution };
+    let solution = Sources::of_lab(lab, code_language, version, language).map_err(command_error)?;
     if let Some(path) = &options.write {
         let main = LearnerFolder::new(path).create(lab, &solution, &[], Reader { language, adapt });
         let main = main.map_err(command_error)?;

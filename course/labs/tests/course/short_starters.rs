@@ -3,7 +3,7 @@
 use archipel_labs::{CodeLanguage, Lab, Place, Plan, Version};
 use node_tester::language::Language;
 
-use crate::judge::grade_text;
+use crate::judge::{grade_text, solution};
 
 const COMPARISON: &str =
     r#"(body["last_term"], body["last_index"]) >= (self.log[-1]["term"], self.last_index)"#;
@@ -20,6 +20,26 @@ fn broken_rule(code_language: CodeLanguage, program: &str) -> Option<&'static st
 fn short_solution(lab: &str, code_language: CodeLanguage) -> String {
     let lab = Lab::named(lab).unwrap();
     lab.program(code_language, Version::ShortSolution, Language::English).unwrap()
+}
+
+#[test]
+fn the_solution_of_the_full_starter_passes_the_election_restriction() {
+    assert_eq!(
+        broken_rule(CodeLanguage::Python, &solution("raft-vote", CodeLanguage::Python)),
+        None
+    );
+}
+
+#[test]
+fn only_a_solution_of_the_full_starter_lacks_the_ready_made_code() {
+    let lab = Lab::named("raft-vote").unwrap();
+    for code_language in CodeLanguage::IN_BOOK {
+        let short = short_solution("raft-vote", code_language);
+        for program in [short.replace("peer", "other"), short.replace("    ", "\t"), short] {
+            assert!(!lab.lacks_ready_made_code(&program, code_language));
+        }
+        assert!(lab.lacks_ready_made_code(&solution("raft-vote", code_language), code_language));
+    }
 }
 
 #[test]
