@@ -136,6 +136,9 @@ fn grading_stops_a_slow_submission_and_refuses_an_unwritable_report_path_up_fron
     teacher
         .run("lab check --lab echo --csv missing/grades.csv class")
         .expect(2, "cannot be written");
+    teacher
+        .run("lab grade --lab echo --junit ./class/ann.py class/ann.py")
+        .expect(2, "A report would replace");
     let output = teacher.run("lab check --lab echo --timeout 1s --jobs 1 --json class");
     let rows: Value = serde_json::from_str(&output.stdout).unwrap();
     assert!(rows[0]["error"].as_str().unwrap().contains("stopped after 1s"), "{rows}");

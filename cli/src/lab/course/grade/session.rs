@@ -30,6 +30,20 @@ impl Session {
         worksheet: Option<&Path>,
         language: Language,
     ) -> CommandResult<Self> {
+        let is_input = |file: PathBuf| {
+            file.is_file()
+                && inputs.iter().any(|input| input.canonicalize().is_ok_and(|input| input == file))
+        };
+        if let Some(report) =
+            options.reports().find(|report| report.canonicalize().is_ok_and(is_input))
+        {
+            let report = report.display();
+            return Err(command_error(translate!(
+                language,
+                "A report would replace {report}, which is to be graded. Give the report another name.",
+                "Un rapport remplacerait {report}, qui est à noter. Donnez un autre nom au rapport."
+            )));
+        }
         let version = if options.unconfined { None } else { Confinement::landlock_version() };
         if let Some(text) = describe_confinement(version, options.unconfined) {
             warn(language.choose(text));
