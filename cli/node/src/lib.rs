@@ -87,6 +87,8 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
     if identity.is_none() {
         restore::before_start(options)?;
         identity = read_identity()?;
+    } else if let Some(file) = options.restore.as_ref().or(options.import.as_ref()) {
+        tracing::info!("{} is not loaded, because this node already has data.", file.display());
     }
     if framework::process_usage::resident_bytes().is_none() {
         tracing::warn!(

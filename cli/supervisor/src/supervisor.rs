@@ -75,7 +75,7 @@ impl Supervisor {
         let controls = start_controls(options.controls, &folder, &links, certificates.as_ref())?;
         let authority = certificates.as_ref().map(Certificates::authority_file);
         let view = View::new(&folder, authority.as_deref(), &controls.access);
-        let new = Self {
+        let mut new = Self {
             healths: vec![None; processes.len()],
             node_options: options.common_node_args(),
             leader: None,
@@ -89,7 +89,19 @@ impl Supervisor {
             view,
         };
         new.check_data()?;
+        new.report_unused_backup();
         Ok(new)
+    }
+
+    /// Nodes load a backup only at their first start, so that a restart with the same options loses no later write.
+    fn report_unused_backup(&mut self) {
+        let names_backup =
+            |option: &String| matches!(option.split('=').next(), Some("--restore" | "--import"));
+        let has_data =
+            self.processes.iter().any(|process| self.folder.is_initialized(&process.name));
+        if has_data && self.node_options.iter().any(names_backup) {
+            self.event("The backup is not loaded, because this cluster has data. To restore it, choose a new --dir.");
+        }
     }
 
     /// Starts each line with `name`, for one of several clusters.

@@ -110,14 +110,22 @@ fn a_restore_names_the_security_options_that_the_node_lacks() {
             let trusting = warning("trusting", &["--trust-network"]);
             assert!(trusting.contains("lack --users, --cacert and --require-client-certs."));
             let options = ["--restore", &file];
-            let up = Up::start_with(
-                &["--system", system],
-                &old.folder.join("up"),
-                free_ports(1),
-                1,
-                &options,
-            );
-            assert!(up.process.output().contains("lack --users."));
+            let port = free_ports(1);
+            let output_of_up = || {
+                let up = Up::start_with(
+                    &["--system", system],
+                    &old.folder.join("up"),
+                    port,
+                    1,
+                    &options,
+                );
+                let output = up.process.output();
+                up.stop();
+                output
+            };
+            let first = output_of_up();
+            assert!(first.contains("lack --users.") && !first.contains("is not loaded"), "{first}");
+            assert!(output_of_up().contains("The backup is not loaded"));
         }
     }
 }
