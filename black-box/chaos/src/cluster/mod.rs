@@ -277,6 +277,10 @@ impl Cluster {
         for (mut command, line) in commands {
             let Node { processes, log, disk, supervisor } = &mut self.nodes[node];
             let program = command.get_program().to_owned();
+            // The operating system reports a missing folder with the same error as a missing program.
+            if let Some(folder) = command.get_current_dir().filter(|folder| !folder.is_dir()) {
+                return Err(format!("The folder {} no longer exists.", folder.display()));
+            }
             log.note(&format!("starts: {line}"));
             let spawn = |output: PipeWriter| {
                 command.stdout(output.try_clone()?).stderr(output);
