@@ -311,7 +311,7 @@ impl Target {
                 Exit::Unavailable,
                 format!(
                     "No cluster started by `archipel up` is running in {folder}. Start it, or name its folder with \
-                     --dir. For `archipel lab up`, go into the folder of the lab or project."
+                     --dir. For `archipel lab up`, go into the folder of the running lab or project."
                 ),
             )
         };
