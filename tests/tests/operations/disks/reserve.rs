@@ -281,9 +281,7 @@ fn a_key_value_store_with_a_full_disk_can_delete_and_compact() {
     let deleted = client.delete("/kv?prefix=k").unwrap();
     let revision = json!({ "revision": deleted.header("x-revision").unwrap() });
     assert_eq!(client.post("/v3/kv/compaction", &revision).unwrap().status, 200);
-    // The compaction may take several flushes. The node keeps the pages of the last one if it has deleted less than a
-    // quarter of the room, which is about 10 MiB here, and the file has some overhead.
-    wait_for_flushes("the tables return their space", || nodes.tables_mib() < 16);
+    wait_for_flushes("the tables return their space", || nodes.tables_mib() < 10);
     nodes.wait_for_room();
     for number in 0..count / 2 {
         assert_eq!(client.put(&format!("k{number}"), &large_value()).unwrap().status, 200);
