@@ -85,6 +85,13 @@ pub fn is_clutter(name: &str) -> bool {
         || CLUTTER.contains(&&*name.to_lowercase())
 }
 
+/// True for a file whose name identifies it as a submission, or as the code in one.
+#[must_use]
+pub fn is_program_or_zip(file: &Path) -> bool {
+    let kind = extension(&file.file_name().unwrap_or_default().to_string_lossy());
+    kind == "zip" || is_program_ending(&kind)
+}
+
 /// Lists the contents of one entry, with paths relative to that entry. Returns `None` unless the entry is a folder or a
 /// readable zip file.
 pub(crate) fn open(items: &[Item], language: Language) -> Option<Vec<Item>> {

@@ -47,7 +47,7 @@ use std::{
 pub use autograder::{LinuxPackage, github_workflow, gradescope_autograder};
 pub use checker::Checker;
 pub use class::{Class, HAND_INS_INDEX, Layout};
-pub use files::is_clutter;
+pub use files::{is_clutter, is_program_or_zip};
 use folder::{LearnerFolder, text::decode};
 pub use gradescope::gradescope_results;
 pub use journal::Journal;

@@ -136,13 +136,42 @@ fn grading_stops_a_slow_submission_and_refuses_an_unwritable_report_path_up_fron
     teacher
         .run("lab check --lab echo --csv missing/grades.csv class")
         .expect(2, "cannot be written");
-    teacher
-        .run("lab grade --lab echo --junit ./class/ann.py class/ann.py")
-        .expect(2, "A report would replace");
     let output = teacher.run("lab check --lab echo --timeout 1s --jobs 1 --json class");
     let rows: Value = serde_json::from_str(&output.stdout).unwrap();
     assert!(rows[0]["error"].as_str().unwrap().contains("stopped after 1s"), "{rows}");
     assert_eq!([&rows[0]["score"], &rows[1]["name"]], [&Value::Null, &json!("bob")]);
+}
+
+#[test]
+fn a_report_never_replaces_a_program_and_backs_up_other_files() {
+    let teacher = Teacher::new();
+    teacher.write("class/ann.py", "import sys");
+    teacher.write("class/bob/main.py", "import os");
+    teacher.write("class/cy.ZIP", "an archive");
+    for line in [
+        "lab grade --lab echo --junit ./class/ann.py class/ann.py",
+        "lab grade --lab echo --junit class/ann.py class",
+        "lab grade --lab echo --csv class/cy.ZIP class",
+        "lab grade --lab echo --gradescope class/bob/main.py class/bob",
+        "lab check --lab echo --junit class/bob/main.py class/bob",
+    ] {
+        teacher.run(line).expect(2, "A report would replace");
+    }
+    assert_eq!(teacher.read("class/ann.py"), "import sys");
+
+    teacher.write("notes.txt", "my notes");
+    for _ in 0..2 {
+        let line = "lab check --lab echo --scene hello --junit notes.txt --gradescope results.json class/ann.py";
+        teacher.run(line);
+        assert!(teacher.read("notes.txt").contains("<testsuites"));
+        // The next report differs from this one.
+        teacher.write("notes.txt", &(teacher.read("notes.txt") + "\n"));
+        teacher.write("results.json", &(teacher.read("results.json") + "\n"));
+    }
+    assert_eq!(teacher.read("notes.backup-1.txt"), "my notes");
+    for needless in ["notes.backup-2.txt", "results.backup-1.json"] {
+        assert!(!teacher.0.join(needless).exists(), "{needless}");
+    }
 }
 
 pub(super) fn column(rows: &[Value], field: &str) -> Value {
@@ -302,6 +331,8 @@ fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
         .run(&format!("{line} --layout moodle"))
         .expect(2, "no submission in the layout `moodle`");
     teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "would replace this worksheet");
+    teacher.write("solution.py", "import sys");
+    teacher.run(&format!("{line} --worksheet-out solution.py")).expect(2, "which is a program");
 }
 
 #[test]

@@ -1,15 +1,13 @@
 //! `archipel lab grade`: grades the submissions of a class.
 
-mod backup;
 mod due;
 mod interruption;
+mod report_file;
 mod session;
 mod term;
 
 use std::{
-    env,
-    fs::{self, File},
-    io,
+    env, fs,
     num::NonZero,
     path::{Path, PathBuf},
     time::Duration,
@@ -21,7 +19,7 @@ use clap::{
 };
 use command::{
     duration::{self, DAY, SECOND},
-    exit::{CommandError, CommandResult, Exit},
+    exit::{CommandResult, Exit},
     invocation::adapt,
     shell::quote,
     table::{escape_line, escape_lines, print_json},
@@ -31,7 +29,8 @@ use grading::{Batch, Checker, Class, Filled, Grader, Layout, Row, Rubric, TextRu
 use lab_check::{CheckResult, Status};
 use node_tester::{language::Language, translate};
 
-use self::{backup::write_sheet, session::Session};
+pub(super) use self::report_file::cannot_write;
+use self::{report_file::Format, session::Session};
 use super::{LanguageOption, once::CheckOnce, part::PartOptions, text};
 use crate::lab::terminal::{command_error, status_line, warn};
 
@@ -244,7 +243,7 @@ impl GradeOptions {
                 "Un rapport remplacerait ce fichier ou sa copie remplie. Donnez d'autres noms à --csv et à --junit.",
             ])));
         }
-        check_writable(&copy)?;
+        report_file::check(&copy, language)?;
         Ok(Some((worksheet, copy)))
     }
 }
@@ -258,16 +257,16 @@ pub(super) struct Grading<'a> {
 }
 
 impl<'a> Grading<'a> {
-    /// Fails early if a report will not be writable, or if an option does not fit the rubric.
+    /// Fails early if a report cannot be written, or if an option does not fit the rubric.
     pub(super) fn new(
         options: &'a ClassOptions,
         part: &PartOptions,
         rubric: Rubric,
         wants_json: bool,
     ) -> CommandResult<Self> {
-        options.reports().try_for_each(|path| check_writable(path))?;
         let assignment = rubric.assignment();
         let language = rubric.language();
+        options.reports().try_for_each(|path| report_file::check(path, language))?;
         let start =
             ["lab", "check", "--json", "--lang", language.tag(), "--lab", assignment.argument()];
         let mut part = part.clone();
@@ -363,7 +362,7 @@ impl<'a> Grading<'a> {
         }
         self.write_reports(&rows)?;
         if let Some((Filled { text, warnings, .. }, sheet, path)) = filled {
-            write_sheet(&path, &text, language)?;
+            report_file::write(&path, Format::Sheet, &text, language)?;
             warnings.iter().for_each(|warning| warn(warning));
             let path = path.display();
             let column = sheet.column();
@@ -409,34 +408,19 @@ impl<'a> Grading<'a> {
 
     fn write_reports(&self, rows: &[Row]) -> CommandResult<()> {
         let rubric = self.grader.rubric();
+        let write = |path: &Path, format: Format, text: &str| {
+            report_file::write(path, format, text, rubric.language())
+        };
         if let Some(path) = &self.options.csv {
-            write_sheet(path, &grading::gradebook(rows, rubric, TEXT_RULES), rubric.language())?;
+            write(path, Format::Sheet, &grading::gradebook(rows, rubric, TEXT_RULES))?;
         }
         if let Some(path) = &self.options.junit {
-            write(path, &grading::junit(rows, rubric, TEXT_RULES))?;
+            write(path, Format::Junit, &grading::junit(rows, rubric, TEXT_RULES))?;
         }
         if let Some((path, row)) = self.options.gradescope.as_ref().zip(rows.first()) {
-            write(path, &grading::gradescope_results(row, rubric, TEXT_RULES))?;
+            write(path, Format::Gradescope, &grading::gradescope_results(row, rubric, TEXT_RULES))?;
         }
         Ok(())
-    }
-}
-
-/// Fails if a file is not writable, for example because Excel has it open. The file is not changed.
-fn check_writable(path: &Path) -> CommandResult<()> {
-    let is_new = !path.exists();
-    File::options().append(true).create(true).open(path).map_err(cannot_write(path))?;
-    if is_new { fs::remove_file(path).map_err(cannot_write(path)) } else { Ok(()) }
-}
-
-fn write(path: &Path, text: &str) -> CommandResult<()> {
-    fs::write(path, text).map_err(cannot_write(path))
-}
-
-pub(super) fn cannot_write(path: &Path) -> impl Fn(io::Error) -> CommandError {
-    move |error| {
-        let message = format!("{} cannot be written: {error}.", path.display());
-        CommandError::from_io_error(&error, escape_line(&message))
     }
 }
 

@@ -30,20 +30,6 @@ impl Session {
         worksheet: Option<&Path>,
         language: Language,
     ) -> CommandResult<Self> {
-        let is_input = |file: PathBuf| {
-            file.is_file()
-                && inputs.iter().any(|input| input.canonicalize().is_ok_and(|input| input == file))
-        };
-        if let Some(report) =
-            options.reports().find(|report| report.canonicalize().is_ok_and(is_input))
-        {
-            let report = report.display();
-            return Err(command_error(translate!(
-                language,
-                "A report would replace {report}, which is to be graded. Give the report another name.",
-                "Un rapport remplacerait {report}, qui est à noter. Donnez un autre nom au rapport."
-            )));
-        }
         let version = if options.unconfined { None } else { Confinement::landlock_version() };
         if let Some(text) = describe_confinement(version, options.unconfined) {
             warn(language.choose(text));
@@ -112,7 +98,7 @@ const fn describe_confinement(
 fn open_journal(gradebook: Option<&Path>, language: Language) -> Journal {
     // The journal is kept beside the gradebook, so there is none if the gradebook goes to a pipe.
     let is_file =
-        |path: &&Path| !super::backup::is_stream(path) && (path.is_file() || !path.exists());
+        |path: &&Path| !super::report_file::is_stream(path) && (path.is_file() || !path.exists());
     let Some(gradebook) = gradebook.filter(is_file) else { return Journal::default() };
     let path = gradebook.with_added_extension("resume.log");
     let shown = path.display();

@@ -8,7 +8,10 @@ use folder::{Assignment, CourseResult};
 use grading::{Class, GradedAssignment, Row, Term};
 use node_tester::{language::Language, translate};
 
-use super::{GradeOptions, PartOptions, TEXT_RULES, backup::write_sheet};
+use super::{
+    GradeOptions, PartOptions, TEXT_RULES,
+    report_file::{self, Format},
+};
 use crate::lab::terminal::{command_error, say, warn};
 
 const WEIGHT_MAX: f64 = 1000.0;
@@ -114,7 +117,7 @@ pub(super) fn grade(
     }
     term.warnings().for_each(|warning| warn(&warning));
     if let Some(path) = &options.class.csv {
-        write_sheet(path, &term.gradebook(TEXT_RULES), language)?;
+        report_file::write(path, Format::Sheet, &term.gradebook(TEXT_RULES), language)?;
     }
     Ok(if rows.iter().all(|row| row.has_passed()) { Exit::Success } else { Exit::CHECK_FAILED })
 }
