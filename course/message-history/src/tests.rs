@@ -155,6 +155,28 @@ fn a_write_overwritten_by_replication_is_reported_as_lost_along_with_the_overwri
 }
 
 #[test]
+fn a_value_that_is_replaced_while_the_states_show_no_keys_is_reported_without_a_cause() {
+    let mut story = Story::new();
+    story.book(0, "Ada");
+    story.book(2, "Ben");
+    for role in ["leader", "follower"] {
+        story.show(0, json!({ "role": role }), &[]);
+    }
+    assert!(story.lost_values().is_empty());
+    story.show(0, booked("Ben"), &[]);
+    let report = story.report();
+    assert_eq!(
+        report["lostWrites"][0]["removal"],
+        json!({
+            "kind": "replaced", "process": 0, "key": "table7", "old": "Ada", "new": "Ben",
+            "cause": null, "suspects": [], "mayBeTimer": true,
+        })
+    );
+    let last_row = report["rows"].as_array().unwrap().last().unwrap();
+    assert_eq!(last_row["state"]["changes"][0]["old"], "Ada");
+}
+
+#[test]
 fn a_write_that_a_client_overwrites_or_deletes_is_not_lost() {
     let mut story = Story::new();
     for name in ["Ada", "Ben", "Ada", "Ada", "Cleo"] {

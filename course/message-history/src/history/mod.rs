@@ -10,6 +10,7 @@ use std::{
 };
 
 use serde::Serialize;
+use serde_json::{Map, Value};
 
 use self::messages::OpenRequest;
 use crate::{
@@ -26,6 +27,9 @@ use crate::{
 struct Process {
     state: ProcessState,
     shown: NodeState,
+    /// The keys of the last state that showed any, while the later states do not. A project's state lacks its keys
+    /// whenever a read times out.
+    hidden_keys: Option<Map<String, Value>>,
     commands: Commands,
     /// The code location at which the program is stuck, while it does not respond.
     stuck_at: Option<String>,
@@ -160,13 +164,13 @@ impl History {
 
     /// The keys of a store, as a node last showed them.
     #[must_use]
-    pub fn data(&self, process: usize) -> Option<&serde_json::Map<String, serde_json::Value>> {
+    pub fn data(&self, process: usize) -> Option<&Map<String, Value>> {
         self.processes[process].shown.data()
     }
 
     /// The known commands of the entries in a log that a node shows, by their indexes.
     #[must_use]
-    pub fn commands(&self, process: usize, shown: &serde_json::Value) -> BTreeMap<u64, String> {
+    pub fn commands(&self, process: usize, shown: &Value) -> BTreeMap<u64, String> {
         let known = &self.processes[process].commands;
         let state = NodeState(shown.clone());
         state.entries().filter_map(|entry| Some((entry.index, known.get(entry)?.clone()))).collect()
@@ -177,6 +181,7 @@ impl History {
         let previous = mem::replace(&mut own.state, state);
         if !previous.is_alive() || state == ProcessState::Killed {
             own.shown = NodeState::default();
+            own.hidden_keys = None;
             own.stuck_at = None;
             own.handled.clear();
             own.shows_after_messages = false;

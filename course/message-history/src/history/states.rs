@@ -29,13 +29,29 @@ impl History {
         if self.processes[process].shown.0 != new.0 {
             let origin = self.find_origin(process, &new, causes, is_on_timer);
             self.forget_stale_states(process, &origin);
-            let old = mem::take(&mut self.processes[process].shown);
+            let old = self.take_old_state(process, &new, &origin);
             self.record_change(process, &old, &new, &origin);
             self.processes[process].shown = new;
         }
         let own = &mut self.processes[process];
         own.handled.clear();
         own.shows_after_messages |= !is_on_timer && !causes.is_empty();
+    }
+
+    /// The state to compare `new` with. A key may have changed while the states showed no keys. That change is
+    /// recorded when the keys return, unless a message would be blamed for it without evidence.
+    fn take_old_state(&mut self, process: usize, new: &NodeState, origin: &Origin) -> NodeState {
+        let own = &mut self.processes[process];
+        let mut old = mem::take(&mut own.shown);
+        if new.data().is_none() {
+            own.hidden_keys = old.data().cloned().or_else(|| own.hidden_keys.take());
+        } else if let Some(keys) = own.hidden_keys.take()
+            && let Some(fields) = old.0.as_object_mut()
+            && origin.messages.is_empty()
+        {
+            fields.insert("data".to_owned(), keys.into());
+        }
+        old
     }
 
     fn record_change(&mut self, process: usize, old: &NodeState, new: &NodeState, origin: &Origin) {
