@@ -27,6 +27,10 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 const READERS_TIMEOUT: Duration = Duration::from_millis(300);
 const READERS_POLL: Duration = Duration::from_millis(5);
 
+/// How many attempts follow a large deletion if none of them returns space. Reads that began before the flush keep the
+/// deleted pages in use for a moment. Further attempts are useless, because scattered deletions free no page at all.
+const ATTEMPTS_MAX: u32 = 4;
+
 /// How long pages are packed before flushes get a turn.
 const PACK_TIME: Duration = Duration::from_secs(1);
 
@@ -53,8 +57,10 @@ pub(super) struct Reclaimer {
     data_bytes: u64,
     /// The maximum of `data_bytes` since pages were last packed.
     data_bytes_max: u64,
-    /// The maximum of `data_bytes` since the last attempt to compact.
+    /// The maximum of `data_bytes` since the last compaction, or since the attempts at one were given up.
     recent_data_bytes_max: u64,
+    /// The attempts since then.
+    attempts: u32,
     packing: Option<PackPosition>,
     /// False until this process has first counted the pages in use.
     has_counted_pages: bool,
@@ -71,6 +77,7 @@ impl Reclaimer {
             data_bytes,
             data_bytes_max: 0,
             recent_data_bytes_max: 0,
+            attempts: 0,
             packing: None,
             has_counted_pages: false,
         }
@@ -117,9 +124,16 @@ impl Reclaimer {
         if !is_due || !shared.make_room(COMPACTION_BYTES) {
             return Ok(());
         }
+        if !is_urgent(shared) {
+            // The applier may still hold its view from before the flush, so the deleted pages would count as in use.
+            rebase(shared, database, || Ok(()))?;
+            self.attempts += 1;
+        }
         let start = Instant::now();
-        self.recent_data_bytes_max = data_bytes;
-        self.compact(shared, database)?;
+        if self.compact(shared, database)? || self.attempts == ATTEMPTS_MAX {
+            self.recent_data_bytes_max = data_bytes;
+            self.attempts = 0;
+        }
         self.last_end = Instant::now();
         self.last_took = start.elapsed();
         self.pause = (2 * self.pause).clamp(PAUSE_MIN, PAUSE_MAX);
@@ -165,12 +179,12 @@ impl Reclaimer {
         Ok(false)
     }
 
-    /// Compacts the file if that returns enough space.
+    /// Compacts the file if that returns enough space. Returns true if the file was compacted.
     fn compact<N: Node>(
         &mut self,
         shared: &Shared<N>,
         database: &Arc<FileDatabase>,
-    ) -> Result<(), FatalError> {
+    ) -> Result<bool, FatalError> {
         let file = database.file();
         let allocated = database.allocated_bytes()?;
         if !std::mem::replace(&mut self.has_counted_pages, true) {
@@ -187,18 +201,21 @@ impl Reclaimer {
         if free - self.leftover_bytes < gain_min
             || !shared.make_room(COMPACTION_BYTES + file.hole_bytes_before(allocated))
         {
-            return Ok(());
+            return Ok(false);
         }
         if is_urgent(shared) {
             shared.end_backups(u64::MAX);
         }
+        let mut is_compacted = false;
         rebase(shared, database, || {
-            if retry_while_read(shared, || database.compact())? {
+            is_compacted = retry_while_read(shared, || database.compact())?;
+            if is_compacted {
                 self.leftover_bytes = file.disk_bytes().saturating_sub(allocated);
                 shared.metrics.tables_file_bytes.set(file.bytes());
             }
             Ok(())
-        })
+        })?;
+        Ok(is_compacted)
     }
 }
 
