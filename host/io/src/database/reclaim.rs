@@ -59,7 +59,7 @@ pub(super) struct Reclaimer {
     data_bytes_max: u64,
     /// The maximum of `data_bytes` since the last compaction, or since the attempts at one were given up.
     recent_data_bytes_max: u64,
-    /// The attempts since then.
+    /// The attempts that have returned no space since the last large deletion.
     attempts: u32,
     packing: Option<PackPosition>,
     /// False until this process has first counted the pages in use.
@@ -109,6 +109,7 @@ impl Reclaimer {
             self.packing = None;
             let deleted_min = shared.space.flush_bytes_max();
             if self.recent_data_bytes_max - data_bytes < deleted_min {
+                self.attempts = 0;
                 return Ok(());
             }
         }
