@@ -188,6 +188,10 @@ fn the_project_of_the_store_has_a_form_and_reports_a_lost_write() {
         write(&mut page, name);
     }
     wait_for_text(&mut page, "#sequence .rows", &format!("client → {old} write colour=Dan"));
+    // A node that still follows the old leader would accept its delayed copy, and could be the last to lose Dan.
+    for node in ["n1", "n2", "n3"].into_iter().filter(|node| *node != old) {
+        wait_for_text(&mut page, &format!("#process-{node}"), "colour = Eve");
+    }
     click(&mut page, "#network button:last-child");
     wait_for_text(&mut page, "#outcomes", "A confirmed write is lost: colour = Dan");
     wait_for_text(
