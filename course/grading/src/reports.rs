@@ -120,7 +120,7 @@ impl<'a> Ending<'a> {
     }
 }
 
-/// Builds a test case for each scripted scene, and one more for all the random tests together.
+/// Builds a test case for each scripted scene, and one more for all the random tests together, if there are any.
 pub(crate) fn test_cases<'a>(row: &'a Row, rubric: &Rubric, rules: TextRules) -> Vec<TestCase<'a>> {
     let result = match &row.outcome {
         Outcome::Checked(result) => result,
@@ -155,10 +155,14 @@ pub(crate) fn test_cases<'a>(row: &'a Row, rubric: &Rubric, rules: TextRules) ->
     let names = plan.scenes.iter().filter(|scene| !scene.is_generated()).map(|scene| scene.name);
     let mut cases: Vec<_> = names.map(|name| TestCase { name, ending: ending_of(name) }).collect();
 
+    let has_random_tests =
+        plan.seed_count() > 0 || plan.scenes.iter().any(|scene| scene.is_generated());
+    let has_failed_case = cases.iter().any(|case| case.ending.is_some());
     let rest = match result.undecided.as_deref() {
+        None if !has_random_tests && (result.passed || has_failed_case) => return cases,
         _ if result.passed => None,
         Some(reason) => Some(Ending::error(reason)),
-        None if cases.iter().any(|case| case.ending.is_some()) => skipped,
+        None if has_failed_case => skipped,
         None => first,
     };
     cases.push(TestCase { name: "random tests", ending: rest });

@@ -220,6 +220,28 @@ impl Class {
         self.submissions.iter().filter(|submission| submission.handed_in.is_none()).count()
     }
 
+    /// Does not treat the folder of this report as a submission, provided that it contains only a teacher's files.
+    pub fn leave_out_folder_of(&mut self, report: &Path) {
+        let Some(folder) =
+            std::path::absolute(report).ok().and_then(|file| file.parent()?.canonicalize().ok())
+        else {
+            return;
+        };
+        let is_teachers = |item: &Item| {
+            is_clutter(&item.path[0]) || !item.is_folder() && is_teachers_file(&item.path[0])
+        };
+        let index = self.submissions.iter().position(|submission| {
+            submission.layout == Layout::Plain && submission.folder() == Some(&folder)
+        });
+        if let Some(index) = index
+            && self.submissions.len() > 1
+            && files::list_folder(&folder, &[], None)
+                .is_ok_and(|items| items.iter().all(is_teachers))
+        {
+            self.left_out.push(self.submissions.remove(index).label);
+        }
+    }
+
     fn allows(&self, layout: Layout) -> bool {
         self.chosen.is_none_or(|chosen| chosen == layout)
     }

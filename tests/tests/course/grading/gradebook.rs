@@ -158,6 +158,7 @@ fn a_report_never_replaces_a_program_and_backs_up_other_files() {
         teacher.run(line).expect(2, "A report would replace");
     }
     assert_eq!(teacher.read("class/ann.py"), "import sys");
+    teacher.run("lab grade --lab echo --csv both --junit ./both class").expect(2, "Two reports");
 
     teacher.write("notes.txt", "my notes");
     for _ in 0..2 {
@@ -172,6 +173,23 @@ fn a_report_never_replaces_a_program_and_backs_up_other_files() {
     for needless in ["notes.backup-2.txt", "results.backup-1.json"] {
         assert!(!teacher.0.join(needless).exists(), "{needless}");
     }
+}
+
+#[test]
+fn the_folder_of_the_reports_is_no_student_and_a_report_lists_only_tests_that_ran() {
+    let teacher = Teacher::new();
+    teacher.write("class/ann/main.py", &teacher.run("lab solution echo --python").success());
+    teacher.write("class/bob/README.md", "I will begin soon.");
+    fs::create_dir(teacher.0.join("class/reports")).unwrap();
+    for _ in 0..2 {
+        let (rows, notices) = teacher.grade(
+            "--lab echo --scene hello --csv class/reports/grades.csv --junit class/ann/report.xml",
+        );
+        assert_eq!(column(&rows, "name"), json!(["ann", "bob"]));
+        assert!(notices.contains("Not graded: reports."), "{notices}");
+    }
+    let report = teacher.read("class/ann/report.xml");
+    assert!(report.contains("hello") && !report.contains("random tests"), "{report}");
 }
 
 pub(super) fn column(rows: &[Value], field: &str) -> Value {

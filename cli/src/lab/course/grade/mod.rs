@@ -30,7 +30,10 @@ use lab_check::{CheckResult, Status};
 use node_tester::{language::Language, translate};
 
 pub(super) use self::report_file::cannot_write;
-use self::{report_file::Format, session::Session};
+use self::{
+    report_file::{Format, place},
+    session::Session,
+};
 use super::{LanguageOption, once::CheckOnce, part::PartOptions, text};
 use crate::lab::terminal::{command_error, status_line, warn};
 
@@ -146,6 +149,9 @@ pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
     let mut classes = Class::read_each(&options.path, &assignments, options.layout, language)
         .map_err(command_error)?;
     for ((class, assignment), deadline) in classes.iter_mut().zip(&assignments).zip(deadlines) {
+        for report in options.class.reports().chain(&options.worksheet_out) {
+            class.leave_out_folder_of(report);
+        }
         if let Some(deadline) = deadline {
             due::apply(deadline, *assignment, class, language);
         }
@@ -234,8 +240,6 @@ impl GradeOptions {
             .map_err(|error| refuse(&error))?;
         let name = format!("{}-filled.csv", path.file_stem().unwrap_or_default().display());
         let copy = self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name));
-        let place =
-            |path: &PathBuf| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
         let mut reports = self.class.reports();
         if reports.any(|report| [place(path), place(&copy)].contains(&place(report))) {
             return Err(refuse(language.choose([
@@ -266,6 +270,7 @@ impl<'a> Grading<'a> {
     ) -> CommandResult<Self> {
         let assignment = rubric.assignment();
         let language = rubric.language();
+        report_file::check_distinct(options.reports(), language)?;
         options.reports().try_for_each(|path| report_file::check(path, language))?;
         let start =
             ["lab", "check", "--json", "--lang", language.tag(), "--lab", assignment.argument()];

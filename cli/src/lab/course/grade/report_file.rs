@@ -3,6 +3,7 @@
 //! A program is never replaced. Any other file is backed up first, unless it is an earlier report that nobody edits.
 
 use std::{
+    collections::BTreeSet,
     env,
     fs::{self, File},
     io::{self, Write},
@@ -56,6 +57,32 @@ pub(super) fn check(path: &Path, language: Language) -> CommandResult<()> {
     if is_new { fs::remove_file(path).map_err(cannot_write(path)) } else { Ok(()) }
 }
 
+/// Fails if one of these reports would replace another.
+pub(super) fn check_distinct<'a>(
+    reports: impl Iterator<Item = &'a PathBuf>,
+    language: Language,
+) -> CommandResult<()> {
+    let mut places = BTreeSet::new();
+    let mut files = reports.filter(|path| is_regular(path));
+    let Some(path) = files.find(|path| !places.insert(place(path))) else { return Ok(()) };
+    let path = path.display();
+    Err(command_error(translate!(
+        language,
+        "Two reports would be written to {path}. Give each report its own name.",
+        "Deux rapports seraient écrits dans {path}. Donnez un nom différent à chaque rapport."
+    )))
+}
+
+/// The absolute path of a file that may not exist yet.
+pub(super) fn place(path: &Path) -> Option<PathBuf> {
+    path.canonicalize().or_else(|_| std::path::absolute(path)).ok()
+}
+
+/// True if a report with this path goes to a regular file, and not to a pipe or a device.
+pub(super) fn is_regular(path: &Path) -> bool {
+    !is_stream(path) && (path.is_file() || !path.exists())
+}
+
 /// Writes a report. If it first makes a backup of an existing file, it prints the backup's name.
 pub(super) fn write(
     path: &Path,
@@ -98,7 +125,7 @@ pub(in crate::lab::course) fn cannot_write(path: &Path) -> impl Fn(io::Error) ->
 
 /// True for a path such as `/dev/stdout`. It looks like a regular file when it is redirected, but holds no earlier
 /// report.
-pub(super) fn is_stream(path: &Path) -> bool {
+fn is_stream(path: &Path) -> bool {
     ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|name| path.starts_with(name))
 }
 

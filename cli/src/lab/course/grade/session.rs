@@ -8,7 +8,7 @@ use grading::{Journal, Sandbox};
 use node_tester::{language::Language, translate};
 use process_runner::Confinement;
 
-use super::{ClassOptions, PartOptions, interruption};
+use super::{ClassOptions, PartOptions, interruption, report_file};
 use crate::lab::terminal::{command_error, warn};
 
 /// From these versions of its interface on, Landlock restricts truncation (Linux 6.2) and signals (Linux 6.12).
@@ -97,9 +97,9 @@ const fn describe_confinement(
 
 fn open_journal(gradebook: Option<&Path>, language: Language) -> Journal {
     // The journal is kept beside the gradebook, so there is none if the gradebook goes to a pipe.
-    let is_file =
-        |path: &&Path| !super::report_file::is_stream(path) && (path.is_file() || !path.exists());
-    let Some(gradebook) = gradebook.filter(is_file) else { return Journal::default() };
+    let Some(gradebook) = gradebook.filter(|path| report_file::is_regular(path)) else {
+        return Journal::default();
+    };
     let path = gradebook.with_added_extension("resume.log");
     let shown = path.display();
     let journal = Journal::open(&path).unwrap_or_else(|error| {
