@@ -175,11 +175,18 @@ fn a_program_that_confirms_a_write_but_shows_no_key_gets_advice() {
     wait_for_text(&mut page, "#advice", "Your program does not show its data");
 }
 
+/// True if one node leads, and all nodes know its epoch.
+const IS_EPOCH_SHARED: &str = r"document.querySelectorAll('.process:has(.leader)').length === 1
+    && new Set(['n1', 'n2', 'n3'].map((node) =>
+        document.querySelector(`#process-${node}`).textContent.match(/epoch\s\d+/)[0])).size === 1";
+
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_project_of_the_store_has_a_form_and_reports_a_lost_write() {
     let up = Up::start("store-server");
     let mut page = open(&up);
+    // Otherwise the next leader would begin the same epoch, and the old leader could win the tie.
+    page.wait_for(IS_EPOCH_SHARED);
     let old = leader_other_than(&mut page, "none");
     up.fault(&format!("isolate {old}")).success();
     let new = leader_other_than(&mut page, &old);
