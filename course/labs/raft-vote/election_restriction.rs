@@ -3,11 +3,12 @@
 //! That starter cannot store a leader's entries yet, but it appends entries while it leads. So the node leads first,
 //! and gets no acknowledgement, which would oblige it to commit.
 
-use node_tester::{scenes::Stop, tell};
+use node_tester::{fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, TIMEOUT_MS, write},
     messages::{LogEnd, Sent},
+    rules,
 };
 
 scenes! {
@@ -29,8 +30,7 @@ fn election_restriction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "n2 led term {old_term}, and appended many entries that reached nobody.",
         "Leader du mandat {old_term}, n2 a ajouté de nombreuses entrées que personne n'a reçues."
     );
-    // A solution of the full starter keeps no log yet. It is correct too, also in the folder of a short starter.
-    let Some(own) = append_as_leader(cluster)? else { return Ok(()) };
+    let Some(own) = append_as_leader(cluster)? else { return expect_no_log(cluster) };
     let LogEnd { term: own_term, index } = own;
     tell!(
         cluster,
@@ -65,4 +65,25 @@ fn append_as_leader(cluster: &mut Cluster<'_, '_>) -> Result<Option<LogEnd>, Sto
         let Sent::Append(append) = sent else { return None };
         append.places().last().map(|(end, _)| end).filter(|end| end.index >= WRITES)
     })
+}
+
+/// A solution of the full starter keeps no log yet, and is correct also in the folder of a short starter. Any other
+/// program must replicate its log. The node's next campaign reveals whether it keeps one.
+fn expect_no_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let successor = cluster.new_leader("n2", &[]);
+    cluster.send_append(successor.name, &successor.heartbeat());
+    let end = cluster.watch(TIMEOUT_MS, |_, sent| match sent {
+        Sent::RequestVote { term, end } if term > successor.term => Some(end),
+        _ => None,
+    })?;
+    let Some(LogEnd { index: index @ WRITES.., .. }) = end else { return Ok(()) };
+    fail!(
+        cluster,
+        rules::REPLICATE,
+        "Clients sent you writes, and your next `request_vote` said that your log ends at index {index}. But you led \
+         for two seconds without sending these entries. The starter's code sends them: have you changed it?",
+        "Des clients vous ont envoyé des écritures, et votre `request_vote` suivant annonce un journal qui finit à \
+         l'index {index}. Mais vous avez dirigé deux secondes sans envoyer ces entrées. Le code de départ les envoie : \
+         l'avez-vous modifié ?"
+    )
 }

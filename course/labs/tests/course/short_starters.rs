@@ -31,6 +31,16 @@ fn the_solution_of_the_full_starter_passes_the_election_restriction() {
 }
 
 #[test]
+fn a_program_cannot_evade_the_election_restriction_by_withholding_its_log() {
+    let solution = short_solution("raft-vote", CodeLanguage::Python);
+    let program = solution.replace(COMPARISON, "True").replace(
+        r#"**previous, "entries": entries"#,
+        r#""prev_index": 0, "prev_term": 0, "entries": []"#,
+    );
+    assert_eq!(broken_rule(CodeLanguage::Python, &program), Some("replicate"));
+}
+
+#[test]
 fn only_a_solution_of_the_full_starter_lacks_the_ready_made_code() {
     let lab = Lab::named("raft-vote").unwrap();
     for code_language in CodeLanguage::IN_BOOK {
