@@ -85,10 +85,10 @@ pub fn is_clutter(name: &str) -> bool {
         || CLUTTER.contains(&&*name.to_lowercase())
 }
 
-/// True for a file whose name identifies it as a submission, or as the code in one.
+/// True for a name that identifies a file as a submission, or as the code in one.
 #[must_use]
-pub fn is_program_or_zip(file: &Path) -> bool {
-    let kind = extension(&file.file_name().unwrap_or_default().to_string_lossy());
+pub fn is_program_or_zip(name: &str) -> bool {
+    let kind = extension(name);
     kind == "zip" || is_program_ending(&kind)
 }
 
@@ -224,7 +224,10 @@ pub(crate) fn damaged(name: &str, language: Language) -> String {
 }
 
 /// The folder that defines a teacher's own lab, or `None` for a built-in lab.
-pub(crate) fn definition_folder(assignment: Assignment) -> Result<Option<PathBuf>, String> {
+///
+/// # Errors
+/// If the folder no longer exists.
+pub fn definition_folder(assignment: Assignment) -> Result<Option<PathBuf>, String> {
     let argument = assignment.argument();
     if Assignment::all().any(|ours| ours.argument() == argument) {
         return Ok(None);
@@ -328,13 +331,11 @@ impl Reader {
             }
         };
 
-        let kind = extension(&name);
-        let is_kept = self.is_for_build || kind == "zip" || is_program_ending(&kind);
-        if size > OTHER_FILE_BYTES_MAX && !is_kept {
+        if size > OTHER_FILE_BYTES_MAX && !self.is_for_build && !is_program_or_zip(&name) {
             return Ok(());
         }
         let bytes = self.load(&item.content, size, &name)?;
-        if kind == "zip" {
+        if extension(&name) == "zip" {
             let items = list_zip(&bytes, &item.path, &name, self.language)?;
             return items.iter().try_for_each(|item| self.add(item, root));
         }

@@ -47,14 +47,14 @@ use std::{
 pub use autograder::{LinuxPackage, github_workflow, gradescope_autograder};
 pub use checker::Checker;
 pub use class::{Class, HAND_INS_INDEX, Layout};
-pub use files::{is_clutter, is_program_or_zip};
+pub use files::{definition_folder, is_clutter, is_program_or_zip};
 use folder::{LearnerFolder, text::decode};
 pub use gradescope::gradescope_results;
 pub use journal::Journal;
 use lab_check::{CheckResult, OnStatus, Status};
 pub use names::name_key;
 use node_tester::translate;
-pub use reports::{gradebook, junit};
+pub use reports::{gradebook, have_same_junit_head, junit};
 pub use row::Row;
 pub use rubric::Rubric;
 pub use sandbox::Sandbox;

@@ -236,6 +236,12 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
     lines.join("\n") + "\n</testsuites>\n"
 }
 
+/// True if `earlier` begins like `report`, which [`junit`] has written, and so is a report on the same assignment.
+#[must_use]
+pub fn have_same_junit_head(earlier: &str, report: &str) -> bool {
+    earlier.lines().take(2).eq(report.lines().take(2))
+}
+
 /// Escapes text for XML. U+FFFE and U+FFFF are replaced, because XML cannot represent them.
 pub(crate) fn escape_xml(text: &str) -> String {
     notation::html::escape(&text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))

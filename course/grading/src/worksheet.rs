@@ -107,6 +107,12 @@ impl Worksheet {
         Ok(worksheet)
     }
 
+    /// True if the file has the header of Moodle's worksheet or of Canvas' gradebook.
+    #[must_use]
+    pub fn is_worksheet(bytes: &[u8]) -> bool {
+        find_table(bytes, Language::English).is_ok()
+    }
+
     /// The title of the column for the grades.
     #[must_use]
     pub fn column(&self) -> &str {

@@ -111,6 +111,7 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     if folder.holds_submissions() {
         return grade::run_for_check(once, class, Assignment::Lab(lab));
     }
+    class.check_reports_on(&folder, Assignment::Lab(lab), language)?;
     if (class.has_reports() || once.json) && once.path.is_dir() && !folder.has_lab_file() {
         warn_about_others(&once.path, language);
     }
@@ -153,6 +154,7 @@ fn check_project(options: &CheckOptions, project: &'static Project) -> CommandRe
         once.stages.refuse(language)?;
         return grade::run_for_check(once, class, Assignment::Project(project));
     }
+    class.check_reports_on(&folder, Assignment::Project(project), language)?;
     let order = if class.has_reports() { StageOrder::Every } else { StageOrder::FromFirst };
     let result = project_check::run(once, project, order)?;
     let exit = match result.failure {

@@ -220,6 +220,15 @@ impl Class {
         self.submissions.iter().filter(|submission| submission.handed_in.is_none()).count()
     }
 
+    /// The files and folders on the disk that make up the submissions. Entries of zip files are not included.
+    pub fn submitted_paths(&self) -> impl Iterator<Item = &Path> {
+        let items = self.submissions.iter().flat_map(|submission| &submission.items);
+        items.filter_map(|item| match &item.content {
+            Content::File(path) | Content::Folder(path) => Some(path.as_path()),
+            Content::Zipped(_) | Content::ZippedFolder | Content::Link => None,
+        })
+    }
+
     /// Does not treat the folder of this report as a submission, provided that it contains only a teacher's files.
     pub fn leave_out_folder_of(&mut self, report: &Path) {
         let Some(folder) =

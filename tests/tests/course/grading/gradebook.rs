@@ -142,56 +142,6 @@ fn grading_stops_a_slow_submission_and_refuses_an_unwritable_report_path_up_fron
     assert_eq!([&rows[0]["score"], &rows[1]["name"]], [&Value::Null, &json!("bob")]);
 }
 
-#[test]
-fn a_report_never_replaces_a_program_and_backs_up_other_files() {
-    let teacher = Teacher::new();
-    teacher.write("class/ann.py", "import sys");
-    teacher.write("class/bob/main.py", "import os");
-    teacher.write("class/cy.ZIP", "an archive");
-    for line in [
-        "lab grade --lab echo --junit ./class/ann.py class/ann.py",
-        "lab grade --lab echo --junit class/ann.py class",
-        "lab grade --lab echo --csv class/cy.ZIP class",
-        "lab grade --lab echo --gradescope class/bob/main.py class/bob",
-        "lab check --lab echo --junit class/bob/main.py class/bob",
-    ] {
-        teacher.run(line).expect(2, "A report would replace");
-    }
-    assert_eq!(teacher.read("class/ann.py"), "import sys");
-    teacher.run("lab grade --lab echo --csv both --junit ./both class").expect(2, "Two reports");
-
-    teacher.write("notes.txt", "my notes");
-    for _ in 0..2 {
-        let line = "lab check --lab echo --scene hello --junit notes.txt --gradescope results.json class/ann.py";
-        teacher.run(line);
-        assert!(teacher.read("notes.txt").contains("<testsuites"));
-        // The next report differs from this one.
-        teacher.write("notes.txt", &(teacher.read("notes.txt") + "\n"));
-        teacher.write("results.json", &(teacher.read("results.json") + "\n"));
-    }
-    assert_eq!(teacher.read("notes.backup-1.txt"), "my notes");
-    for needless in ["notes.backup-2.txt", "results.backup-1.json"] {
-        assert!(!teacher.0.join(needless).exists(), "{needless}");
-    }
-}
-
-#[test]
-fn the_folder_of_the_reports_is_no_student_and_a_report_lists_only_tests_that_ran() {
-    let teacher = Teacher::new();
-    teacher.write("class/ann/main.py", &teacher.run("lab solution echo --python").success());
-    teacher.write("class/bob/README.md", "I will begin soon.");
-    fs::create_dir(teacher.0.join("class/reports")).unwrap();
-    for _ in 0..2 {
-        let (rows, notices) = teacher.grade(
-            "--lab echo --scene hello --csv class/reports/grades.csv --junit class/ann/report.xml",
-        );
-        assert_eq!(column(&rows, "name"), json!(["ann", "bob"]));
-        assert!(notices.contains("Not graded: reports."), "{notices}");
-    }
-    let report = teacher.read("class/ann/report.xml");
-    assert!(report.contains("hello") && !report.contains("random tests"), "{report}");
-}
-
 pub(super) fn column(rows: &[Value], field: &str) -> Value {
     rows.iter().map(|row| row[field].clone()).collect()
 }
@@ -348,7 +298,8 @@ fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
     teacher
         .run(&format!("{line} --layout moodle"))
         .expect(2, "no submission in the layout `moodle`");
-    teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "would replace this worksheet");
+    teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "A report would replace");
+    teacher.run(&format!("{line} --csv ./canvas-filled.csv")).expect(2, "Two reports");
     teacher.write("solution.py", "import sys");
     teacher.run(&format!("{line} --worksheet-out solution.py")).expect(2, "which is a program");
 }

@@ -4,4 +4,5 @@
 mod confinement;
 mod gradebook;
 mod hand_ins;
+mod report_files;
 mod term;

@@ -24,16 +24,13 @@ use command::{
     shell::quote,
     table::{escape_line, escape_lines, print_json},
 };
-use folder::{Assignment, CourseError, LearnerFolder};
+use folder::{Assignment, CourseError, LAB_FILE, LearnerFolder};
 use grading::{Batch, Checker, Class, Filled, Grader, Layout, Row, Rubric, TextRules, Worksheet};
 use lab_check::{CheckResult, Status};
 use node_tester::{language::Language, translate};
 
 pub(super) use self::report_file::cannot_write;
-use self::{
-    report_file::{Format, place},
-    session::Session,
-};
+use self::{report_file::Format, session::Session};
 use super::{LanguageOption, once::CheckOnce, part::PartOptions, text};
 use crate::lab::terminal::{command_error, status_line, warn};
 
@@ -130,8 +127,29 @@ pub(super) struct ClassOptions {
 }
 
 impl ClassOptions {
-    fn reports(&self) -> impl Iterator<Item = &PathBuf> {
-        [&self.csv, &self.junit, &self.gradescope].into_iter().flatten()
+    fn reports(&self) -> impl Iterator<Item = (&Path, Format)> {
+        let reports = [
+            (&self.csv, Format::Gradebook),
+            (&self.junit, Format::Junit),
+            (&self.gradescope, Format::Gradescope),
+        ];
+        reports.into_iter().filter_map(|(path, format)| Some((path.as_deref()?, format)))
+    }
+
+    /// Fails if a report on this learner's program cannot be written, or would replace a file that must be kept.
+    pub(super) fn check_reports_on(
+        &self,
+        folder: &LearnerFolder,
+        assignment: Assignment,
+        language: Language,
+    ) -> CommandResult<()> {
+        if !self.has_reports() {
+            return Ok(());
+        }
+        let mut inputs = vec![folder.given().to_owned(), folder.file(LAB_FILE)];
+        inputs.extend(folder.imported_files().iter().map(|name| folder.file(name)));
+        inputs.extend(grading::definition_folder(assignment).map_err(command_error)?);
+        report_file::check(self.reports(), &inputs, language)
     }
 
     pub(super) fn has_reports(&self) -> bool {
@@ -149,13 +167,15 @@ pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
     let mut classes = Class::read_each(&options.path, &assignments, options.layout, language)
         .map_err(command_error)?;
     for ((class, assignment), deadline) in classes.iter_mut().zip(&assignments).zip(deadlines) {
-        for report in options.class.reports().chain(&options.worksheet_out) {
+        let reports = options.class.reports().map(|(path, _)| path);
+        for report in reports.chain(options.worksheet_out.as_deref()) {
             class.leave_out_folder_of(report);
         }
         if let Some(deadline) = deadline {
             due::apply(deadline, *assignment, class, language);
         }
     }
+    options.check_reports(&assignments, &classes)?;
     let ([assignment], [class]) = (&assignments[..], &classes[..]) else {
         return term::grade(options, &assignments, &weights, &classes);
     };
@@ -223,6 +243,28 @@ impl GradeOptions {
         Session::begin(&self.class, &inputs, worksheet, self.language.get())
     }
 
+    /// Fails if a report cannot be written, or would replace a file that must be kept.
+    fn check_reports(&self, assignments: &[Assignment], classes: &[Class]) -> CommandResult<()> {
+        // A submission may be a link to a folder elsewhere.
+        let submitted = classes.iter().flat_map(Class::submitted_paths);
+        let given = [self.path.as_path()].into_iter().chain(self.worksheet.as_deref());
+        let mut inputs: Vec<PathBuf> = given.chain(submitted).map(Path::to_owned).collect();
+        for assignment in assignments {
+            inputs.extend(grading::definition_folder(*assignment).map_err(command_error)?);
+        }
+        let copy = self.worksheet_copy();
+        let reports =
+            self.class.reports().chain(copy.as_deref().map(|copy| (copy, Format::Worksheet)));
+        report_file::check(reports, &inputs, self.language.get())
+    }
+
+    /// The file for the filled-in worksheet.
+    fn worksheet_copy(&self) -> Option<PathBuf> {
+        let path = self.worksheet.as_ref()?;
+        let name = format!("{}-filled.csv", path.file_stem().unwrap_or_default().display());
+        Some(self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name)))
+    }
+
     /// The worksheet for this class, and the file for its copy.
     fn read_worksheet(
         &self,
@@ -230,24 +272,15 @@ impl GradeOptions {
         assignment: Assignment,
         language: Language,
     ) -> CommandResult<Option<(Worksheet, PathBuf)>> {
-        let Some(path) = &self.worksheet else { return Ok(None) };
+        let Some((path, copy)) = self.worksheet.as_ref().zip(self.worksheet_copy()) else {
+            return Ok(None);
+        };
         let bytes =
             fs::read(path).map_err(|error| command_error(CourseError::of_file(&error, path)))?;
-        let refuse = |error: &str| command_error(format!("{}: {error}", path.display()));
         let worksheet = Worksheet::read(&bytes, self.column.as_deref(), assignment, language);
         let worksheet = worksheet
             .and_then(|worksheet| worksheet.check_class(class).map(|()| worksheet))
-            .map_err(|error| refuse(&error))?;
-        let name = format!("{}-filled.csv", path.file_stem().unwrap_or_default().display());
-        let copy = self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name));
-        let mut reports = self.class.reports();
-        if reports.any(|report| [place(path), place(&copy)].contains(&place(report))) {
-            return Err(refuse(language.choose([
-                "A report would replace this worksheet or its filled-in copy. Give --csv and --junit other names.",
-                "Un rapport remplacerait ce fichier ou sa copie remplie. Donnez d'autres noms à --csv et à --junit.",
-            ])));
-        }
-        report_file::check(&copy, language)?;
+            .map_err(|error| command_error(format!("{}: {error}", path.display())))?;
         Ok(Some((worksheet, copy)))
     }
 }
@@ -261,7 +294,7 @@ pub(super) struct Grading<'a> {
 }
 
 impl<'a> Grading<'a> {
-    /// Fails early if a report cannot be written, or if an option does not fit the rubric.
+    /// Fails if an option does not fit the rubric.
     pub(super) fn new(
         options: &'a ClassOptions,
         part: &PartOptions,
@@ -270,8 +303,6 @@ impl<'a> Grading<'a> {
     ) -> CommandResult<Self> {
         let assignment = rubric.assignment();
         let language = rubric.language();
-        report_file::check_distinct(options.reports(), language)?;
-        options.reports().try_for_each(|path| report_file::check(path, language))?;
         let start =
             ["lab", "check", "--json", "--lang", language.tag(), "--lab", assignment.argument()];
         let mut part = part.clone();
@@ -367,7 +398,7 @@ impl<'a> Grading<'a> {
         }
         self.write_reports(&rows)?;
         if let Some((Filled { text, warnings, .. }, sheet, path)) = filled {
-            report_file::write(&path, Format::Sheet, &text, language)?;
+            report_file::write(&path, Format::Worksheet, &text, language)?;
             warnings.iter().for_each(|warning| warn(warning));
             let path = path.display();
             let column = sheet.column();
@@ -417,7 +448,7 @@ impl<'a> Grading<'a> {
             report_file::write(path, format, text, rubric.language())
         };
         if let Some(path) = &self.options.csv {
-            write(path, Format::Sheet, &grading::gradebook(rows, rubric, TEXT_RULES))?;
+            write(path, Format::Gradebook, &grading::gradebook(rows, rubric, TEXT_RULES))?;
         }
         if let Some(path) = &self.options.junit {
             write(path, Format::Junit, &grading::junit(rows, rubric, TEXT_RULES))?;

@@ -1,12 +1,13 @@
 //! Writes a report without losing the file that it replaces.
 //!
-//! A program is never replaced. Any other file is backed up first, unless it is an earlier report that nobody edits.
+//! A report replaces a program, or a file that the command reads, only if that file is a report in the same format.
+//! Whatever a report replaces is backed up first, except an earlier JUnit report on the same lab.
 
 use std::{
     collections::BTreeSet,
     env,
     fs::{self, File},
-    io::{self, Write},
+    io::{self, Read, Write},
     path::{Path, PathBuf},
 };
 
@@ -14,68 +15,120 @@ use command::{
     exit::{CommandError, CommandResult},
     table::escape_line,
 };
+use folder::text::decode;
+use grading::Worksheet;
 use node_tester::{language::Language, translate};
 
 use crate::lab::terminal::{command_error, warn};
 
+/// How much of a file is read to recognize its format.
+const RECOGNIZED_BYTES_MAX: u64 = 16 << 20;
+
 /// The format of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
-    /// A gradebook or a filled-in worksheet.
-    Sheet,
+    Gradebook,
+    /// A filled-in worksheet of Moodle or Canvas.
+    Worksheet,
     Junit,
     Gradescope,
 }
 
 impl Format {
-    /// True if a file with this content may be replaced without a backup.
-    fn is_disposable(self, content: &[u8]) -> bool {
-        let text = String::from_utf8_lossy(content);
+    /// True if the content is in this format, even if another tool has written it or a teacher has edited it.
+    fn matches(self, content: &[u8]) -> bool {
+        let text = decode(content);
+        let text = text.trim_start();
         match self {
-            // A sheet may hold marks that the teacher has entered by hand.
-            Self::Sheet => false,
-            Self::Junit => text.starts_with("<?xml") && text.contains("<testsuites"),
-            Self::Gradescope => text.starts_with('{') && text.contains("\"needs_review\""),
+            Self::Gradebook => {
+                let header = text.lines().next().unwrap_or_default();
+                let mut titles = header.split([',', ';', '\t']).map(|cell| cell.trim_matches('"'));
+                titles.any(|title| ["score", "total"].contains(&title))
+            }
+            Self::Worksheet => Worksheet::is_worksheet(content),
+            Self::Junit => text.starts_with('<') && text.contains("<testsuite"),
+            Self::Gradescope => text.starts_with('{') && text.contains("\"score\""),
         }
     }
 }
 
-/// Fails if a report must not replace this file, or if the file is not writable, for example because Excel has it open.
-/// The file is not changed.
-pub(super) fn check(path: &Path, language: Language) -> CommandResult<()> {
-    // Catches `archipel lab check --junit main.py`, where the user forgot the report's name.
-    if path.canonicalize().is_ok_and(|file| grading::is_program_or_zip(&file)) {
-        let path = path.display();
-        return Err(command_error(translate!(
-            language,
-            "A report would replace {path}, which is a program or a zip file. Give the report another name.",
-            "Un rapport remplacerait {path}, qui est un programme ou un zip. Donnez un autre nom au rapport."
-        )));
-    }
-    let is_new = !path.exists();
-    File::options().append(true).create(true).open(path).map_err(cannot_write(path))?;
-    if is_new { fs::remove_file(path).map_err(cannot_write(path)) } else { Ok(()) }
-}
-
-/// Fails if one of these reports would replace another.
-pub(super) fn check_distinct<'a>(
-    reports: impl Iterator<Item = &'a PathBuf>,
+/// Fails if a report would replace another report or a file that must be kept, or if its file is not writable, for
+/// example because Excel has it open. `inputs` are the files and folders that the command reads. No file is changed.
+pub(super) fn check<'a>(
+    reports: impl Iterator<Item = (&'a Path, Format)>,
+    inputs: &[PathBuf],
     language: Language,
 ) -> CommandResult<()> {
     let mut places = BTreeSet::new();
-    let mut files = reports.filter(|path| is_regular(path));
-    let Some(path) = files.find(|path| !places.insert(place(path))) else { return Ok(()) };
-    let path = path.display();
-    Err(command_error(translate!(
-        language,
-        "Two reports would be written to {path}. Give each report its own name.",
-        "Deux rapports seraient écrits dans {path}. Donnez un nom différent à chaque rapport."
-    )))
+    for (path, format) in reports {
+        if is_regular(path) && !places.insert(place(path)) {
+            let path = path.display();
+            return Err(command_error(translate!(
+                language,
+                "Two reports would be written to {path}. Give each report its own name.",
+                "Deux rapports seraient écrits dans {path}. Donnez un nom différent à chaque rapport."
+            )));
+        }
+        if let Some(reason) = reason_to_keep(path, format, inputs).map_err(cannot_write(path))? {
+            let path = path.display();
+            let reason = language.choose(reason);
+            return Err(command_error(translate!(
+                language,
+                "A report would replace {path}, which {reason}. Give the report another name.",
+                "Un rapport remplacerait {path}, qui {reason}. Donnez un autre nom au rapport."
+            )));
+        }
+        check_writable(path).map_err(cannot_write(path))?;
+    }
+    Ok(())
+}
+
+/// Why a report must not replace this file; `None` if it may.
+fn reason_to_keep(
+    path: &Path,
+    format: Format,
+    inputs: &[PathBuf],
+) -> io::Result<Option<[&'static str; 2]>> {
+    if is_stream(path) || !path.is_file() {
+        return Ok(None);
+    }
+    let mut content = Vec::new();
+    File::open(path)?.take(RECOGNIZED_BYTES_MAX).read_to_end(&mut content)?;
+    if format.matches(&content) {
+        return Ok(None);
+    }
+
+    // Catches `archipel lab check --junit main.py`, where the user forgot the report's name.
+    let file = path.canonicalize()?;
+    if grading::is_program_or_zip(&file.file_name().unwrap_or_default().to_string_lossy()) {
+        return Ok(Some(["is a program or a zip file", "est un programme ou un zip"]));
+    }
+    let contains_file =
+        |input: &PathBuf| input.canonicalize().is_ok_and(|input| file.starts_with(input));
+    Ok((!content.is_empty() && inputs.iter().any(contains_file)).then_some([
+        "is among the files that this command reads",
+        "fait partie des fichiers que lit cette commande",
+    ]))
+}
+
+fn check_writable(path: &Path) -> io::Result<()> {
+    let is_new = !path.exists();
+    File::options().append(true).create(true).open(path)?;
+    if is_new { fs::remove_file(path) } else { Ok(()) }
 }
 
 /// The absolute path of a file that may not exist yet.
-pub(super) fn place(path: &Path) -> Option<PathBuf> {
-    path.canonicalize().or_else(|_| std::path::absolute(path)).ok()
+fn place(path: &Path) -> Option<PathBuf> {
+    let in_folder = || {
+        let file = std::path::absolute(path).ok()?;
+        let folder = file.parent()?.canonicalize().ok();
+        Some(
+            folder
+                .zip(file.file_name())
+                .map_or_else(|| file.clone(), |(folder, name)| folder.join(name)),
+        )
+    };
+    path.canonicalize().ok().or_else(in_folder)
 }
 
 /// True if a report with this path goes to a regular file, and not to a pipe or a device.
@@ -101,15 +154,15 @@ pub(super) fn write(
     if let Some(backup) = backup {
         let backup = backup.display();
         warn(&match format {
-            Format::Sheet => translate!(
+            Format::Gradebook | Format::Worksheet | Format::Gradescope => translate!(
                 language,
                 "Replacing {shown}. Its previous content, with any marks that you have entered, is in {backup}.",
                 "{shown} est remplacé. Son ancien contenu, avec vos éventuelles saisies, est conservé dans {backup}."
             ),
-            Format::Junit | Format::Gradescope => translate!(
+            Format::Junit => translate!(
                 language,
-                "Replacing {shown}, which was not a report. Its previous content is in {backup}.",
-                "{shown}, qui n'était pas un rapport, est remplacé. Son ancien contenu est conservé dans {backup}."
+                "Replacing {shown}. Its previous content is in {backup}.",
+                "{shown} est remplacé. Son ancien contenu est conservé dans {backup}."
             ),
         });
     }
@@ -135,7 +188,10 @@ fn back_up(path: &Path, format: Format, text: &str) -> io::Result<Option<PathBuf
         return Ok(None);
     }
     let previous = fs::read(path)?;
-    if previous.is_empty() || previous == text.as_bytes() || format.is_disposable(&previous) {
+    // The other formats hold scores, which the teacher may have changed by hand.
+    let is_earlier_junit =
+        format == Format::Junit && grading::have_same_junit_head(&decode(&previous), text);
+    if previous.is_empty() || previous == text.as_bytes() || is_earlier_junit {
         return Ok(None);
     }
     // The file may be writable although its folder is not. In that case the backup goes to the temporary folder.

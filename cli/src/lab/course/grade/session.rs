@@ -36,7 +36,7 @@ impl Session {
         }
         // The folder of a report also has its backups and the journal.
         let reports =
-            options.reports().map(PathBuf::as_path).chain(worksheet).filter_map(Path::parent);
+            options.reports().map(|(path, _)| path).chain(worksheet).filter_map(Path::parent);
         let private: Vec<PathBuf> =
             reports.chain(inputs.iter().copied()).map(Path::to_owned).collect();
         let sandbox = version.map(|_| Sandbox::new(&private)).transpose().map_err(|error| {

@@ -117,7 +117,7 @@ pub(super) fn grade(
     }
     term.warnings().for_each(|warning| warn(&warning));
     if let Some(path) = &options.class.csv {
-        report_file::write(path, Format::Sheet, &term.gradebook(TEXT_RULES), language)?;
+        report_file::write(path, Format::Gradebook, &term.gradebook(TEXT_RULES), language)?;
     }
     Ok(if rows.iter().all(|row| row.has_passed()) { Exit::Success } else { Exit::CHECK_FAILED })
 }
