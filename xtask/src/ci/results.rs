@@ -1,13 +1,30 @@
 //! Reads which tests have run, and which have failed, from the output of `cargo test` and cargo-nextest.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The status prefixes that mark a failed test.
 const FAILURES: [&str; 4] = ["FAIL", "TIMEOUT", "SIG", "ABORT"];
+/// The limits on the excerpt of a panic.
+const PANIC_LINES_MAX: usize = 3;
+const PANIC_LINE_CHARACTERS_MAX: usize = 400;
 
-/// The failed tests, each once.
-pub(super) fn failed_tests(output: &str) -> BTreeSet<String> {
-    tests_with(output, |state| FAILURES.iter().any(|failure| state.starts_with(failure)))
+/// The failed tests, each with the first lines of its panic. There are none after a timeout, for example.
+pub(super) fn failed_tests(output: &str) -> BTreeMap<String, Vec<String>> {
+    let tests =
+        tests_with(output, |state| FAILURES.iter().any(|failure| state.starts_with(failure)));
+    let output = without_colours(output);
+    tests.into_iter().map(|test| (test.clone(), panic_of(&test, &output))).collect()
+}
+
+fn panic_of(test: &str, output: &str) -> Vec<String> {
+    let thread = format!("thread '{test}'");
+    let lines = output.lines().map(str::trim);
+    let panic =
+        lines.skip_while(|line| !line.starts_with(&thread)).take_while(|line| !line.is_empty());
+    panic
+        .take(PANIC_LINES_MAX)
+        .map(|line| line.chars().take(PANIC_LINE_CHARACTERS_MAX).collect())
+        .collect()
 }
 
 /// The `names` that match no test that ran.
@@ -46,7 +63,7 @@ mod tests {
     use super::{failed_tests, tests_not_run};
 
     fn names(output: &str) -> Vec<String> {
-        failed_tests(output).into_iter().collect()
+        failed_tests(output).into_keys().collect()
     }
 
     #[test]
@@ -62,6 +79,16 @@ mod tests {
         let output = "test a::passes ... ok\ntest a::fails ... FAILED\ntest b - should panic ... FAILED\n\
                       test c ... ignored, long\ntest result: FAILED. 1 passed; 2 failed\n";
         assert_eq!(names(output), ["a::fails", "b"]);
+    }
+
+    #[test]
+    fn a_failed_test_comes_with_its_own_panic() {
+        let output = "test a ... FAILED\ntest ab ... FAILED\ntest c ... FAILED\n\
+                      thread 'ab' (7) panicked at ab.rs:1:1:\nother\n\n\
+                      \x20   thread 'a' (8) panicked at a.rs:2:5:\n    no leader\n\nfailures:\n";
+        let failed = failed_tests(output);
+        assert_eq!(failed["a"], ["thread 'a' (8) panicked at a.rs:2:5:", "no leader"]);
+        assert!(failed["c"].is_empty());
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The results of all steps.
 
-use std::{collections::BTreeSet, fmt, time::Duration};
+use std::{collections::BTreeMap, fmt, time::Duration};
 
 use super::steps::ADVISORIES;
 
@@ -10,8 +10,8 @@ pub(super) enum Outcome {
     Passed,
     /// The step has passed in an earlier run on the same sources.
     PassedEarlier,
-    /// The step has failed. Holds the names of its failed tests, if any.
-    Failed(BTreeSet<String>),
+    /// The step has failed. Holds its failed tests, if any, each with the first lines of its panic.
+    Failed(BTreeMap<String, Vec<String>>),
     /// A requirement is missing.
     NotRun,
     /// One of the first steps has failed, so this one did not begin.
@@ -75,11 +75,13 @@ pub(super) fn verdict(reports: &[Report], is_on_github: bool) -> Result<(), Stri
 
 fn failures(Report { name, outcome, .. }: &Report) -> Vec<String> {
     let step = format!("cargo xtask ci --only {name}");
-    let repeat_test = |test: &String| {
+    let repeat_test = |(test, panic): (&String, &Vec<String>)| {
         // A doctest has spaces in its name and cannot be selected by it, so all doctests are repeated.
         let is_example = test.contains(' ');
         let command = if is_example { "cargo test --doc".into() } else { format!("{step} {test}") };
-        format!("The test {test} has failed. Repeat it with:\n    {command}")
+        // The panic is repeated here, because CI may keep only the end of a long output.
+        let panic: String = panic.iter().flat_map(|line| ["\n  > ", line]).collect();
+        format!("The test {test} has failed. Repeat it with:\n    {command}{panic}")
     };
     match outcome {
         Outcome::Passed | Outcome::PassedEarlier | Outcome::Skipped => Vec::new(),
@@ -105,7 +107,9 @@ mod tests {
     }
 
     fn failed(tests: &[&str]) -> Outcome {
-        Outcome::Failed(tests.iter().map(|test| (*test).to_owned()).collect())
+        Outcome::Failed(
+            tests.iter().map(|test| ((*test).to_owned(), vec!["no leader".to_owned()])).collect(),
+        )
     }
 
     #[test]
@@ -143,6 +147,7 @@ mod tests {
             "cargo test --doc",
         ];
         assert_eq!(commands, expected);
+        assert!(error.contains("commands::up::starts\n  > no leader\n"), "{error}");
     }
 
     #[test]
