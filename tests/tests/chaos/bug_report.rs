@@ -8,7 +8,8 @@ use super::{PATIENT, Setup, assert_says, effects::CLUSTER};
 
 #[test]
 fn the_page_has_the_configuration_the_version_the_commands_and_the_merged_logs() {
-    let keys = "# <script>alert(1)</script>\nenv = { TAKEOVER = 2, CHATTY = 1 }";
+    let keys =
+        "# <script>alert(1)</script>\nenv = { TAKEOVER = 2, CHATTY = 'my results/leader-cut-off' }";
     let command = CLUSTER.replace("{n1}'", "{n1} \"two words\"'");
     let setup = Setup::new(&format!("{PATIENT}{keys}\n{command}"));
     let result = setup.run(&[

@@ -10,7 +10,11 @@ import threading
 import time
 import urllib.request
 from http.server import BaseHTTPRequestHandler
+from pathlib import Path
 from socketserver import ThreadingTCPServer
+
+FETCH_TIMEOUT_S = 0.5
+PULSE = Path("n1.pulse")
 
 name, port, primary = sys.argv[1:4]
 pairs = {}
@@ -27,26 +31,47 @@ def promote() -> None:
     global is_primary
     log(f"promoted <{name}>")
     if "CHATTY" in os.environ:
-        # Many lines follow the promotion before the node accepts its first write.
+        # The tester dates a line when it reads the line, which must be before the node accepts its first write.
+        while "promoted" not in (Path(os.environ["CHATTY"]) / f"{name}.log").read_text():
+            time.sleep(0.05)
+        # Many lines follow the promotion before that write.
         time.sleep(1)
     is_primary = True
 
 
+def beat() -> None:
+    """With TAKEOVER, the primary shows through a file that it is running."""
+    while name == "n1" and "TAKEOVER" in os.environ:
+        PULSE.touch()
+        time.sleep(0.05)
+
+
+def is_primary_running() -> bool:
+    return PULSE.exists() and time.time() - PULSE.stat().st_mtime < FETCH_TIMEOUT_S
+
+
 def copy():
-    """With TAKEOVER, the node leads once the primary has been silent for so many seconds."""
-    heard = None
+    """With TAKEOVER, the node leads once the primary has been unreachable for so many seconds.
+
+    That time counts only while both nodes run. Otherwise a busy machine could cause a takeover before the partition.
+    """
+    silence = 0.0
+    counted_until = time.monotonic()
     while not is_primary:
         try:
-            pairs.update(json.load(opener.open(f"http://{primary}/all", timeout=0.5)))
-            heard = time.monotonic()
+            pairs.update(json.load(opener.open(f"http://{primary}/all", timeout=FETCH_TIMEOUT_S)))
+            silence = 0.0
         except (OSError, ValueError):
-            if heard is not None and time.monotonic() - heard > float(os.environ.get("TAKEOVER", "inf")):
+            if is_primary_running():
+                silence += min(time.monotonic() - counted_until, 2 * FETCH_TIMEOUT_S)
+            if silence > float(os.environ.get("TAKEOVER", "inf")):
                 promote()
+        counted_until = time.monotonic()
         time.sleep(float(os.environ.get("POLL_INTERVAL", "0.05")))
 
 
 def chat() -> None:
-    """With CHATTY, the node fills its log with lines that say nothing."""
+    """With CHATTY, which names the folder of the logs, the node fills its log with lines that say nothing."""
     while "CHATTY" in os.environ:
         log(f"no action at {time.time()}")
         time.sleep(0.005)
@@ -94,6 +119,7 @@ if "PEER_ADDRESS" in os.environ:
     own = os.environ["PEER_ADDRESS"].split(",")[int(name[1:]) - 1]
     for_peers = Server(("127.0.0.1", int(own.rsplit(":", 1)[1])), Handler)
     threading.Thread(target=for_peers.serve_forever, daemon=True).start()
+threading.Thread(target=beat, daemon=True).start()
 threading.Thread(target=copy, daemon=True).start()
 threading.Thread(target=chat, daemon=True).start()
 Server(("127.0.0.1", int(port)), Handler).serve_forever()
