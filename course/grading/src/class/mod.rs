@@ -27,6 +27,9 @@ const TEACHERS_FILES: [&str; 11] =
     ["csv", "json", "log", "md", "ods", "sh", "toml", "xlsx", "xml", "yaml", "yml"];
 /// The file names of a teacher's notes. Any other document, such as `ann.txt`, may be a student's submission.
 const NOTES: [&str; 6] = ["feedback", "grades", "note", "notes", "readme", "todo"];
+/// Words in the name of a folder in which a teacher may keep reports.
+const REPORT_FOLDER_WORDS: [&str; 8] =
+    ["grades", "notes", "out", "output", "rapports", "reports", "results", "résultats"];
 
 /// The naming scheme that maps files to the students who submitted them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -229,28 +232,6 @@ impl Class {
         })
     }
 
-    /// Does not treat the folder of this report as a submission, provided that it contains only a teacher's files.
-    pub fn leave_out_folder_of(&mut self, report: &Path) {
-        let Some(folder) =
-            std::path::absolute(report).ok().and_then(|file| file.parent()?.canonicalize().ok())
-        else {
-            return;
-        };
-        let is_teachers = |item: &Item| {
-            is_clutter(&item.path[0]) || !item.is_folder() && is_teachers_file(&item.path[0])
-        };
-        let index = self.submissions.iter().position(|submission| {
-            submission.layout == Layout::Plain && submission.folder() == Some(&folder)
-        });
-        if let Some(index) = index
-            && self.submissions.len() > 1
-            && files::list_folder(&folder, &[], None)
-                .is_ok_and(|items| items.iter().all(is_teachers))
-        {
-            self.left_out.push(self.submissions.remove(index).label);
-        }
-    }
-
     fn allows(&self, layout: Layout) -> bool {
         self.chosen.is_none_or(|chosen| chosen == layout)
     }
@@ -348,7 +329,7 @@ impl Class {
         let mut gradescope = self.read_gradescope(&entries)?;
         for (label, mut items) in entries {
             let shown = format!("{above}{label}");
-            let is_folder = items.iter().any(|item| item.path.len() > 1 || item.is_folder());
+            let is_folder = is_folder(&items);
             // Skip the metadata files `._NAME` that macOS adds, because their names match Moodle's pattern too.
             let moodle =
                 if label.starts_with("._") { None } else { platforms::from_moodle(&label) };
@@ -361,7 +342,9 @@ impl Class {
                 continue;
             }
 
-            let is_other = is_clutter(&label) || (!is_folder && is_teachers_file(&label));
+            let is_teachers =
+                if is_folder { is_report_folder(&label, &items) } else { is_teachers_file(&label) };
+            let is_other = is_clutter(&label) || is_teachers;
             // Make the paths relative to the submission. A `..` is kept, so that the path is rejected when the files
             // are read.
             if is_folder && label != ".." {
@@ -490,9 +473,11 @@ fn only_entry(entries: &Entries) -> Option<String> {
 
 fn possible_submissions(entries: &Entries) -> Vec<&str> {
     entries
-        .keys()
-        .map(String::as_str)
-        .filter(|name| !is_clutter(name) && !is_teachers_file(name))
+        .iter()
+        .filter(|(name, items)| {
+            !is_clutter(name) && !is_teachers_file(name) && !is_report_folder(name, items)
+        })
+        .map(|(name, _)| name.as_str())
         .collect()
 }
 
@@ -531,6 +516,30 @@ fn is_teachers_file(name: &str) -> bool {
         || name == "index.html"
         || NOTES.contains(&stem(name).to_lowercase().as_str())
             && !is_program_ending(&extension(name))
+}
+
+/// True if the items of an entry are a folder, or the contents of one.
+fn is_folder(items: &[Item]) -> bool {
+    items.iter().any(|item| item.path.len() > 1 || item.is_folder())
+}
+
+/// True for a folder such as `echo-reports`. Its contents alone do not tell, because a student who has handed in only a
+/// README must get a row.
+fn is_report_folder(name: &str, items: &[Item]) -> bool {
+    let name = name.to_lowercase();
+    let mut words = name.split(|character: char| !character.is_alphanumeric());
+    words.any(|word| REPORT_FOLDER_WORDS.contains(&word)) && has_only_teachers_files(items)
+}
+
+fn has_only_teachers_files(folder: &[Item]) -> bool {
+    let is_teachers = |(name, items): (&String, &Vec<Item>)| {
+        let is_teachers_file = is_teachers_file(name) && !files::is_program_or_zip(name);
+        is_clutter(name)
+            || if is_folder(items) { has_only_teachers_files(items) } else { is_teachers_file }
+    };
+    is_folder(folder)
+        && files::open(folder, Language::English)
+            .is_some_and(|inner| group(inner).iter().all(is_teachers))
 }
 
 #[cfg(test)]
@@ -629,6 +638,24 @@ mod tests {
         assert_eq!(rows(&term), ["ann -: main.py", "bob -: main.py", "without pay-once"]);
         let repositories = ["echo-ann/a/main.py", "echo-ann/b/main.py", "echo-bob/main.py"];
         assert_eq!(rows(&repositories), ["echo-ann -: a/main.py b/main.py", "echo-bob -: main.py"]);
+    }
+
+    #[test]
+    fn a_folder_of_reports_is_left_out_unless_it_holds_anything_else() {
+        let paths = [
+            "Echo reports/1/grades.csv",
+            "ann/README.md",
+            "results/a/main.py",
+            "results/report.xml",
+            "van Out/echo.pdf",
+        ];
+        let expected = [
+            "ann -: README.md",
+            "results -: a/main.py report.xml",
+            "van Out -: echo.pdf",
+            "without Echo reports",
+        ];
+        assert_eq!(rows(&paths), expected);
     }
 
     #[test]

@@ -65,7 +65,8 @@ fn a_report_is_written_again_in_a_learners_folder_and_keeps_what_it_replaces() {
     check();
     let edited = ["grades.csv", "results.json", "report.xml"].map(|name| {
         let path = format!("solved/{name}");
-        let text = teacher.read(&path) + "\n";
+        let title = if name == "grades.csv" { "Week 1,,\n" } else { "" };
+        let text = format!("{title}{}\n", teacher.read(&path));
         teacher.write(&path, &text);
         text
     });
@@ -93,6 +94,9 @@ fn the_folder_of_the_reports_is_no_student_and_a_report_lists_only_tests_that_ra
         assert_eq!(column(&rows, "name"), json!(["ann", "bob"]));
         assert!(notices.contains("Not graded: reports."), "{notices}");
     }
+    fs::create_dir(teacher.0.join("class/echo-reports")).unwrap();
+    let (rows, _) = teacher.grade("--lab echo --lab pay-once --seed 1");
+    assert_eq!(column(&rows, "name"), json!(["ann", "bob", "ann", "bob"]));
     let report = teacher.read("class/ann/report.xml");
     assert!(report.contains("hello") && !report.contains("random tests"), "{report}");
 }

@@ -167,10 +167,6 @@ pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
     let mut classes = Class::read_each(&options.path, &assignments, options.layout, language)
         .map_err(command_error)?;
     for ((class, assignment), deadline) in classes.iter_mut().zip(&assignments).zip(deadlines) {
-        let reports = options.class.reports().map(|(path, _)| path);
-        for report in reports.chain(options.worksheet_out.as_deref()) {
-            class.leave_out_folder_of(report);
-        }
         if let Some(deadline) = deadline {
             due::apply(deadline, *assignment, class, language);
         }

@@ -23,6 +23,8 @@ use crate::lab::terminal::{command_error, warn};
 
 /// How much of a file is read to recognize its format.
 const RECOGNIZED_BYTES_MAX: u64 = 16 << 20;
+/// The header of a gradebook is among its first lines: a teacher may have added a title above it.
+const HEADER_LINES_MAX: usize = 10;
 
 /// The format of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,9 +43,9 @@ impl Format {
         let text = text.trim_start();
         match self {
             Self::Gradebook => {
-                let header = text.lines().next().unwrap_or_default();
-                let mut titles = header.split([',', ';', '\t']).map(|cell| cell.trim_matches('"'));
-                titles.any(|title| ["score", "total"].contains(&title))
+                let lines = text.lines().take(HEADER_LINES_MAX);
+                let mut cells = lines.flat_map(|line| line.split([',', ';', '\t']));
+                cells.any(|cell| ["score", "total"].contains(&cell.trim_matches('"')))
             }
             Self::Worksheet => Worksheet::is_worksheet(content),
             Self::Junit => text.starts_with('<') && text.contains("<testsuite"),
@@ -106,8 +108,8 @@ fn reason_to_keep(
     let contains_file =
         |input: &PathBuf| input.canonicalize().is_ok_and(|input| file.starts_with(input));
     Ok((!content.is_empty() && inputs.iter().any(contains_file)).then_some([
-        "is among the files that this command reads",
-        "fait partie des fichiers que lit cette commande",
+        "is not such a report, and lies among the inputs of this command",
+        "n'est pas un tel rapport et se trouve parmi les entrées de cette commande",
     ]))
 }
 
