@@ -119,16 +119,11 @@ fn check_writable(path: &Path) -> io::Result<()> {
     if is_new { fs::remove_file(path) } else { Ok(()) }
 }
 
-/// The absolute path of a file that may not exist yet.
+/// The absolute path of a file that may not exist yet; `None` if its folder is missing too.
 fn place(path: &Path) -> Option<PathBuf> {
     let in_folder = || {
-        let file = std::path::absolute(path).ok()?;
-        let folder = file.parent()?.canonicalize().ok();
-        Some(
-            folder
-                .zip(file.file_name())
-                .map_or_else(|| file.clone(), |(folder, name)| folder.join(name)),
-        )
+        let folder = std::path::absolute(path).ok()?.parent()?.canonicalize().ok()?;
+        Some(folder.join(path.file_name()?))
     };
     path.canonicalize().ok().or_else(in_folder)
 }
