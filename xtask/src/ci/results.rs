@@ -10,9 +10,9 @@ const PANIC_LINE_CHARACTERS_MAX: usize = 400;
 
 /// The failed tests, each with the first lines of its panic. There are none after a timeout, for example.
 pub(super) fn failed_tests(output: &str) -> BTreeMap<String, Vec<String>> {
-    let tests =
-        tests_with(output, |state| FAILURES.iter().any(|failure| state.starts_with(failure)));
     let output = without_colours(output);
+    let tests =
+        tests_with(&output, |state| FAILURES.iter().any(|failure| state.starts_with(failure)));
     tests.into_iter().map(|test| (test.clone(), panic_of(&test, &output))).collect()
 }
 
@@ -29,12 +29,11 @@ fn panic_of(test: &str, output: &str) -> Vec<String> {
 
 /// The `names` that match no test that ran.
 pub(super) fn tests_not_run<'a>(output: &str, names: &[&'a str]) -> Vec<&'a str> {
-    let run = tests_with(output, |state| !state.starts_with("ignored"));
+    let run = tests_with(&without_colours(output), |state| !state.starts_with("ignored"));
     names.iter().copied().filter(|name| !run.contains(*name)).collect()
 }
 
 fn tests_with(output: &str, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<String> {
-    let output = without_colours(output);
     let wanted = output.lines().filter_map(name_and_state).filter(|(_, state)| is_wanted(state));
     wanted.map(|(name, _)| name.to_owned()).collect()
 }
