@@ -28,8 +28,9 @@ const TEACHERS_FILES: [&str; 11] =
 /// The file names of a teacher's notes. Any other document, such as `ann.txt`, may be a student's submission.
 const NOTES: [&str; 6] = ["feedback", "grades", "note", "notes", "readme", "todo"];
 /// Words in the name of a folder in which a teacher may keep reports.
-const REPORT_FOLDER_WORDS: [&str; 8] =
-    ["grades", "notes", "out", "output", "rapports", "reports", "results", "résultats"];
+const REPORT_FOLDER_WORDS: [&str; 5] = ["grades", "rapports", "reports", "results", "résultats"];
+/// The extensions of reports, of their journals, and of the spreadsheets that a teacher makes from them.
+const REPORT_FILES: [&str; 6] = ["csv", "json", "log", "ods", "xlsx", "xml"];
 
 /// The naming scheme that maps files to the students who submitted them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -523,23 +524,26 @@ fn is_folder(items: &[Item]) -> bool {
     items.iter().any(|item| item.path.len() > 1 || item.is_folder())
 }
 
-/// True for a folder such as `echo-reports`. Its contents alone do not tell, because a student who has handed in only a
-/// README must get a row.
+/// True for a folder such as `echo-reports` that holds nothing but reports. Its contents alone do not tell, because a
+/// student whose folder is empty must get a row.
 fn is_report_folder(name: &str, items: &[Item]) -> bool {
     let name = name.to_lowercase();
     let mut words = name.split(|character: char| !character.is_alphanumeric());
-    words.any(|word| REPORT_FOLDER_WORDS.contains(&word)) && has_only_teachers_files(items)
+    words.any(|word| REPORT_FOLDER_WORDS.contains(&word))
+        && is_folder(items)
+        && has_only_reports(items)
 }
 
-fn has_only_teachers_files(folder: &[Item]) -> bool {
-    let is_teachers = |(name, items): (&String, &Vec<Item>)| {
-        let is_teachers_file = is_teachers_file(name) && !files::is_program_or_zip(name);
-        is_clutter(name)
-            || if is_folder(items) { has_only_teachers_files(items) } else { is_teachers_file }
+fn has_only_reports(folder: &[Item]) -> bool {
+    let is_report = |(name, items): (&String, &Vec<Item>)| {
+        if is_folder(items) {
+            has_only_reports(items)
+        } else {
+            REPORT_FILES.contains(&extension(name).as_str())
+        }
     };
-    is_folder(folder)
-        && files::open(folder, Language::English)
-            .is_some_and(|inner| group(inner).iter().all(is_teachers))
+    let Some(inner) = files::open(folder, Language::English) else { return false };
+    group(inner).iter().filter(|(name, _)| !is_clutter(name)).all(is_report)
 }
 
 #[cfg(test)]
@@ -645,14 +649,16 @@ mod tests {
         let paths = [
             "Echo reports/1/grades.csv",
             "ann/README.md",
+            "bo-results/README.md",
             "results/a/main.py",
             "results/report.xml",
-            "van Out/echo.pdf",
+            "sold-out/package.json",
         ];
         let expected = [
             "ann -: README.md",
+            "bo-results -: README.md",
             "results -: a/main.py report.xml",
-            "van Out -: echo.pdf",
+            "sold-out -: package.json",
             "without Echo reports",
         ];
         assert_eq!(rows(&paths), expected);
