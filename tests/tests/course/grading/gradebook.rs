@@ -298,7 +298,9 @@ fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
     teacher
         .run(&format!("{line} --layout moodle"))
         .expect(2, "no submission in the layout `moodle`");
-    teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "A report would replace");
+    teacher
+        .run(&format!("{line} --csv ./canvas.csv"))
+        .expect(2, "would replace ./canvas.csv, which is part of this command's input");
     teacher.run(&format!("{line} --csv ./canvas-filled.csv")).expect(2, "Two reports");
     teacher.write("solution.py", "import sys");
     teacher.run(&format!("{line} --worksheet-out solution.py")).expect(2, "which is a program");

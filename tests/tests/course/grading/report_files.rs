@@ -13,8 +13,9 @@ fn a_report_replaces_neither_a_program_nor_a_file_that_the_command_reads() {
         ("class/ann.py", "import sys"),
         ("class/bob/main.py", "import os"),
         ("class/bob/AUTHORS.txt", "Bob\nDi"),
-        ("class/bob/config.json", r#"{"retries": 3}"#),
-        ("class/bob/data.csv", "key,value"),
+        ("class/bob/config.json", r#"{"score": 3}"#),
+        ("class/bob/data.csv", "name,id,score,total"),
+        ("class/bob/table.py", "HEADER = '''\nname,first failure,score\n'''"),
         ("class/bob/server", "\x7fELF"),
         ("class/cy.ZIP", "an archive"),
         ("unrelated.py", ""),
@@ -30,6 +31,7 @@ fn a_report_replaces_neither_a_program_nor_a_file_that_the_command_reads() {
         "lab grade --lab echo --junit class/ann.py class",
         "lab grade --lab echo --junit unrelated.py class",
         "lab grade --lab echo --csv class/cy.ZIP class",
+        "lab grade --lab echo --csv class/bob/table.py class",
         "lab grade --lab echo --junit export export",
         "lab grade --lab echo --junit class/bob/AUTHORS.txt class",
         "lab grade --lab echo --lab pay-once --csv class/bob/data.csv class",
@@ -95,8 +97,10 @@ fn the_folder_of_the_reports_is_no_student_and_a_report_lists_only_tests_that_ra
         assert!(notices.contains("Not graded: reports."), "{notices}");
     }
     fs::create_dir(teacher.0.join("class/echo-reports")).unwrap();
-    let (rows, _) = teacher.grade("--lab echo --lab pay-once --seed 1");
-    assert_eq!(column(&rows, "name"), json!(["ann", "bob", "ann", "bob"]));
+    for _ in 0..2 {
+        let (rows, _) = teacher.grade("--lab echo --lab pay-once --seed 1 --csv class/term.csv");
+        assert_eq!(column(&rows, "name"), json!(["ann", "bob", "ann", "bob"]));
+    }
     let report = teacher.read("class/ann/report.xml");
     assert!(report.contains("hello") && !report.contains("random tests"), "{report}");
 }

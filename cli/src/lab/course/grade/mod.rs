@@ -233,21 +233,24 @@ impl GradeOptions {
         assignments: &[Assignment],
         worksheet: Option<&Path>,
     ) -> CommandResult<Session> {
-        let definitions = assignments.iter().map(|assignment| Path::new(assignment.argument()));
-        let inputs: Vec<&Path> =
-            definitions.chain([self.path.as_path()]).chain(self.worksheet.as_deref()).collect();
-        Session::begin(&self.class, &inputs, worksheet, self.language.get())
+        Session::begin(&self.class, &self.inputs(assignments)?, worksheet, self.language.get())
+    }
+
+    /// The submissions' file or folder, the worksheet, and the folders of the teacher's own labs.
+    fn inputs(&self, assignments: &[Assignment]) -> CommandResult<Vec<PathBuf>> {
+        let mut inputs = vec![self.path.clone()];
+        inputs.extend(self.worksheet.clone());
+        for assignment in assignments {
+            inputs.extend(grading::definition_folder(*assignment).map_err(command_error)?);
+        }
+        Ok(inputs)
     }
 
     /// Fails if a report cannot be written, or would replace a file that must be kept.
     fn check_reports(&self, assignments: &[Assignment], classes: &[Class]) -> CommandResult<()> {
+        let mut inputs = self.inputs(assignments)?;
         // A submission may be a link to a folder elsewhere.
-        let submitted = classes.iter().flat_map(Class::submitted_paths);
-        let given = [self.path.as_path()].into_iter().chain(self.worksheet.as_deref());
-        let mut inputs: Vec<PathBuf> = given.chain(submitted).map(Path::to_owned).collect();
-        for assignment in assignments {
-            inputs.extend(grading::definition_folder(*assignment).map_err(command_error)?);
-        }
+        inputs.extend(classes.iter().flat_map(Class::submitted_paths).map(Path::to_owned));
         let copy = self.worksheet_copy();
         let reports =
             self.class.reports().chain(copy.as_deref().map(|copy| (copy, Format::Worksheet)));

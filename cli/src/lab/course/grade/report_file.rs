@@ -1,6 +1,6 @@
 //! Writes a report without losing the file that it replaces.
 //!
-//! A report replaces a program, or a file that the command reads, only if that file is a report in the same format.
+//! A report never replaces a program. It replaces an input of the command only if that file is an earlier report.
 //! Whatever a report replaces is backed up first, except an earlier JUnit report on the same lab.
 
 use std::{
@@ -37,21 +37,28 @@ pub(super) enum Format {
 }
 
 impl Format {
-    /// True if the content is in this format, even if another tool has written it or a teacher has edited it.
+    /// True if the content is a report in this format, even an edited one. A field called `score` is not enough,
+    /// because a student's own data may contain one.
     fn matches(self, content: &[u8]) -> bool {
         let text = decode(content);
         let text = text.trim_start();
         match self {
-            Self::Gradebook => {
-                let lines = text.lines().take(HEADER_LINES_MAX);
-                let mut cells = lines.flat_map(|line| line.split([',', ';', '\t']));
-                cells.any(|cell| ["score", "total"].contains(&cell.trim_matches('"')))
-            }
+            Self::Gradebook => text.lines().take(HEADER_LINES_MAX).any(is_gradebook_header),
             Self::Worksheet => Worksheet::is_worksheet(content),
             Self::Junit => text.starts_with('<') && text.contains("<testsuite"),
-            Self::Gradescope => text.starts_with('{') && text.contains("\"score\""),
+            Self::Gradescope => text.starts_with('{') && text.contains("\"needs_review\""),
         }
     }
+}
+
+/// True for the header of the gradebook of one lab, or of a term.
+fn is_gradebook_header(line: &str) -> bool {
+    let titles: Vec<&str> =
+        line.split([',', ';', '\t']).map(|cell| cell.trim_matches('"')).collect();
+    let is_of_lab = ["first failure", "scenes passed", "stages passed"]
+        .iter()
+        .any(|title| titles.contains(title));
+    is_of_lab || titles.contains(&"total") && titles.iter().any(|title| title.ends_with(" details"))
 }
 
 /// Fails if a report would replace another report or a file that must be kept, or if its file is not writable, for
@@ -94,22 +101,20 @@ fn reason_to_keep(
     if is_stream(path) || !path.is_file() {
         return Ok(None);
     }
-    let mut content = Vec::new();
-    File::open(path)?.take(RECOGNIZED_BYTES_MAX).read_to_end(&mut content)?;
-    if format.matches(&content) {
-        return Ok(None);
-    }
-
     // Catches `archipel lab check --junit main.py`, where the user forgot the report's name.
     let file = path.canonicalize()?;
     if grading::is_program_or_zip(&file.file_name().unwrap_or_default().to_string_lossy()) {
         return Ok(Some(["is a program or a zip file", "est un programme ou un zip"]));
     }
-    let contains_file =
-        |input: &PathBuf| input.canonicalize().is_ok_and(|input| file.starts_with(input));
-    Ok((!content.is_empty() && inputs.iter().any(contains_file)).then_some([
-        "is not such a report, and lies among the inputs of this command",
-        "n'est pas un tel rapport et se trouve parmi les entrées de cette commande",
+    if !inputs.iter().any(|input| input.canonicalize().is_ok_and(|input| file.starts_with(input))) {
+        return Ok(None);
+    }
+    let mut content = Vec::new();
+    File::open(path)?.take(RECOGNIZED_BYTES_MAX).read_to_end(&mut content)?;
+    let may_replace = content.is_empty() || format.matches(&content);
+    Ok((!may_replace).then_some([
+        "is part of this command's input",
+        "fait partie des entrées de cette commande",
     ]))
 }
 

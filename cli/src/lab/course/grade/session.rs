@@ -26,7 +26,7 @@ impl Session {
     /// `inputs` are the submissions and the teacher's other files.
     pub(super) fn begin(
         options: &ClassOptions,
-        inputs: &[&Path],
+        inputs: &[PathBuf],
         worksheet: Option<&Path>,
         language: Language,
     ) -> CommandResult<Self> {
@@ -38,7 +38,7 @@ impl Session {
         let reports =
             options.reports().map(|(path, _)| path).chain(worksheet).filter_map(Path::parent);
         let private: Vec<PathBuf> =
-            reports.chain(inputs.iter().copied()).map(Path::to_owned).collect();
+            reports.map(Path::to_owned).chain(inputs.iter().cloned()).collect();
         let sandbox = version.map(|_| Sandbox::new(&private)).transpose().map_err(|error| {
             command_error(translate!(
                 language,
