@@ -45,6 +45,14 @@ pub fn gradescope_results(row: &Row, rubric: &Rubric, rules: TextRules) -> Strin
     format!("{results:#}\n")
 }
 
+/// True for results that this module has written, even if a teacher has changed the score.
+#[must_use]
+pub fn is_gradescope_results(text: &str) -> bool {
+    serde_json::from_str::<Value>(text).is_ok_and(|results| {
+        results["score"].is_number() && results["extra_data"]["needs_review"].is_boolean()
+    })
+}
+
 /// The results of an autograder that could not run at all, in one line.
 pub(crate) fn failure_results(language: Language) -> String {
     let output = language.choose([

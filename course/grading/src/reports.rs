@@ -1,9 +1,11 @@
 //! Writes the results of checks as a gradebook (`--csv`) and as a JUnit report (`--junit`).
 
+use std::collections::BTreeSet;
+
 use lab_check::CheckResult;
 use projects::{Project, StageVerdict};
 
-use crate::{Row, Rubric, TextRules, csv, row::Outcome};
+use crate::{Row, Rubric, TextRules, csv, row::Outcome, term};
 
 /// A column of the gradebook: its title, and the function that computes its cell from a row.
 type Column = (&'static str, fn(&Row) -> Option<Cell>);
@@ -31,6 +33,8 @@ const COLUMNS: [Column; 14] = [
 ];
 /// Longer cells are truncated, to stay well within Excel's limit of 32,767 characters.
 const CELL_CHARACTERS_MAX: usize = 8000;
+/// The header of a gradebook is among its first lines: a teacher may have added a title above it.
+const HEADER_LINES_MAX: usize = 10;
 /// Prefixes of English and French month names, which a spreadsheet may read as dates.
 const MONTHS: [&str; 17] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec", "fév",
@@ -70,6 +74,24 @@ pub fn gradebook(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
     let header = COLUMNS.map(|(title, _)| title.replace("scenes", counted));
     let lines = [header].into_iter().chain(rows.iter().map(cells));
     lines.fold("\u{feff}".to_owned(), |text, line| text + &line.join(separator) + "\r\n")
+}
+
+/// True for the gradebook of one assignment or of a term, even if a teacher has edited it in a spreadsheet.
+#[must_use]
+pub fn is_gradebook(text: &str) -> bool {
+    text.trim_start().lines().take(HEADER_LINES_MAX).any(|line| {
+        let titles: BTreeSet<&str> = line
+            .split([',', ';', '\t'])
+            .map(|cell| cell.trim_matches(['"', '\'', '\u{feff}']))
+            .collect();
+        is_header(&titles) || term::is_header(&titles)
+    })
+}
+
+/// True if the titles include most of [`COLUMNS`]. A teacher may have deleted some columns, and a student's own table
+/// may share a few.
+fn is_header(titles: &BTreeSet<&str>) -> bool {
+    COLUMNS.iter().filter(|(title, _)| titles.contains(title)).count() > COLUMNS.len() / 2
 }
 
 /// True for a number that a spreadsheet keeps as it is: it has no leading zero, and at most 15 digits.
@@ -234,6 +256,14 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
         lines.push("  </testsuite>".to_owned());
     }
     lines.join("\n") + "\n</testsuites>\n"
+}
+
+/// True for a JUnit report from any tool: an XML file whose root element is `testsuite` or `testsuites`.
+#[must_use]
+pub fn is_junit(text: &str) -> bool {
+    let Some(markup) = text.trim_start().strip_prefix('<') else { return false };
+    let root = markup.split('<').find(|tag| !tag.starts_with(['?', '!']));
+    root.is_some_and(|root| root.starts_with("testsuite"))
 }
 
 /// True if `earlier` begins like `report`, which [`junit`] has written, and so is a report on the same assignment.

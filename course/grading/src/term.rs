@@ -216,6 +216,13 @@ impl Student<'_> {
     }
 }
 
+/// True for the titles of [`Term::gradebook`], where each assignment fills two columns.
+pub(crate) fn is_header(titles: &BTreeSet<&str>) -> bool {
+    let mut assignments = titles.iter().filter_map(|title| title.strip_suffix(" details"));
+    ["name", "id", "total", "note"].iter().all(|title| titles.contains(title))
+        && assignments.any(|assignment| titles.contains(assignment))
+}
+
 /// The platform's id of the author, if it is the same in all assignments.
 fn lasting_id(row: &Row) -> Option<String> {
     match row.layout? {

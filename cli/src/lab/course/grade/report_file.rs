@@ -23,8 +23,6 @@ use crate::lab::terminal::{command_error, warn};
 
 /// How much of a file is read to recognize its format.
 const RECOGNIZED_BYTES_MAX: u64 = 16 << 20;
-/// The header of a gradebook is among its first lines: a teacher may have added a title above it.
-const HEADER_LINES_MAX: usize = 10;
 
 /// The format of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,28 +35,15 @@ pub(super) enum Format {
 }
 
 impl Format {
-    /// True if the content is a report in this format, even an edited one. A field called `score` is not enough,
-    /// because a student's own data may contain one.
+    /// True if the content is a report in this format, even an edited one.
     fn matches(self, content: &[u8]) -> bool {
-        let text = decode(content);
-        let text = text.trim_start();
         match self {
-            Self::Gradebook => text.lines().take(HEADER_LINES_MAX).any(is_gradebook_header),
+            Self::Gradebook => grading::is_gradebook(&decode(content)),
             Self::Worksheet => Worksheet::is_worksheet(content),
-            Self::Junit => text.starts_with('<') && text.contains("<testsuite"),
-            Self::Gradescope => text.starts_with('{') && text.contains("\"needs_review\""),
+            Self::Junit => grading::is_junit(&decode(content)),
+            Self::Gradescope => grading::is_gradescope_results(&decode(content)),
         }
     }
-}
-
-/// True for the header of the gradebook of one lab, or of a term.
-fn is_gradebook_header(line: &str) -> bool {
-    let titles: Vec<&str> =
-        line.split([',', ';', '\t']).map(|cell| cell.trim_matches('"')).collect();
-    let is_of_lab = ["first failure", "scenes passed", "stages passed"]
-        .iter()
-        .any(|title| titles.contains(title));
-    is_of_lab || titles.contains(&"total") && titles.iter().any(|title| title.ends_with(" details"))
 }
 
 /// Fails if a report would replace another report or a file that must be kept, or if its file is not writable, for
