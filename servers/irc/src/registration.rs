@@ -173,15 +173,17 @@ impl Client {
     async fn claim_first_nick(&mut self, nick: &str) -> Result<(), ApiError> {
         let start = Instant::now();
         loop {
+            // A connection that has just ended is reported to the other nodes within this time.
+            let may_be_ending = start.elapsed() < ENDED_CONNECTION_WAIT;
+            // Decide before the claim. If the cluster removes the owner just after refusing the claim, nothing shows
+            // any longer that the owner's node had failed.
+            let may_wait = may_be_ending
+                || start.elapsed() < FAILED_NODE_WAIT_MAX
+                    && self.chat.was_user_of_failed_node(nick.as_bytes()).await?;
             let request = nick_request(nick, self.registration.password.as_deref());
             let Err(error) = self.chat.claim_nick(request).await else {
                 return Ok(());
             };
-            // A connection that has just ended is reported to the other nodes within this time.
-            let may_be_ending = start.elapsed() < ENDED_CONNECTION_WAIT;
-            let may_wait = may_be_ending
-                || start.elapsed() < FAILED_NODE_WAIT_MAX
-                    && self.chat.was_user_of_failed_node(nick.as_bytes()).await?;
             if error.code() != "taken" || !may_wait {
                 return Err(error);
             }

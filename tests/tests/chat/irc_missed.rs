@@ -1,5 +1,7 @@
 //! What an IRC client gets after it was away, or after its node has failed.
 
+use std::{thread, time::Duration};
+
 use super::irc::{IrcClient, start};
 
 /// A client that logs in with the password of its nickname.
@@ -8,6 +10,22 @@ fn log_in(port: u16, name: &str) -> IrcClient {
     client.send(&format!("PASS sesame-seed\r\nNICK {name}\r\nUSER {name} 0 * :{name}"));
     client.read_line_with(" 422 ");
     client
+}
+
+/// Lets these guests wait side by side for their nicknames, and asserts that each guest is welcomed.
+fn reclaim_nicknames(port: u16, names: &[String]) {
+    let connect = |name: &String| {
+        // Sleep: it spreads the claims over the 100 ms after which the node repeats each of them.
+        thread::sleep(Duration::from_millis(5));
+        let mut guest = IrcClient::connect(port);
+        guest.send(&format!("NICK {name}\r\nUSER {name} 0 * :{name}"));
+        guest
+    };
+    let guests: Vec<IrcClient> = names.iter().map(connect).collect();
+    for (mut guest, name) in guests.into_iter().zip(names) {
+        let line = guest.read_line_with(&format!(" {name} "));
+        assert!(line.contains(" 001 "), "{line}");
+    }
 }
 
 #[test]
@@ -52,9 +70,12 @@ fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
     let mut anna = IrcClient::connect_as(ports[0], "anna");
     anna.send("REGISTER * * sesame-seed");
     anna.read_line_with("REGISTER SUCCESS");
-    let mut guest = IrcClient::connect_as(ports[0], "guest");
+    // With many guests, some claim a nickname at the very moment when the cluster removes its owner.
+    let guest_names: Vec<String> = (1..=20).map(|number| format!("guest{number}")).collect();
+    let mut guests: Vec<IrcClient> =
+        guest_names.iter().map(|name| IrcClient::connect_as(ports[0], name)).collect();
     let mut bo = IrcClient::connect_as(ports[1], "bo");
-    for user in [&mut anna, &mut guest, &mut bo] {
+    for user in guests.iter_mut().chain([&mut anna, &mut bo]) {
         user.join("#den");
     }
     for number in 1..=3 {
@@ -74,13 +95,7 @@ fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
     assert!(lines.contains(":missed") && !lines.contains(":seen"), "{lines}");
     // A guest cannot prove their identity. They get the nickname back as soon as the cluster has removed the users of
     // the failed node.
-    let connect_again = |port, name| {
-        let mut guest = IrcClient::connect(port);
-        guest.send(&format!("NICK {name}\r\nUSER {name} 0 * :{name}"));
-        let line = guest.read_line_with(&format!(" {name} "));
-        assert!(line.contains(" 001 "), "{line}");
-    };
-    connect_again(ports[1], "guest");
+    reclaim_nicknames(ports[1], &guest_names);
     // A node that has been restarted has none of its former users.
     cluster.nodes[0].start();
     cluster.wait_until_ready();
@@ -89,7 +104,7 @@ fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
     cluster.wait_until_ready();
-    connect_again(ports[0], "third");
+    reclaim_nicknames(ports[0], &["third".to_owned()]);
 }
 
 #[test]
