@@ -180,6 +180,13 @@ fn a_peer_port_used_only_in_the_node_list_prompts_a_hint_to_declare_a_second_por
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_node_that_serves_before_it_binds_its_port_twice_also_gets_a_second_port() {
+    let keys = "env.PEER_ADDRESS = '{cluster}'\nenv.LATE_BIND = 5";
+    assert_says(&cluster(keys).run(&["--scenario", "no-fault"]), 0, "Add ports = [\"peer\"]");
+}
+
+#[test]
 #[ignore = "long: `cargo xtask ci --only real` or `--only faults` runs it"]
 fn the_leader_query_selects_the_leader_and_a_wrong_query_is_reported() {
     let question = |text: &str| {

@@ -18,6 +18,7 @@ PULSE = Path("n1.pulse")
 
 name, port, primary = sys.argv[1:4]
 pairs = {}
+writes = threading.Semaphore(0)
 is_primary = name == "n1"
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -94,6 +95,7 @@ class Handler(BaseHTTPRequestHandler):
             self.refuse()
             return
         pairs[self.path] = body
+        writes.release()
         self.respond(200, "{}")
 
     def refuse(self):
@@ -119,6 +121,10 @@ if "PEER_ADDRESS" in os.environ:
     own = os.environ["PEER_ADDRESS"].split(",")[int(name[1:]) - 1]
     for_peers = Server(("127.0.0.1", int(own.rsplit(":", 1)[1])), Handler)
     threading.Thread(target=for_peers.serve_forever, daemon=True).start()
+    # With LATE_BIND, a node whose ports collide first serves that many writes on the port that it has bound.
+    if own.endswith(f":{port}"):
+        for _ in range(int(os.environ.get("LATE_BIND", "0"))):
+            writes.acquire()
 threading.Thread(target=beat, daemon=True).start()
 threading.Thread(target=copy, daemon=True).start()
 threading.Thread(target=chat, daemon=True).start()

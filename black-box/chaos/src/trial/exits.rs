@@ -16,7 +16,19 @@ use crate::{
 const PORT_IN_USE: [&str; 4] =
     ["address already in use", "address in use", "eaddrinuse", "one usage of each socket address"];
 
-pub(super) fn has_logged_port_in_use(bed: &Testbed<'_>, node: usize) -> bool {
+/// True if a node has found one of its ports in use during its first start. A node may serve requests on one port
+/// before it binds the next, so its first start can also end in a crash before the first fault.
+pub(super) fn has_failed_to_bind(bed: &Testbed<'_>, played: &Step) -> bool {
+    if !bed.is_warm {
+        return (0..bed.config.node_count()).any(|node| has_logged_port_in_use(bed, node));
+    }
+    let Err(Stop::Violated(Violation { crash: Some((node, _)), .. })) = played else {
+        return false;
+    };
+    bed.faults.all.is_empty() && has_logged_port_in_use(bed, *node)
+}
+
+fn has_logged_port_in_use(bed: &Testbed<'_>, node: usize) -> bool {
     let log = log_excerpt(bed.folder, &node_name(node), Duration::MAX, 100).concat().to_lowercase();
     PORT_IN_USE.iter().any(|text| log.contains(text))
 }
@@ -29,7 +41,7 @@ pub(super) fn judge_exit(bed: &Testbed<'_>, node: usize, status: ExitStatus) -> 
     let advice = match status.success() {
         true => " A node must stay in the foreground.",
         false if !has_logged_port_in_use(bed, node) => "",
-        false if bed.is_warm => {
+        false if !bed.faults.all.is_empty() => {
             " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
         }
         false if bed.config.cluster.layout() == Proxy::PerNode => {

@@ -101,11 +101,8 @@ impl<'a> Trial<'a> {
         let played = played.and_then(|()| misses::require_effects(&mut trial));
 
         // "Address in use" during startup may mean that the nodes need a separate peer port. The caller then retries.
-        let may_be_bound_twice =
-            !trial.bed.is_warm && !config.is_trusted && config.cluster.may_bind_port_twice();
-        if may_be_bound_twice
-            && (0..config.node_count()).any(|node| exits::has_logged_port_in_use(&trial.bed, node))
-        {
+        let may_be_bound_twice = !config.is_trusted && config.cluster.may_bind_port_twice();
+        if may_be_bound_twice && exits::has_failed_to_bind(&trial.bed, &played) {
             return Err(TrialError::PortBoundTwice);
         }
         let verdict = verdict::judge(&trial, played).map_err(TrialError::Misconfigured)?;
