@@ -261,9 +261,18 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
 /// True for a JUnit report from any tool: an XML file whose root element is `testsuite` or `testsuites`.
 #[must_use]
 pub fn is_junit(text: &str) -> bool {
-    let Some(markup) = text.trim_start().strip_prefix('<') else { return false };
-    let root = markup.split('<').find(|tag| !tag.starts_with(['?', '!']));
-    root.is_some_and(|root| root.starts_with("testsuite"))
+    let mut rest = text.trim_start();
+    while let Some(after) = skip_prolog_item(rest) {
+        rest = after.trim_start();
+    }
+    rest.starts_with("<testsuite")
+}
+
+/// Returns the XML that follows a leading comment, declaration or document type.
+fn skip_prolog_item(xml: &str) -> Option<&str> {
+    [("<!--", "-->"), ("<?", "?>"), ("<!DOCTYPE", ">")]
+        .into_iter()
+        .find_map(|(start, end)| Some(xml.strip_prefix(start)?.split_once(end)?.1))
 }
 
 /// True if `earlier` begins like `report`, which [`junit`] has written, and so is a report on the same assignment.
@@ -315,5 +324,13 @@ mod tests {
             assert_eq!(text_cell(name), format!("\"{name}\""));
         }
         assert_eq!(text_cell("a \"b\""), "\"a \"\"b\"\"\"");
+    }
+
+    #[test]
+    fn only_the_root_element_makes_a_file_a_junit_report() {
+        let prolog = "<?xml version=\"1.0\"?>\n<!DOCTYPE testsuites>\n<!-- by <tool> -->\n";
+        assert!(super::is_junit(&format!("{prolog}<testsuites/>")));
+        assert!(!super::is_junit("<!-- <testsuite> -->\n<notes/>"));
+        assert!(!super::is_junit("<notes><testsuite/></notes>"));
     }
 }
