@@ -6,7 +6,7 @@ use kernel::Rng;
 
 use crate::{
     Config, Scenario, ScenarioReport, ScenarioVerdict,
-    config::Proxy,
+    config::{Proxy, node_name},
     trial::{Schedule, Trial, TrialError},
 };
 
@@ -68,7 +68,7 @@ impl Attempts<'_> {
         config: &mut Config,
         folder: &Path,
     ) -> Result<ScenarioReport, String> {
-        let mut note = None;
+        let mut notes = Vec::new();
         loop {
             match Trial::run(
                 config,
@@ -79,15 +79,25 @@ impl Attempts<'_> {
                 self.on_step,
             ) {
                 Ok(mut report) => {
-                    report.notes.extend(note);
+                    report.notes.extend(notes);
                     return Ok(report);
                 }
                 Err(TrialError::Misconfigured(message)) => return Err(message),
-                Err(TrialError::PortBoundTwice) => {
+                Err(TrialError::PortBoundTwice { crashed }) => {
                     config.cluster.has_peer_port = true;
-                    note = Some(SECOND_PORT_NOTE.to_owned());
+                    notes.push(SECOND_PORT_NOTE.to_owned());
+                    notes.extend(crashed.map(describe_excused_crash));
                 }
             }
         }
     }
+}
+
+/// The log only suggests why the node exited, so the report mentions the exit that the retry has excused.
+fn describe_excused_crash(node: usize) -> String {
+    format!(
+        "With one port, {} exited right after it logged that an address was in use. That exit was not counted as a \
+         crash.",
+        node_name(node)
+    )
 }

@@ -187,6 +187,16 @@ fn a_node_that_serves_before_it_binds_its_port_twice_also_gets_a_second_port() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_crash_long_after_a_warning_about_a_port_is_reported_and_not_blamed_on_the_port() {
+    let keys = "faults = []
+env = { STARTUP_WARNING = 'no metrics: address already in use', START_DELAY = 4, CRASH_ONCE = 50 }";
+    let result = cluster(keys).run(&["--json", "--scenario", "random", "--time", "5m"]);
+    assert_eq!(findings(&result), ["crash"], "{result:?}");
+    assert!(!result.stdout.contains("different placeholder"), "{result:?}");
+}
+
+#[test]
 #[ignore = "long: `cargo xtask ci --only real` or `--only faults` runs it"]
 fn the_leader_query_selects_the_leader_and_a_wrong_query_is_reported() {
     let question = |text: &str| {

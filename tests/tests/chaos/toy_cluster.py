@@ -15,6 +15,7 @@ from socketserver import ThreadingTCPServer
 
 FETCH_TIMEOUT_S = 0.5
 PULSE = Path("n1.pulse")
+CRASHED = Path("n1.crashed")
 
 name, port, primary = sys.argv[1:4]
 pairs = {}
@@ -78,6 +79,14 @@ def chat() -> None:
         time.sleep(0.005)
 
 
+def crash_once() -> None:
+    """With CRASH_ONCE, the primary exits after that many writes, but only the first time that it runs."""
+    for _ in range(int(os.environ["CRASH_ONCE"])):
+        writes.acquire()
+    CRASHED.touch()
+    os._exit(1)
+
+
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         if self.path == "/all":
@@ -115,6 +124,9 @@ class Server(ThreadingTCPServer):
     request_queue_size = 128
 
 
+if "STARTUP_WARNING" in os.environ:
+    log(os.environ["STARTUP_WARNING"])
+    sys.stdout.flush()
 time.sleep(float(os.environ.get("START_DELAY", "0")))
 # With PEER_ADDRESS, the node has a second server for its peers.
 if "PEER_ADDRESS" in os.environ:
@@ -125,6 +137,8 @@ if "PEER_ADDRESS" in os.environ:
     if own.endswith(f":{port}"):
         for _ in range(int(os.environ.get("LATE_BIND", "0"))):
             writes.acquire()
+if "CRASH_ONCE" in os.environ and not CRASHED.exists():
+    threading.Thread(target=crash_once, daemon=True).start()
 threading.Thread(target=beat, daemon=True).start()
 threading.Thread(target=copy, daemon=True).start()
 threading.Thread(target=chat, daemon=True).start()

@@ -50,7 +50,10 @@ pub(crate) enum TrialError {
     /// What is wrong with the configuration.
     Misconfigured(String),
     /// The nodes seem to listen for their peers on a second port, which they were not given.
-    PortBoundTwice,
+    PortBoundTwice {
+        /// The node that exited over the port, if the cluster was already serving.
+        crashed: Option<usize>,
+    },
 }
 
 /// Why a trial ends early.
@@ -101,9 +104,8 @@ impl<'a> Trial<'a> {
         let played = played.and_then(|()| misses::require_effects(&mut trial));
 
         // "Address in use" during startup may mean that the nodes need a separate peer port. The caller then retries.
-        let may_be_bound_twice = !config.is_trusted && config.cluster.may_bind_port_twice();
-        if may_be_bound_twice && exits::has_failed_to_bind(&trial.bed, &played) {
-            return Err(TrialError::PortBoundTwice);
+        if !config.is_trusted && config.cluster.may_bind_port_twice() {
+            exits::require_free_ports(&trial.bed, &played)?;
         }
         let verdict = verdict::judge(&trial, played).map_err(TrialError::Misconfigured)?;
         Ok(verdict::report(trial, verdict))
