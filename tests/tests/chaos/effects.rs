@@ -14,6 +14,8 @@ not-done = 503
 ";
 
 const CUT: [&str; 2] = ["--scenario", "leader-cut-off"];
+/// A scenario whose only fault comes long after the first 50 writes.
+const LATE_FAULT: &str = "scenario.late.steps = ['wait 40s', 'pause n2 for 1s']";
 
 /// The toy cluster, with additional settings at the top of its configuration file.
 fn cluster(keys: &str) -> Setup {
@@ -182,16 +184,17 @@ fn a_peer_port_used_only_in_the_node_list_prompts_a_hint_to_declare_a_second_por
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_that_serves_before_it_binds_its_port_twice_also_gets_a_second_port() {
-    let keys = "env.PEER_ADDRESS = '{cluster}'\nenv.LATE_BIND = 5";
-    assert_says(&cluster(keys).run(&["--scenario", "no-fault"]), 0, "Add ports = [\"peer\"]");
+    let keys = "env = { PEER_ADDRESS = '{cluster}', LATE_BIND = 50 }";
+    let result = cluster(&format!("{keys}\n{LATE_FAULT}")).run(&["--scenario", "late"]);
+    assert_says(&result, 0, "Add ports = [\"peer\"]");
+    assert_says(&result, 0, "With one port, n1 exited");
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_crash_long_after_a_warning_about_a_port_is_reported_and_not_blamed_on_the_port() {
-    let keys = "faults = []
-env = { STARTUP_WARNING = 'no metrics: address already in use', START_DELAY = 4, CRASH_ONCE = 50 }";
-    let result = cluster(keys).run(&["--json", "--scenario", "random", "--time", "5m"]);
+    let keys = "env = { STARTUP_WARNING = 'no metrics: address in use', START_DELAY = 4, CRASH_ONCE = 50 }";
+    let result = cluster(&format!("{keys}\n{LATE_FAULT}")).run(&["--json", "--scenario", "late"]);
     assert_eq!(findings(&result), ["crash"], "{result:?}");
     assert!(!result.stdout.contains("different placeholder"), "{result:?}");
 }
